@@ -49,6 +49,28 @@ def format_duration(duration_ns: float, *, compact: bool = False) -> str:
     return f"{seconds:.0f} s"
 
 
+def format_time_of_day(since_midnight_ns: int, decimals: int = 1) -> str:
+    """Format a time of day with this many decimals of a second. After midnight it starts again at 00:00:00.
+
+    >>> format_time_of_day(50_525_260_000_000), format_time_of_day(86_460 * SECOND, decimals=0)
+    ('14:02:05.3', '00:01:00')
+    """
+    seconds, fraction = divmod(round(since_midnight_ns / 10 ** (9 - decimals)), 10**decimals)
+    text = f"{seconds // 3600 % 24:02}:{seconds // 60 % 60:02}:{seconds % 60:02}"
+    return f"{text}.{fraction:0{decimals}}" if decimals else text
+
+
+def format_instant(at_ns: int, time_of_day_ns: int | None, decimals: int = 1) -> str:
+    """Format a point in a run: as a time of day if the run has one for its start, and otherwise in seconds.
+
+    >>> format_instant(125 * SECOND, None), format_instant(125 * SECOND, 14 * 3600 * SECOND)
+    ('125.0 s', '14:02:05.0')
+    """
+    if time_of_day_ns is None:
+        return f"{at_ns / SECOND:.{decimals}f} s"
+    return format_time_of_day(time_of_day_ns + at_ns, decimals)
+
+
 def three_digits(value: float) -> str:
     """Format a non-negative number with three significant digits, keeping all digits before the point.
 

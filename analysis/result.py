@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from functools import cached_property, partial
 from importlib.metadata import PackageNotFoundError, version
 from math import inf
@@ -12,13 +12,16 @@ from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from analysis.answers import Answer, Block, Lanes, Step, html, markdown, say, terminal
+from analysis.answers.lanes.element import Excerpt, close_up
 from analysis.measures.columns import frame, rows_of, with_columns
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import started
 from analysis.measures.verdict import Verdict, bounds, judge
-from analysis.summary.lanes.element import Excerpt, close_up
-from analysis.summary.notebook_card import card
-from analysis.summary.summary import SUMMARY_METRICS, TABLES, Summary
+from analysis.summary.details import of_one_run
+from analysis.summary.events import events_table
+from analysis.summary.runs import TABLES
+from analysis.summary.summary import SUMMARY_METRICS, Summary
 from sim.errors import TraceError
 from sim.files import write_text
 from sim.trace.client_stats import Costs, OperationTally
@@ -33,6 +36,7 @@ if TYPE_CHECKING:
 
 TRACES = ("trace.jsonl", "trace.parquet")
 CLOSE_UP = "close-up.json"
+EVENTS_MAX = 10
 _ALWAYS_RECORDED = frozenset(TRACE_EVENTS)
 
 
@@ -41,7 +45,7 @@ class Result(Run):
     """The result of one run, as returned by `leadersim.run` and `leadersim.read`.
 
     Start with `summary`, `metrics` and `leader_changes`. These and all tables are computed on first access.
-    In a notebook, a result is displayed as a summary with a timeline.
+    `print` shows it as the command does, and a notebook adds an interactive timeline.
 
     Attributes:
         records: The trace events that every trace level keeps, in time order.
@@ -55,7 +59,6 @@ class Result(Run):
         preconditions: The conditions of the scenario's `preconditions:`.
         expect: The conditions of the scenario's `expect:`. None if they are unknown, because the trace was
             read without its `result.json`.
-        description: The scenario's description.
         replay: The command that repeats the run. It is empty if the scenario did not come from a file.
         scenario: The scenario, or None if the result was read from files.
         excerpt: A function that repeats the run and returns all trace events between two times in
@@ -70,7 +73,6 @@ class Result(Run):
 
     preconditions: Sequence[Condition] = ()
     expect: Sequence[Condition] | None = ()
-    description: str = ""
     replay: str = ""
     scenario: Scenario | None = None
     excerpt: Excerpt | None = None
@@ -79,6 +81,11 @@ class Result(Run):
     def name(self) -> str:
         """The name of the scenario."""
         return started(self.records).scenario
+
+    @property
+    def description(self) -> str:
+        """The description of the scenario."""
+        return started(self.records).description
 
     @property
     def protocol(self) -> str:
@@ -103,7 +110,10 @@ class Result(Run):
     @cached_property
     def summary(self) -> Summary:
         """The findings of the run in order of severity, which every output renders."""
-        summary = Summary(self.name, self.protocol, replay=partial(_constant, self.replay))
+        start, replay = started(self.records), partial(_constant, self.replay)
+        summary = Summary(
+            self.name, self.protocol, replay=replay, title=start.title, description=start.description
+        )
         return summary.add(rows_of(self.metrics, self.verdict, SUMMARY_METRICS, TABLES))
 
     @property
@@ -226,9 +236,35 @@ class Result(Run):
         """
         return frame(self.metrics.facts, "events")
 
+    # The answer ---------------------------------------------------------------------------------
+
+    def _answer(self, verbose: bool = False) -> Answer:
+        """Return the summary, with the lanes and the events, and if `verbose` with all that was measured."""
+        answer = self.summary._answer(verbose)
+        blocks: list[Block] = [Lanes(self.metrics, with_faults=verbose)]
+        blocks += events_table(self.metrics.facts, None if verbose else EVENTS_MAX)
+        if verbose:
+            blocks += of_one_run(self.metrics, self.summary)
+        steps = list(answer.steps)
+        if self.metrics["stale_writes"] and not started(self.records).fenced:
+            is_hosted = self.scenario is not None and self.scenario.protocol.spec.is_hosted
+            steps.insert(0, Step("fix", say("until-when" if is_hosted else "fence-it")))
+        return replace(answer, blocks=blocks, steps=steps)
+
+    def as_markdown(self) -> str:
+        """Return what `print` shows as Markdown, for a ticket or a pull request."""
+        return markdown.render(self._answer())
+
+    def __str__(self) -> str:
+        return terminal.render(self._answer()).rstrip("\n")
+
     def _repr_html_(self) -> str:
-        """Return the summary that a notebook displays."""
-        return card(self.metrics, self.summary, self.close_up)
+        blocks = [
+            Lanes(self.metrics, self.close_up),
+            *events_table(self.metrics.facts, EVENTS_MAX),
+            *of_one_run(self.metrics, self.summary),
+        ]
+        return html.card(replace(self.summary._answer(), blocks=blocks, steps=()))
 
     # Files --------------------------------------------------------------------------------------
 
@@ -254,7 +290,7 @@ class Result(Run):
             "digest": self.digest,
             "verdict": verdict.status,
             "reasons": list(verdict.reasons),
-            "summary": self.summary.as_dict(),
+            "summary": self.summary.as_dict() | self._answer().as_dict(),
             "metrics": dict(self.metrics),
             "expectations": [
                 outcome.as_dict() for outcome in (*verdict.preconditions, *verdict.expectations)
@@ -290,7 +326,6 @@ class Result(Run):
         saved = {
             "leadersim": _version(),
             **self.as_dict(),
-            "description": self.description,
             "replay": self.replay,
             "level": self.level,
             "drawn": self.drawn,
@@ -374,7 +409,7 @@ def _with_sums(path: Path, records: list[Record], details: list[Record]) -> Resu
             OperationTally.from_dict(sums["tally"]),
             Costs(**sums["costs"]),
             int(sums["writes_accepted"]),
-            **{name: saved[name] for name in ("digest", "level", "drawn", "description", "replay")},
+            **{name: saved[name] for name in ("digest", "level", "drawn", "replay")},
             preconditions=_conditions(saved.get("preconditions")) or (),
             expect=_conditions(saved.get("expect")),
         )

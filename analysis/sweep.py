@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
 from analysis import sweep_files
+from analysis.answers import Answer, Conclusion, Displayed, say
 from analysis.measures.columns import KEY, TABLES, rows_of, series, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.measures.verdict import judge
@@ -17,7 +18,7 @@ from analysis.result import Result, read_run, run_folders
 from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.summary import Summary
 from sim.errors import TraceError, UserError
-from sim.trace.expectation import PERCENTILES, Condition
+from sim.trace.expectation import PERCENTILES, Condition, split_percentile
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -31,6 +32,7 @@ STORED = (
     "violations",
     "exceptions",
     "assumptions",
+    "expectations",
     "runs",
 )
 """The tables that a sweep keeps. `runs` is last, because its file marks the others as complete."""
@@ -44,7 +46,7 @@ def summarise(summaries: Sequence[Summary], purpose: Purpose, goal: str) -> Summ
 
 
 @dataclass(frozen=True, eq=False, repr=False)
-class Sweep:
+class Sweep(Displayed):
     """The result of `leadersim.sweep`, `compare`, `tune` or `read`. Every table and plot function accepts it.
 
     In a notebook it is displayed as its `summary`.
@@ -79,10 +81,9 @@ class Sweep:
         return summarise(self.summaries, "sweep" if self.unfinished else self.purpose, self.goal)
 
     @property
-    def unfinished(self) -> str:
-        """A warning if the sweep was interrupted, and otherwise empty."""
-        runs = sum(summary.runs for summary in self.summaries)
-        return f"NOT FINISHED  {runs:,} of {self.planned:,} planned runs." if runs < self.planned else ""
+    def unfinished(self) -> bool:
+        """Whether the sweep was interrupted, and has fewer runs than were `planned`."""
+        return sum(summary.runs for summary in self.summaries) < self.planned
 
     def result(self, seed: int | None = None, summary: Summary | None = None) -> Result:
         """Return one of the runs in full. It is simulated again, unless it is among `results`.
@@ -170,7 +171,7 @@ class Sweep:
 
         Args:
             name: "runs", "outages", "split_brain", "leader_changes", "leaderships", "faults",
-                "violations", "exceptions" or "assumptions".
+                "violations", "exceptions", "assumptions" or "expectations".
 
         Raises:
             UserError: A sweep does not keep this table.
@@ -191,11 +192,12 @@ class Sweep:
             columns[column] = series([row.get(column) for row in rows], kind)
         return pd.DataFrame(columns)
 
-    def __repr__(self) -> str:
-        return f"{self.unfinished}\n\n{self.summary}".lstrip()
-
-    def _repr_html_(self) -> str:
-        return f"<b>{self.unfinished}</b>{self.summary._repr_html_()}"
+    def _answer(self, verbose: bool = False) -> Answer:
+        answer = self.summary._answer(verbose)
+        if not self.unfinished:
+            return answer
+        text = say("not-finished", count=self.summary.runs, planned=self.planned)
+        return replace(answer, conclusion=Conclusion("inconclusive", "NOT FINISHED", text))
 
 
 # Reading -----------------------------------------------------------------------------------------
@@ -224,7 +226,8 @@ def gather(results: Sequence[Result]) -> Sweep:
     for number, runs in enumerate(listed, 1):
         first, varied = runs[0], {"variant": str(number)} if is_ambiguous else {}
         replay = partial(_with_seed, first.replay)
-        summary = Summary(first.name, first.protocol, varied, first.expect or (), replay)
+        words = {"title": first.summary.title, "description": first.description}
+        summary = Summary(first.name, first.protocol, varied, first.expect or (), replay, **words)
         for run in runs:
             # As in a sweep, expectations on percentiles apply to all runs together.
             each = run.expect and [condition for condition in run.expect if not condition.percentile]
@@ -259,7 +262,7 @@ def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
         scenarios = {_summary(each): dict(each["values"]) for each in description["configurations"]}
         summaries, purpose, goal = list(scenarios), description["purpose"], description["goal"]
         owners, planned = [summaries[part.configuration] for part in parts], int(description["planned"])
-        if purpose not in get_args(Purpose) or goal not in METRICS or not summaries:
+        if purpose not in get_args(Purpose) or split_percentile(goal)[0] not in METRICS or not summaries:
             raise ValueError(purpose, goal)
     except (LookupError, TypeError, ValueError, AttributeError) as error:
         path = folder / sweep_files.DESCRIPTION
@@ -278,4 +281,5 @@ def _summary(described: Mapping[str, Any]) -> Summary:
         raise ValueError("unknown expectation")
     varied = {path: str(value) for path, value in described["vary"].items()}
     replay = partial(_with_seed, str(described["replay"]))
-    return Summary(str(described["scenario"]), str(described["protocol"]), varied, expect, replay)
+    words = {key: str(described["values"].get(key) or "") for key in ("title", "description")}
+    return Summary(str(described["scenario"]), str(described["protocol"]), varied, expect, replay, **words)

@@ -21,7 +21,7 @@ from sphinx.application import Sphinx
 from sphinx.util.docutils import SphinxDirective
 
 import leadersim
-from analysis.summary.notebook_card import framed
+from analysis.answers.html import framed
 from leadersim._loading import loads
 from sim.scenario import find
 

@@ -30,12 +30,12 @@ from typing import TYPE_CHECKING, Any
 # Names are imported on first use, so that `leadersim --help`, and pytest in a project that merely has
 # leadersim installed, do not wait for numpy. Type checkers read these imports; Python reads `_EXPORTS`.
 if TYPE_CHECKING:
+    from analysis.answers.finding import Finding as Finding
     from analysis.measures.distribution import Distribution as Distribution
     from analysis.measures.metrics import Metrics as Metrics
     from analysis.measures.verdict import Verdict as Verdict
     from analysis.result import Result as Result
     from analysis.summary.comparison import Comparison as Comparison
-    from analysis.summary.findings import Finding as Finding
     from analysis.summary.summary import Summary as Summary
     from analysis.sweep import Sweep as Sweep
     from analysis.tables import anomalies as anomalies
@@ -99,7 +99,7 @@ _EXPORTS = {
     "leadersim._analysis.sweep": ("Sweep",),
     "leadersim._analysis.summary.summary": ("Summary",),
     "leadersim._analysis.summary.comparison": ("Comparison",),
-    "leadersim._analysis.summary.findings": ("Finding",),
+    "leadersim._analysis.answers.finding": ("Finding",),
     "leadersim._analysis.measures.distribution": ("Distribution",),
     "leadersim._checking.results": ("check", "Check"),
     "leadersim._annual": ("year", "Year"),

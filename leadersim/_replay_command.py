@@ -48,11 +48,6 @@ def quoted(arguments: Iterable[str]) -> str:
     return " ".join(text if re.fullmatch(r"[\w%+=:./\\-]+", text) else f'"{text}"' for text in escaped)
 
 
-def explaining(replay: str) -> str:
-    """Turn a `leadersim run` command into the `leadersim explain` command for the same run."""
-    return replay.replace("leadersim run", "leadersim explain", 1)
-
-
 def shortest(source: Path | str) -> str:
     """Return a path as a user would type it: relative if possible, or the name of a shipped scenario.
 

@@ -27,11 +27,12 @@ class Distribution:
     """The observations of one quantity: a row of the table of a `Summary`.
 
     Attributes:
-        label: The quantity in words, such as "election time after crash of the leader".
+        label: The quantity in words, such as "election time".
         unit: The unit of the values, as in `leadersim show metrics`.
         by_seed: The observations of each run that had any.
         fault: For leader changes and outages, the index in `faults:` of their cause. Otherwise None.
         metric: For leader changes, "election_time", "failover_time" or "handover_time". Otherwise empty.
+        cause: For leader changes and outages, the name of that fault, or what is known of their cause.
     """
 
     label: str
@@ -39,6 +40,7 @@ class Distribution:
     by_seed: dict[int, list[Observed]] = field(default_factory=dict)
     fault: int | None = None
     metric: str = ""
+    cause: str = ""
 
     def add(self, seed: int, observed: Observed) -> None:
         """Add an observation.
@@ -111,8 +113,8 @@ class Distribution:
             name: (observed := self.percentile(name)) and observed._asdict() for name in PERCENTILES
         }
         counts = {"runs": self.runs, "count": sum(map(len, self.by_seed.values()))}
-        subject = {"label": self.label, "unit": self.unit, "metric": self.metric, "fault": self.fault}
-        return subject | counts | percentiles
+        subject = {"label": self.label, "unit": self.unit, "metric": self.metric}
+        return subject | {"fault": self.fault, "cause": self.cause} | counts | percentiles
 
 
 def largest(distributions: Sequence[Distribution], percentile: str) -> Observed | None:

@@ -15,7 +15,7 @@ from operator import attrgetter
 
 from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.state_history import FaultHistory, FaultSpan
-from analysis.measures.timeline import Interval, Timeline
+from analysis.measures.timeline import Hindrance, Interval, Timeline
 from sim.trace.records import FaultStarted, RunStarted
 
 
@@ -31,6 +31,8 @@ class Outage:
     fault: FaultStarted | None
     cause: str
     leader_change: bool
+    hindrance: Hindrance | None = None
+    hindered_ns: int = 0
 
     @property
     def duration_ns(self) -> int:
@@ -64,6 +66,8 @@ def outages(
             meanwhile = history.started(from_ns, during[-1].to_ns)
             if any(span.start.fault != fault.fault for span in meanwhile):
                 fault = None
+        hindrances = line.hindrances_ns(from_ns, min(to_ns, start.duration_ns))
+        hindrance = max(hindrances, key=hindrances.__getitem__, default=None)
         yield Outage(
             from_ns,
             to_ns,
@@ -73,6 +77,8 @@ def outages(
             fault=fault,
             cause=history.cause(fault, latest_ns),
             leader_change=is_within,
+            hindrance=hindrance,
+            hindered_ns=hindrances[hindrance] if hindrance else 0,
         )
 
 

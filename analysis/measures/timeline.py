@@ -15,6 +15,7 @@ from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from enum import StrEnum
 from operator import attrgetter, itemgetter
 from typing import NamedTuple
 
@@ -34,6 +35,16 @@ Interval = tuple[int, int]
 _AT = attrgetter("at_ns")
 
 
+class Hindrance(StrEnum):
+    """Why clients are not served, other than that an election has yet to take place."""
+
+    NO_QUORUM = "no quorum"  # no contender reaches a working majority of the servers
+    NO_ELECTION = "no election possible"  # as when no contender runs, or the only lock server is down
+    UNREACHABLE = "leader unreachable"  # there is a leader, but clients do not reach it
+    NO_STORE = "store unreachable"  # there is a leader, but it does not reach the store
+    STALLED = "leader stalled"  # there is a leader, but its writes take longer than the client timeout
+
+
 class Moment(NamedTuple):
     """What holds from `at_ns` until the next moment.
 
@@ -41,12 +52,14 @@ class Moment(NamedTuple):
         effective: The effective leaders.
         served: The fraction of the clients that are served. Without clients it is 0 or 1.
         can_elect: Whether any contender could be elected.
+        hindrance: Why some clients are not served, if it is not merely for want of an election.
     """
 
     at_ns: int
     effective: tuple[Leader, ...]
     served: float
     can_elect: bool
+    hindrance: Hindrance | None = None
 
 
 class Spans(list[Interval]):
@@ -129,6 +142,14 @@ class Timeline:
         """Return for how long the average client was not served between two times."""
         parts = self.between(from_ns, to_ns)
         return sum(round((1 - moment.served) * (until - since)) for moment, since, until in parts)
+
+    def hindrances_ns(self, from_ns: int, to_ns: int) -> Counter[Hindrance]:
+        """Return the part of `downtime_ns` that each hindrance accounts for."""
+        times: Counter[Hindrance] = Counter()
+        for moment, since, until in self.between(from_ns, to_ns):
+            if moment.hindrance:
+                times[moment.hindrance] += round((1 - moment.served) * (until - since))
+        return times
 
     def electable_ns(self, from_ns: int, to_ns: int) -> int:
         """Return for how long a leader could be elected between two times."""
@@ -267,7 +288,9 @@ class _Scan:
         cluster.raise_fence(stalled)
         effective, can_elect = cluster.effective_leaders(stalled), cluster.can_elect()
         named = tuple(self._succession.leaders[node] for node in effective)
-        line.moments.append(Moment(at_ns, named, self._served(at_ns, effective), can_elect))
+        served = self._served(at_ns, effective)
+        hindrance = self._hindrance(effective, stalled, can_elect) if served < 1 else None
+        line.moments.append(Moment(at_ns, named, served, can_elect, hindrance))
         leaders = [(term, node) for node, term in cluster.leader_terms.items() if node in cluster.running]
         line.gaps.update(at_ns, not effective)
         line.unclaimed.update(at_ns, not leaders)
@@ -279,6 +302,23 @@ class _Scan:
         line.split_brain.update(at_ns, is_split)
         if line.split_brain.since is not None:
             line.rivals.setdefault(line.split_brain.since, {}).update(dict.fromkeys(leaders))
+
+    def _hindrance(
+        self, effective: Collection[str], stalled: Collection[str], can_elect: bool
+    ) -> Hindrance | None:
+        cluster = self._cluster
+        if effective:
+            return Hindrance.UNREACHABLE
+        if not can_elect:
+            return Hindrance.NO_QUORUM if cluster.lacks_quorum() else Hindrance.NO_ELECTION
+        newest = max(cluster.leader_terms, key=cluster.leader_terms.__getitem__, default=None)
+        if newest is None or newest in self._stale or cluster.is_impaired(newest):
+            return None
+        if cluster.start.resources and not cluster.reaches_resource(newest):
+            return Hindrance.NO_STORE
+        if not cluster.share_reaching([newest]):
+            return Hindrance.UNREACHABLE
+        return Hindrance.STALLED if newest in stalled else None
 
     def _served(self, at_ns: int, effective: Collection[str]) -> float:
         # Between two runs of a scheduled job, nobody tries to acquire the lock.

@@ -7,19 +7,21 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Literal
 
 from analysis import linearizability
-from analysis.formatting import format_duration
 from analysis.measures.distribution import Distribution, Observed, largest
 from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import Metrics, format_metric
+from analysis.measures.metrics import LIVENESS, Metrics
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX, Condition
 from sim.trace.records import LOST_STATE, BoundMeasured, Record, Violated
 from sim.trace.run_data import Run
 
-Status = Literal["pass", "fail", "inconclusive"]
+Status = Literal["pass", "unsafe_as_expected", "fail", "inconclusive"]
+ACCEPTED = ("pass", "unsafe_as_expected")
+"""The verdicts with which a command exits with 0, and a test passes."""
+BEYOND_ASSUMPTIONS = VIOLATION_PREFIX + "assumptions_broken"
 
 _REVEALED_BY: dict[str, tuple[str, ...]] = {
     "exclusive_leadership": (
@@ -52,16 +54,14 @@ class Outcome:
         ok: Whether the condition holds, or None if that cannot be decided.
         at_least: A lower bound in seconds, if `measured` is None because the run ended too early. The bound
             may be enough to decide the condition.
+        obstacle: Why a history of operations could not be checked for linearizability, or "".
     """
 
     condition: Condition
     measured: float | int | None
     ok: bool | None
     at_least: float | None = None
-
-    def __str__(self) -> str:
-        condition = self.condition
-        return f"{condition.name} is {self.result}, expected {condition.text}"
+    obstacle: str = ""
 
     def as_dict(self) -> dict[str, Any]:
         """Return the outcome as JSON values."""
@@ -69,55 +69,52 @@ class Outcome:
         values = {"measured": self.measured, "at_least": self.at_least, "ok": self.ok}
         return {"metric": condition.name, "expected": condition.text, **values}
 
-    @property
-    def result(self) -> str:
-        """The measured value, its lower bound, or why there is none."""
-        condition = self.condition
-        if self.measured is not None:
-            return format_metric(condition.metric, self.measured)
-        if self.at_least is not None:
-            return f"> {format_metric(condition.metric, self.at_least)} (not recovered)"
-        needed = PERCENTILES[condition.percentile][1] if condition.percentile else 1
-        each = " for each fault" if condition.metric in TIMES else ""
-        return "not measured" + (f" (it needs {needed} runs with a value{each})" if needed > 1 else "")
-
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
     """Whether a run passed, and why. `Result.verdict` returns it.
 
-    Unless `expect:` names the metric, a run fails on any of these:
+    A run passes only if nothing unsafe happened. Unsafe are:
 
-    - an invariant that was violated while the protocol's assumptions held;
-    - a stale write, a lost write, or two leaders in one term;
-    - split brain, unless the store checks fencing tokens;
-    - no effective leader within the recovery bound, although no fault prevented one (`recovery_timeouts`).
-      The bound is ten times the protocol's longest timer, or the deadline of `liveness:`.
+    - a violated invariant, or two leaders in one term;
+    - a stale write or a lost write;
+    - split brain, unless the store checks fencing tokens.
 
-    It also fails if an expectation does not hold. Otherwise it is inconclusive if a fault that is not random
-    struck but never hit a node, if it ends without a leader (`not_recovered`), if a precondition does not
-    hold, or if an expectation had nothing to measure.
+    Such a run fails. If `expect:` names the metric of everything that was unsafe, it is "unsafe_as_expected".
+
+    A run also fails if an expectation does not hold, or if no leader was effective within the recovery bound,
+    although no fault prevented one (`recovery_timeouts`). The bound is ten times the protocol's longest
+    timer, or the deadline of `liveness:`. Otherwise it is inconclusive if a fault that is not random struck
+    but never hit a node, if it ends without a leader (`not_recovered`), if a precondition does not hold, or
+    if an expectation had nothing to measure.
 
     Attributes:
-        status: "pass", "fail" or "inconclusive".
+        status: "pass", "unsafe_as_expected", "fail" or "inconclusive".
         expectations: The outcome of each condition in `expect:`. An outcome has the `condition`, the
             `measured` value, `ok` (None if undecided), and `at_least`, as in `Metrics.at_least`.
         preconditions: The outcome of each condition in `preconditions:`.
         violations: All violations of properties, including those after an assumption was broken.
-        reasons: One sentence for each reason why the run did not pass, most serious first.
+        unexpected: The violated properties that fail the run.
+        reasons: The codes of the findings for which the run failed or is inconclusive, most serious first.
 
     Example:
         >>> from leadersim import examples
         >>> verdict = examples.split_brain().verdict
-        >>> verdict.status, verdict.reasons
-        ('fail', ('stale_writes is 1, expected 0', 'split brain for 2.8 s without fencing'))
+        >>> verdict.status, verdict.ok, verdict.reasons
+        ('fail', False, ('stale-write', 'split-brain'))
     """
 
     status: Status
     expectations: tuple[Outcome, ...]
     preconditions: tuple[Outcome, ...]
     violations: tuple[Violated, ...]
+    unexpected: tuple[str, ...]
     reasons: tuple[str, ...]
+
+    @property
+    def ok(self) -> bool:
+        """Whether the run went as its scenario expects: it passed, or was unsafe as expected."""
+        return self.status in ACCEPTED
 
 
 def judge(
@@ -137,90 +134,111 @@ def judge(
         KeyError: A condition names an unknown metric.
     """
     values = Metrics(run) if measured is None else measured
-    conditions = [condition for condition in expect or () if not (among_many and condition.percentile)]
-    reached = tuple(_outcome_in(values, condition) for condition in preconditions)
-    expected = tuple(_outcome_in(values, condition) for condition in conditions)
-    violations = tuple(values.facts.of(Violated))
     stated = expect or ()
-    failures = [*_violated(violations, stated), *_unexpected(stated, _failures(values))]
-    failures += [str(outcome) for outcome in expected if outcome.ok is False]
-    doubts = ["the expectations of this run are unknown"] if expect is None else []
+    reached = tuple(_outcome_in(values, condition) for condition in preconditions)
+    expected = tuple(_outcome_in(values, each) for each in stated if not (among_many and each.percentile))
+    violations = tuple(values.facts.of(Violated))
+    unexpected = {v.property: code for v in violations if (code := _code_of(v)) and not _allows(stated, v)}
+    harms = list(_harms(values))
+
+    failures = [*unexpected.values(), *_unexpected(stated, harms)]
+    if values["recovery_timeouts"]:
+        failures += _unexpected(stated, [(("recovery_timeouts",), "recovery-overdue")])
+    if any(outcome.ok is False for outcome in expected):
+        failures.append("expectation-failed")
+
+    doubts = ["expectations-unknown"] if expect is None else []
     doubts += _unexpected(stated, _doubts(values))
-    doubts += [f"precondition not met: {outcome}" for outcome in reached if not outcome.ok]
-    doubts += [_why_undecided(outcome, values) for outcome in expected if outcome.ok is None]
-    status: Status
+    if not all(outcome.ok for outcome in reached):
+        doubts.append("precondition-failed")
+    if any(outcome.ok is None for outcome in expected):
+        doubts.append("expectation-undecided")
+
+    status: Status = "pass"
     if failures:
         status = "fail"
     elif doubts:
         status = "inconclusive"
-    else:
-        status = "pass"
-    return Verdict(status, expected, reached, violations, (*failures, *doubts))
+    elif harms or any(_code_of(violation) in _UNSAFE_VIOLATIONS for violation in violations):
+        status = "unsafe_as_expected"
+    reasons = tuple(dict.fromkeys((*failures, *doubts)))
+    return Verdict(status, expected, reached, violations, tuple(unexpected), reasons)
 
 
-def _failures(values: Metrics) -> Iterator[tuple[tuple[str, ...], str]]:
-    """Yield what fails a run unless it is expected: the metrics that state it, and the reason."""
-    for name in ("same_term", "stale_writes", "lost_writes"):
+_UNSAFE_VIOLATIONS = ("invariant-violated", "assumption-broken", "stale-write")
+
+
+def violation_code(property: str, is_beyond_assumptions: bool) -> str:
+    """Return the code of the finding that reports the violation of a property, or "" if none does.
+
+    A protocol promises nothing beyond its assumptions. What matters then is the harm, and two nodes that
+    consider themselves leader, or a late write, are judged as split brain and as stale writes.
+    """
+    if is_beyond_assumptions and property in ("exclusive_leadership", "stale_write", *LIVENESS):
+        return ""
+    if property in LIVENESS:
+        return "liveness-violated"
+    if property == "stale_write":
+        return "stale-write"
+    if property in ("uncaught_exception", "exception"):
+        return "uncaught-exception"
+    return "assumption-broken" if is_beyond_assumptions else "invariant-violated"
+
+
+def _code_of(violation: Violated) -> str:
+    return violation_code(violation.property, bool(violation.broken_assumption))
+
+
+def _harms(values: Metrics) -> Iterator[tuple[tuple[str, ...], str]]:
+    """Yield what is unsafe in addition to violations: the metrics that state it, and its code."""
+    for name, code in (
+        ("same_term", "same-term"),
+        ("lost_writes", "lost-write"),
+        ("stale_writes", "stale-write"),
+    ):
         if values[name]:
-            yield (name,), f"{name} is {values[name]:,}, expected 0"
+            yield (name,), code
     start = values.facts.start
     if values["split_brain_incidents"] and not (start.fenced and start.resources):
-        lasted = format_duration((values["split_brain_time"] or 0) * 1e9)
-        yield ("split_brain_incidents", "split_brain_time"), f"split brain for {lasted} without fencing"
-    if values["recovery_timeouts"]:
-        bound = format_duration(start.recovery_bound_ns)
-        yield ("recovery_timeouts",), f"no leader within {bound}, although no fault prevented one"
+        yield ("split_brain_incidents", "split_brain_time"), "split-brain"
 
 
 def _doubts(values: Metrics) -> Iterator[tuple[tuple[str, ...], str]]:
-    """Yield what makes a run inconclusive unless it is expected, as `_failures` does."""
+    """Yield what makes a run inconclusive unless it is expected, as `_harms` does."""
     first_ns = values.facts.first_leader_ns
     if values["not_recovered"]:
-        yield ("not_recovered",), "the run ended without a leader"
+        yield ("not_recovered",), "no-leader" if first_ns is None else "not-recovered"
     elif first_ns is not None and first_ns > values.facts.start.duration_ns:
-        yield ("not_recovered", "startup_time"), "the first leader came after the scenario's duration"
+        yield ("not_recovered", "startup_time"), "no-leader"
     if values["detail.missed_faults"]:
-        yield ("detail.missed_faults",), "a fault hit no node"
-
-
-def _why_undecided(outcome: Outcome, values: Metrics) -> str:
-    if outcome.condition.metric == linearizability.METRIC:
-        history = values.facts.client_history
-        if isinstance(history, linearizability.Undecided):
-            return f"linearizability cannot be checked: {history.reason}"
-    if outcome.condition.metric in TIMES and outcome.at_least is None and values["detail.untimed_changes"]:
-        return f"{outcome}; the leader changed, but no fault is known to have begun that"
-    return str(outcome)
+        yield ("detail.missed_faults",), "fault-missed"
 
 
 def _unexpected(
     stated: Sequence[Condition], problems: Iterable[tuple[tuple[str, ...], str]]
 ) -> Iterator[str]:
-    """Yield the reasons of the problems that the conditions neither name nor demand in another form."""
+    """Yield the codes of the problems that the conditions neither name nor demand in another form."""
     named = {condition.metric for condition in stated}
     demanded = {condition.metric for condition in stated if condition.demands_presence}
-    for metrics, reason in problems:
+    for metrics, code in problems:
         violations = [VIOLATION_PREFIX + name for name, shown in _REVEALED_BY.items() if metrics[0] in shown]
         if named.isdisjoint(metrics) and demanded.isdisjoint([*violations, *_IMPLIED_BY.get(metrics[0], ())]):
-            yield reason
+            yield code
 
 
-def _violated(violations: Sequence[Violated], stated: Sequence[Condition]) -> Iterator[str]:
-    """Describe each violated property that the conditions neither demand nor allow by its name."""
-    demanded = {condition.metric for condition in stated if condition.demands_presence}
-    allowed = {condition.metric for condition in stated if condition.allows_any}
-    by_property: dict[str, list[Violated]] = {}
-    for violation in violations:
-        if not violation.broken_assumption:
-            by_property.setdefault(violation.property, []).append(violation)
-    for name, (first, *others) in by_property.items():
-        own = VIOLATION_PREFIX + name
-        if own not in allowed and demanded.isdisjoint(
-            ("detail.violations", own, *_REVEALED_BY.get(name, ()))
-        ):
-            times = f"{len(others) + 1} times, first " if others else ""
-            by = f" by {', '.join(first.nodes)}" if first.nodes else ""
-            yield f"{name} violated {times}at {first.at_ns / 1e9:.1f} s{by}: {first.evidence}"
+def _allows(stated: Sequence[Condition], violation: Violated) -> bool:
+    """Return whether a condition demands a violation, or allows it by its name."""
+    own = VIOLATION_PREFIX + violation.property
+    counted_by = BEYOND_ASSUMPTIONS if violation.broken_assumption else "detail.violations"
+    revealing = (own, counted_by, *_REVEALED_BY.get(violation.property, ()))
+    for condition in stated:
+        if condition.demands_presence and condition.metric in revealing:
+            return True
+        if condition.allows_any and condition.metric == own:
+            return True
+        if violation.broken_assumption and condition.metric == BEYOND_ASSUMPTIONS:
+            return True
+    return False
 
 
 def _outcome_in(values: Metrics, condition: Condition) -> Outcome:
@@ -232,7 +250,12 @@ def _outcome_in(values: Metrics, condition: Condition) -> Outcome:
         )
     if condition.metric == "split_brain_time" and values["detail.at_end.split_brain"]:
         return outcome_of(condition, None, values[condition.metric])
-    return outcome_of(condition, values[condition.metric], values.at_least(condition.metric))
+    outcome = outcome_of(condition, values[condition.metric], values.at_least(condition.metric))
+    if outcome.ok is None and condition.metric == linearizability.METRIC:
+        history = values.facts.client_history
+        if isinstance(history, linearizability.Undecided):
+            return replace(outcome, obstacle=history.reason)
+    return outcome
 
 
 def _by_fault(values: Metrics, metric: str) -> list[Distribution]:

@@ -7,6 +7,7 @@ from typing import Any
 from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 
+from analysis.answers.lanes import LOST_WRITES, Part, first_anomalies, outages, parts, roles, strikes
 from analysis.measures.state_history import nodes_of
 from analysis.plots.style import (
     ANOMALY,
@@ -24,7 +25,6 @@ from analysis.plots.style import (
     title,
     truncated,
 )
-from analysis.summary.lanes import LOST_WRITES, Part, first_anomalies, outages, parts, roles, strikes
 from analysis.tables.per_run import Source, sweeps
 from sim.errors import UserError
 

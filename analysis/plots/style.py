@@ -22,10 +22,10 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Patch
 from matplotlib.transforms import ScaledTranslation
 
+from analysis.answers.lanes import strikes
+from analysis.answers.lanes.element import asset
 from analysis.formatting import format_value
 from analysis.measures.state_history import started
-from analysis.summary.lanes import strikes
-from analysis.summary.lanes.element import asset
 from sim.errors import UserError
 from sim.trace.records import Record
 

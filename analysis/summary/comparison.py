@@ -3,33 +3,46 @@
 from __future__ import annotations
 
 import re
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import cached_property
-from pathlib import Path
 from typing import Any, Literal
 
-from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate, is_mostly_positive
-from analysis.formatting import format_duration
-from analysis.measures.metrics import METRICS, format_metric, headlines
-from analysis.summary.findings import ANOMALY_NOUNS
-from analysis.summary.summary import LABELS, SUMMARY_METRICS, Summary, aligned, estimate_as_dict
-from analysis.summary.templates import template
+from analysis.answers import (
+    LABELS,
+    Answer,
+    Block,
+    Conclusion,
+    Displayed,
+    Finding,
+    Paragraph,
+    Section,
+    Step,
+    say,
+)
+from analysis.confidence import FEWEST_FOR_A_MEAN
+from analysis.measures.metrics import headlines
+from analysis.measures.verdict import ACCEPTED
+from analysis.summary import side_by_side
+from analysis.summary.goal import Goal
+from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
+from sim.trace.expectation import PERCENTILES
 
 Purpose = Literal["sweep", "compare", "tune"]
-_OUTLASTING = "Caution: some outages outlast `duration`, and downtime counts only until then. Lengthen it."
-_GOALS = {"downtime": "downtime per run", "failed_writes": "fraction of failed requests"}
-_TIMER = re.compile(r"protocol\.(\w*(tick|multiplier|limit).*|.*=.*\d\s*(us|ms|s|min|h)\b.*)")
+_TIMER = re.compile(r"protocol\.(\w*(tick|multiplier|limit).*|.*=.*\d\s*(us|ms|s|m|min|h)\b.*)")
+_LEADERS_LOST = Goal("leadership_lost")
+_BUGS = ("simulation-failed", "uncaught-exception", "invariant-violated", "liveness-violated")
+"""The findings that show that a protocol has broken one of its own guarantees."""
 
 
-class Comparison:
+class Comparison(Displayed):
     """The summaries of several configurations that ran with the same seeds. `print` shows it as a table.
 
     Every configuration is shown. Only those without a `Summary.objection` are ranked or recommended, so none
-    that had split brain without fencing, lost a write or did not recover in any run. Configurations whose
-    difference is not significant are tied. From 100 runs on, that is judged by the 95 % confidence interval
-    of the mean paired difference, and with fewer by a one-sided sign test at the 5 % level. With under five
-    runs, which no test can decide, a configuration wins if it is better in each.
+    that was unsafe or did not recover in any run. Configurations are tied if their figures print alike, or if
+    the difference is not significant. For a mean from 100 runs on, that is judged by the 95 % confidence
+    interval of the paired difference, and with fewer by a one-sided sign test at the 5 % level. With under
+    five runs, which no test can decide, a configuration wins if it is better in each. Percentiles differ if
+    their 95 % confidence intervals do not overlap.
 
     Use the `summary` of what `leadersim.sweep`, `compare` or `tune` returns rather than creating one.
 
@@ -37,8 +50,8 @@ class Comparison:
         summaries: One summary for each configuration.
         purpose: "sweep" ranks nothing. "compare" ranks the protocols for each scenario and combination of
             varied settings. "tune" ranks all configurations, and recommends one given at least 100 runs.
-        goal: The metric whose mean is minimised. "downtime" is replaced by "failed_writes" if clients were
-            not served although there was a leader.
+        goal: The metric whose mean is minimised, or a percentile such as "failover_time.p99". "downtime" is
+            replaced by "failed_writes" if clients were not served although there was a leader.
 
     Example:
         >>> import leadersim
@@ -51,8 +64,9 @@ class Comparison:
         self, summaries: Sequence[Summary], purpose: Purpose = "sweep", goal: str = "downtime"
     ) -> None:
         self.summaries, self.purpose, self.goal = list(summaries), purpose, goal
-        if goal == "downtime" and any("failed requests" in _topics(summary) for summary in summaries):
+        if goal == "downtime" and any("requests-failed" in _serious(summary) for summary in summaries):
             self.goal = "failed_writes"
+        self._goal = Goal.named(self.goal)
         keys = [{"scenario": s.scenario, "protocol": s.protocol, **s.varied} for s in self.summaries]
         self._differing = [path for path in keys[0] if len({key[path] for key in keys}) > 1] or ["protocol"]
         if purpose == "tune":
@@ -82,35 +96,25 @@ class Comparison:
             groups.setdefault(key, []).append(summary)
         return list(groups.values())
 
-    def objection(self, summary: Summary) -> str:
-        """Return why a configuration is not ranked, or "" if it is.
+    def is_ranked(self, summary: Summary) -> bool:
+        """Return whether a configuration has no `objection`, and its goal was measured.
 
         Args:
             summary: One of `summaries`.
         """
-        return summary.objection or ("" if summary.mean(self.goal) else f"{self.goal} was not measured.")
-
-    def _mean(self, summary: Summary, metric: str) -> float:
-        return (summary.mean(metric) or Estimate(0.0)).value
-
-    def _is_worse(self, summary: Summary, other: Summary, metric: str) -> bool:
-        difference = summary.minus(other, metric)
-        if difference is None or difference.low is not None:
-            return difference is not None and (difference.low or 0) > 0
-        theirs = other.values(metric)
-        differences = [
-            value - theirs[seed] for seed, value in summary.values(metric).items() if seed in theirs
-        ]
-        return min(differences) > 0 or is_mostly_positive(differences)
+        return summary.objection is None and self._goal.value(summary) is not None
 
     def _best_of(self, group: Sequence[Summary]) -> list[Summary]:
-        best = [summary for summary in group if not self.objection(summary)]
+        best = [summary for summary in group if self.is_ranked(summary)]
+        goals = [self._goal]
         # Downtime stops at the scenario's duration, so it cannot tell outages apart that both outlast it.
-        for metric in (self.goal, *["longest_outage"] * (self.goal == "downtime" and self._outlasts)):
-            best.sort(key=lambda summary: self._mean(summary, metric))
-            best = [summary for summary in best if not self._is_worse(summary, best[0], metric)]
-        # Of two that tie, one with further findings, such as missed jobs, is the worse.
-        return [s for s in best if not any({*_topics(other)} < {*_topics(s)} for other in best)]
+        if self.goal == "downtime" and self._outlasts:
+            goals.append(Goal("longest_outage"))
+        for goal in goals:
+            best.sort(key=lambda summary: goal.value(summary) or 0)
+            best = [summary for summary in best if not goal.is_worse(summary, best[0])]
+        # Of two that tie, one with further warnings, such as missed jobs, is the worse.
+        return [s for s in best if not any({*_serious(other)} < {*_serious(s)} for other in best)]
 
     @cached_property
     def _outlasts(self) -> bool:
@@ -137,17 +141,18 @@ class Comparison:
         return min(summary.runs for summary in self.summaries)
 
     @property
+    def _needed(self) -> int:
+        """The fewest runs from which a setting is recommended."""
+        return max(FEWEST_FOR_A_MEAN, PERCENTILES[self._goal.percentile or "max"][1])
+
+    @property
     def _is_too_few(self) -> bool:
-        return self._runs < FEWEST_FOR_A_MEAN
+        return self._runs < self._needed
 
     @cached_property
     def _is_identical(self) -> bool:
         first, *others = self.summaries
-        names = [
-            name
-            for name in (*SUMMARY_METRICS, self.goal)
-            if name != "messages_per_second" or name == self.goal
-        ]
+        names = {*SUMMARY_METRICS} - {"messages_per_second"} | {self._goal.metric}
         return bool(others) and all(s.values(name) == first.values(name) for s in others for name in names)
 
     @property
@@ -159,116 +164,26 @@ class Comparison:
         statuses = {summary.status for summary in self.summaries}
         if self.purpose == "sweep" or "crashed" in statuses:
             return next(status for status in LABELS if status in statuses)
-        findings = (finding for summary in self.summaries for finding in summary.findings)
-        if self.purpose == "compare" and any(f.kind == "violation" and f.disqualifies for f in findings):
+        if self._broken:
             return "fail"
         unranked = [summary for group in self._groups if not self._best_of(group) for summary in group]
-        if unranked:
-            return "fail" if any(summary.status == "fail" for summary in unranked) else "inconclusive"
-        return "inconclusive" if self.purpose == "tune" and self._is_too_few else "pass"
-
-    # Sentences ----------------------------------------------------------------------------------
+        if any(summary.status in ("fail", "unsafe_as_expected") for summary in unranked):
+            return "fail"
+        if unranked or (self.purpose == "tune" and self._is_too_few):
+            return "inconclusive"
+        return "pass"
 
     @property
-    def headline(self) -> str:
-        """The first of `lines`."""
-        return self.lines[0]
+    def ok(self) -> bool:
+        """Whether `status` is "pass" or "unsafe_as_expected", with which the command exits with 0."""
+        return self.status in ACCEPTED
 
-    @cached_property
-    def lines(self) -> list[str]:
-        """The conclusions. The first three name every serious finding of any configuration."""
-        affected: dict[str, list[str]] = {}
-        for summary in self.summaries:
-            for topic in _topics(summary):
-                affected.setdefault(topic, []).append(self.name(summary))
-        by_names: dict[str, list[str]] = {}
-        for topic, names in affected.items():
-            listed = (
-                ", ".join(names)
-                if len(names) <= 4
-                else f"{len(names)} of {len(self.summaries)} configurations"
-            )
-            by_names.setdefault(
-                "every configuration" if len(names) == len(self.summaries) > 1 else listed, []
-            ).append(topic)
-        problems = " ".join(f"{_and(topics).capitalize()}: {names}." for names, topics in by_names.items())
-        if self.purpose == "sweep":
-            return [*filter(None, [problems]), self._range()]
-        conclusions = [self._conclusion(group) for group in self._groups]
-        outlasting = [_OUTLASTING] * (self._outlasts and bool(self.best) and self.goal == "downtime")
-        ordered = [problems, *conclusions] if len(conclusions) > 1 else [*conclusions, problems]
-        return [line for line in (*ordered, *outlasting, *self._trade_off()) if line]
-
-    def _range(self) -> str:
-        measured = sorted(
-            (s for s in self.summaries if s.mean("downtime")), key=lambda s: self._mean(s, "downtime")
-        )
-        if not measured:
-            return "Downtime was not measured."
-        low, high = (_format("downtime", self._mean(s, "downtime")) for s in (measured[0], measured[-1]))
-        if low == high:
-            return f"Downtime per run is {low} in each configuration."
-        least, most = self.name(measured[0]), self.name(measured[-1])
-        return f"Downtime per run ranges from {low} ({least}) to {high} ({most})."
-
-    def _conclusion(self, group: Sequence[Summary]) -> str:
-        best, is_tune = self._best_of(group), self.purpose == "tune"
-        if not best:
-            where = f" in {' '.join([group[0].scenario, *group[0].varied.values()])}" * (
-                len(self._groups) > 1
-            )
-            what = "No recommendation: no setting" if is_tune else f"No ranking{where}: no protocol"
-            return f"{what} passes and recovers in every run."
-        names = [self.name(summary) for summary in best]
-        goal = _GOALS.get(self.goal, f"mean {self.goal}")
-        value = " to ".join(
-            dict.fromkeys(_format(self.goal, self._mean(s, self.goal)) for s in (best[0], best[-1]))
-        )
-        others = [summary for summary in group if summary not in best and not self.objection(summary)]
-        among = "" if len(best) + len(others) == len(group) else " among those that pass"
-        if is_tune and self._is_identical:
-            return "No recommendation: these settings make no difference in this scenario."
-        if is_tune and self._is_too_few:
-            return f"No recommendation from {self._runs} runs; it needs {FEWEST_FOR_A_MEAN} (--seeds)."
-        if len(best) > 1:
-            runs = f" over only {self._runs} runs" * self._is_too_few
-            return f"{_and(names)} tie{among}: no significant difference{runs} in {goal} ({value})."
-        equals = [other for other in others if not self._is_worse(other, best[0], self.goal)]
-        avoided = [t for other in equals for t in _topics(other) if t not in _topics(best[0])]
-        if not others and any(summary.status == "pass" for summary in group if summary not in best):
-            why = f"is the only one that can be ranked; {goal} {value} in {self._runs:,} runs"
-        elif not others:
-            why = f"is the only one that passes and recovers in all {self._runs:,} runs; {goal} {value}"
-        elif avoided and not (self.goal == "failed_writes" and avoided == ["failed requests"]):
-            why = f"ties in {goal} ({value}), but has no {avoided[0]}"
-        else:
-            why = f"has the lowest {goal}{among}: {value}" + f", in only {self._runs} runs" * self._is_too_few
-        return f"Use {names[0]}: it {why}." if is_tune else f"{names[0]} {why}."
-
-    def _trade_off(self) -> Iterator[str]:
-        """Yield what a short timeout costs, or that the scenario cannot show it."""
-        if self.purpose != "tune" or not self.best:
-            return
-        best = self.best[0]
-        most_stable = min(
-            (s for s in self.summaries if not self.objection(s)),
-            key=lambda summary: self._mean(summary, "leadership_lost"),
-        )
-        if self._is_worse(best, most_stable, "leadership_lost"):
-            ours, theirs = (
-                f"{self._mean(summary, 'leadership_lost'):.3g}" for summary in (best, most_stable)
-            )
-            yield f"It loses its leader {ours} times per run, against {theirs} with {self.name(most_stable)}."
-        elif any(_TIMER.fullmatch(f"{path}={value}") for path, value in best.varied.items()) and not any(
-            self._is_worse(summary, most_stable, "leadership_lost") or self.objection(summary)
-            for summary in self.summaries
-        ):
-            yield (
-                "Caution: this scenario has nothing that a short timeout would suffer from. Add the jitter, "
-                "pauses or disk stalls that cause needless failovers before you shorten one."
-            )
-
-    # Forms for display --------------------------------------------------------------------------
+    @property
+    def _broken(self) -> list[Summary]:
+        """The configurations that fail `compare`, because they broke a guarantee of their protocol."""
+        if self.purpose != "compare":
+            return []
+        return [s for s in self.summaries if any(finding.code in _BUGS for finding in s.findings)]
 
     @property
     def runs(self) -> int:
@@ -276,100 +191,169 @@ class Comparison:
         return sum(summary.runs for summary in self.summaries)
 
     @property
-    def table(self) -> list[list[str]]:
-        """A header and a row of text for each configuration. The last column marks the ranking."""
-        summaries = self.summaries
-        columns = {"downtime/run": [self._estimate(summary, "downtime") for summary in summaries]}
-        if any(summary.runs_with("failed_writes") for summary in summaries):
-            columns["failed requests"] = [self._estimate(summary, "failed_writes") for summary in summaries]
-        if self.goal not in _GOALS:
-            columns = {self.goal: [self._estimate(summary, self.goal) for summary in summaries]} | columns
-        longest = [summary.distribution("longest_outage") for summary in summaries]
-        columns["max outage"] = [row.format(row.percentile("max")) for row in longest]
-        if self.purpose == "tune":
-            columns["leaders lost/run"] = [f"{self._mean(s, 'leadership_lost'):.3g}" for s in summaries]
-        counted = {"split_brain_incidents": "split brain", "not_recovered": "no recovery"}
-        for metric, label in (counted | {m: nouns[1] for m, nouns in ANOMALY_NOUNS.items()}).items():
-            counts = [summary.runs_with(metric) for summary in summaries]
-            if any(counts) or metric == "split_brain_incidents":
-                columns[label] = [
-                    "-" if n is None else f"{n}/{s.runs}" for n, s in zip(counts, summaries, strict=True)
-                ]
-        columns["passed"] = [f"{summary.verdicts['pass']}/{summary.runs}" for summary in summaries]
-        rows = zip(map(self.name, summaries), *columns.values(), map(self._mark, summaries), strict=True)
-        return [["", *columns, ""], *map(list, rows)]
-
-    def _estimate(self, summary: Summary, metric: str) -> str:
-        mean = summary.mean(metric)
-        if mean is None:
-            return "-"
-        limits = [_format(metric, limit) for limit in (mean.low, mean.high) if limit is not None]
-        return _format(metric, mean.value) + (f" [{', '.join(limits)}]" if len(set(limits)) > 1 else "")
-
-    def _mark(self, summary: Summary) -> str:
-        if summary in self.best:
-            group = next(group for group in self._groups if summary in group)
-            return "tie" if sum(other in self.best for other in group) > 1 else "best"
-        return "not ranked" if self.purpose != "sweep" and self.objection(summary) else ""
-
-    @property
-    def verdict_line(self) -> str:
-        """For a sweep, the verdict and how many runs have it. Otherwise, how the configurations were run."""
-        each = f"{len(self.summaries)} configurations with the same faults and {self.summaries[0].seeds}"
-        if self.purpose != "sweep":
-            return f"{each}."
-        verdicts = sum((summary.verdicts for summary in self.summaries), Counter[str]())
-        unmet = [f"{self.name(s)}: {o}" for s in self.summaries for o in s.expectations if not o.ok]
-        counted = [f"{verdicts[self.status]:,} of {self.runs:,} runs"] * bool(verdicts[self.status])
-        return (
-            f"{LABELS[self.status]}  {'; '.join(counted + unmet)}. {each.replace('the same faults and ', '')}"
-        )
-
-    @property
     def not_passed(self) -> list[dict[str, Any]]:
         """For each configuration, the first of `Summary.not_passed`."""
         return [run for summary in self.summaries for run in summary.not_passed[:1]]
 
-    @property
-    def notes(self) -> list[str]:
-        """What is wrong with each configuration that is not ranked, what was simulated, and the limits."""
-        summaries, notes = self.summaries, []
+    # Findings -----------------------------------------------------------------------------------
+
+    @cached_property
+    def findings(self) -> list[Finding]:
+        """The findings of all configurations, merged by code, and those on the ranking itself."""
+        found = side_by_side.merged(self._names)
         if self.purpose != "sweep":
-            notes += [
-                f"{self.name(s)} is not ranked. {self.objection(s)}" for s in summaries if self.objection(s)
-            ]
-        systems = {summary.protocol: summary.system for summary in reversed(summaries)}
-        if summaries[0].varied and self.best:
-            systems[self.best[0].protocol] = self.best[0].system
-        # With several protocols each needs its line, because they may give the workload different stores.
-        if not summaries[0].varied or self.best or len(systems) > 1:
-            notes += [f"Simulated: {system}." for system in reversed(systems.values())]
-        if any("[" in cell for row in self.table for cell in row[1:]):
-            notes.append("In brackets: the 95 % confidence interval of the mean.")
+            found += self._on_the_ranking()
         if self.purpose == "tune" and self.best:
-            best = self.best[0]
-            faults = "; ".join(dict.fromkeys(row["name"] for row in best.rows("faults"))) or "no faults"
-            rate = 1 - 0.05 ** (1 / best.runs)  # the one-sided 95 % bound, about 3 / runs
-            notes.append(
-                f"This holds only for the scenario's faults ({faults}). No failure in {best.runs:,} runs "
-                f"still allows a failure rate of {100 * rate:.2g} %."
+            found += self._on_the_advice(self.best[0])
+        return sorted(found, key=lambda finding: finding.severity.rank)
+
+    @property
+    def _names(self) -> dict[Summary, str]:
+        return {summary: self.name(summary) for summary in self.summaries}
+
+    def _on_the_ranking(self) -> Iterator[Finding]:
+        unmeasured = [s for s in self.summaries if s.objection is None and not self.is_ranked(s)]
+        if unmeasured and not (self.purpose == "tune" and self._is_too_few):
+            place = ", ".join(map(self.name, unmeasured))
+            yield Finding("goal-not-measured", {"goal": self._goal.label}, place=place)
+        if self._outlasts and self.best and self.goal == "downtime":
+            yield Finding("outage-outlasts-duration")
+
+    def _on_the_advice(self, best: Summary) -> Iterator[Finding]:
+        """Yield what a short timeout costs, or that the scenario cannot show it, and the limits of the runs."""
+        ranked = [summary for summary in self.summaries if self.is_ranked(summary)]
+        most_stable = min(ranked, key=lambda summary: _LEADERS_LOST.value(summary) or 0)
+        varies_timer = any(_TIMER.fullmatch(f"{path}={value}") for path, value in best.varied.items())
+        has_price = len(ranked) < len(self.summaries) or any(
+            _LEADERS_LOST.is_worse(s, most_stable) for s in ranked
+        )
+        if _LEADERS_LOST.is_worse(best, most_stable):
+            ours, theirs = _LEADERS_LOST.value(best), _LEADERS_LOST.value(most_stable)
+            fields = {"ours": ours, "theirs": theirs, "other": self.name(most_stable)}
+            yield Finding("less-stable", fields, place=self.name(best))
+        elif varies_timer and not has_price:
+            yield Finding("short-timeout-untested")
+        rate = 1 - 0.05 ** (1 / best.runs)  # the one-sided 95 % bound, about 3 / runs
+        yield Finding("limits-of-advice", {"count": best.runs, "rate": rate})
+        if best.setting("fencing") == "unfenced":
+            yield Finding("unfenced-store")
+
+    # The answer ---------------------------------------------------------------------------------
+
+    def _answer(self, verbose: bool = False) -> Answer:
+        names, first = self._names, self.summaries[0]
+        title, subject = first.title, []
+        if len({summary.scenario for summary in self.summaries}) > 1:
+            title = say("scenarios", count=len({summary.scenario for summary in self.summaries}))
+        elif first.description:
+            subject.append(Paragraph(first.description))
+        subject.append(Paragraph(say("configurations", count=len(names), seeds=first.seeds), minor=True))
+        goals = {"sweep": [], "compare": [self._goal], "tune": [self._goal, _LEADERS_LOST]}[self.purpose]
+        figures = side_by_side.table(names, goals, self._marks())
+        blocks: list[Block] = [Paragraph(line, minor=True) for line in self._systems()]
+        if verbose:
+            blocks = [_section(name, summary._answer(verbose)) for summary, name in names.items()]
+        return Answer(
+            title, subject, figures, blocks, self.findings, self._conclusion(), self._steps(), verbose
+        )
+
+    def _systems(self) -> Iterator[str]:
+        """Yield what was simulated: with one protocol, for the best configuration, and otherwise for each."""
+        systems = {summary.protocol: summary for summary in reversed(self.summaries)}
+        systems |= {summary.protocol: summary for summary in reversed(self.best)}
+        if len({summary.scenario for summary in self.summaries}) > 1:
+            return
+        for summary in reversed(systems.values()):
+            if summary.varied:
+                yield say("system-of", name=self.name(summary), system=summary.system)
+            else:
+                yield summary.system
+
+    def _marks(self) -> dict[Summary, str]:
+        if self.purpose == "sweep":
+            return {}
+        marks = {s: say("not-ranked") for s in self.summaries if not self.is_ranked(s)}
+        for group in self._groups:
+            best = [summary for summary in group if summary in self.best]
+            marks |= dict.fromkeys(best, say("tie") if len(best) > 1 else say("best"))
+        return marks
+
+    def _steps(self) -> list[Step]:
+        """Return how to replay, and to explain, the worst run of the worst configuration."""
+        worst = min(self.summaries, key=lambda summary: list(LABELS).index(summary.status))
+        return [] if worst.ok else list(worst._steps())
+
+    def _conclusion(self) -> Conclusion:
+        status = self.status
+        if self.purpose == "sweep" or status == "crashed":
+            names = [self.name(summary) for summary in self.summaries if summary.status == status]
+            return Conclusion(status, LABELS[status], self._verdict_of_sweep(status, names))
+        if self._broken:
+            return Conclusion(
+                status, LABELS[status], say("guarantee-broken", names=[*map(self.name, self._broken)])
             )
-            if "unfenced" in best.values("fencing").values():
-                notes.append(
-                    "Longer faults can still cause stale writes: the store checks no fencing tokens."
-                )
-        routings = {routing for s in summaries for routing in s.values("routing").values() if routing}
-        if len(routings) == 1:  # otherwise the table names the health check of each row
-            notes.append(f"Clients {routings.pop()} (workload.health_check).")
-        return notes + [note for note in summaries[0].notes if note.startswith("No workload")]
+        if self.purpose == "tune":
+            return self._advice(status)
+        label = "RANKED" if status == "pass" else "NOT RANKED"
+        return Conclusion(status, label, " ".join(map(self._ranking, self._groups)))
+
+    def _verdict_of_sweep(self, status: str, names: Sequence[str]) -> str:
+        if status == "pass":
+            has_warnings = any(finding.is_serious for finding in self.findings)
+            return say("sweep-passed-with-warnings" if has_warnings else "passed-many", total=self.runs)
+        if len(names) == len(self.summaries):
+            return say("sweep-all")
+        return say("sweep-some", count=len(names), total=len(self.summaries), names=names)
+
+    def _advice(self, status: str) -> Conclusion:
+        is_any_sound = any(summary.objection is None for summary in self.summaries)
+        if self.best:
+            return Conclusion(status, "RECOMMENDED", self._ranking(self.summaries))
+        if is_any_sound and self._is_identical:
+            text = say("no-difference")
+        elif is_any_sound and self._is_too_few:
+            text = say("too-few-for-advice", count=self._runs, needed=self._needed)
+        else:
+            text = self._ranking(self.summaries)
+        return Conclusion(status, "NO RECOMMENDATION", text)
+
+    def _ranking(self, group: Sequence[Summary]) -> str:
+        """Return whole sentences on which configurations of a group are the best."""
+        best, goal = self._best_of(group), self._goal
+        if not best:
+            key = "none-measured" if any(s.objection is None for s in group) else "none-sound"
+            return say(key, names=[*map(self.name, group)], goal=goal.label)
+        others = [summary for summary in group if summary not in best and self.is_ranked(summary)]
+        equals = [other for other in others if not goal.is_worse(other, best[0])]
+        avoided = [
+            title
+            for other in equals
+            for code, title in _serious(other).items()
+            if code not in _serious(best[0])
+        ]
+        fields = {"name": self.name(best[0]), "goal": goal.label, "value": goal.text(best[0])}
+        if len(best) > 1:
+            sentences = [say("ranked-tie", names=[*map(self.name, best)], **fields)]
+        elif not others:
+            return say("ranked-alone", **fields)
+        elif avoided:
+            sentences = [say("ranked-by-warnings", avoided=avoided[0], **fields)]
+        elif equals:
+            sentences = [say("ranked-by-longest-outage", **fields)]
+        else:
+            sentences = [say("ranked-best", **fields)]
+        if excluded := [self.name(summary) for summary in group if not self.is_ranked(summary)]:
+            sentences.append(say("ranked-without", names=excluded))
+        return " ".join(sentences)
 
     def as_dict(self) -> dict[str, Any]:
         """Return the comparison as JSON values.
 
         Returns:
-            A dict with the attributes of the same names. `configurations` has `Summary.as_dict` of each, with
-            its `objection`. `best` lists the `scenario`, `protocol` and `vary` of the best ones.
+            A dict with the attributes of the same names. `configurations` has `Summary.as_dict` of each, and
+            whether it is `ranked`. `best` lists the `scenario`, `protocol` and `vary` of the best ones.
             `differences` has each configuration's mean paired differences from the first of its group.
+            `text` has what the screen shows.
         """
 
         def key(summary: Summary) -> dict[str, Any]:
@@ -377,13 +361,9 @@ class Comparison:
 
         return {
             "status": self.status,
-            "headline": self.headline,
-            "lines": self.lines,
             "goal": self.goal,
             "best": [*map(key, self.best)],
-            "configurations": [
-                s.as_dict() | {"objection": self.objection(s) or None} for s in self.summaries
-            ],
+            "configurations": [s.as_dict() | {"ranked": self.is_ranked(s)} for s in self.summaries],
             "differences": [
                 key(summary)
                 | {
@@ -393,28 +373,14 @@ class Comparison:
                 for first, *others in self._groups
                 for summary in others
             ],
-            "notes": self.notes,
+            **self._answer().as_dict(),
         }
 
-    def __str__(self) -> str:
-        return "\n\n".join(
-            map("\n".join, [self.lines, aligned(self.table), [self.verdict_line, *self.notes]])
-        )
 
-    def __repr__(self) -> str:
-        return str(self)
-
-    def _repr_html_(self) -> str:
-        return template(Path(__file__).with_name("summary.html")).render(summary=self)
+def _serious(summary: Summary) -> dict[str, str]:
+    """Return the titles of a configuration's serious findings, by code."""
+    return {finding.code: finding.title for finding in summary.findings if finding.is_serious}
 
 
-def _topics(summary: Summary) -> list[str]:
-    return list(dict.fromkeys(topic for finding in summary.findings for topic in finding.topics))
-
-
-def _format(metric: str, value: float) -> str:
-    return format_duration(value * 1e9) if METRICS[metric].unit == "seconds" else format_metric(metric, value)
-
-
-def _and(words: Sequence[str]) -> str:
-    return f"{', '.join(words[:-1])} and {words[-1]}" if len(words) > 1 else words[0]
+def _section(name: str, answer: Answer) -> Section:
+    return Section(name, [*answer.subject[-1:], *answer.figures, *answer.blocks])

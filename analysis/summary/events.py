@@ -1,4 +1,4 @@
-"""The main events of one run in time order: leader changes, outages, exits, split brain, bad writes."""
+"""The main events of one run in time order: faults, leader changes, outages, split brain and bad writes."""
 
 from __future__ import annotations
 
@@ -6,87 +6,143 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from math import inf
 
-from analysis.formatting import format_duration, format_value
+from analysis.answers import Block, Column, Paragraph, Table, say
+from analysis.formatting import format_instant
 from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.outages import Outage
+from analysis.measures.state_history import FaultSpan
+from analysis.measures.timeline import Hindrance
+from analysis.measures.verdict import violation_code
 from protocols.api import SECOND
-from sim.trace.records import MADE_AT, AnomalyDetected, Exited, FaultStarted, Led, Logged, WriteJudged
+from sim.trace.records import AnomalyDetected, Exited, Led, Logged, Violated, WriteJudged
+
+_OUTAGES = {
+    Hindrance.NO_QUORUM: "event-no-quorum",
+    Hindrance.NO_ELECTION: "event-no-election",
+    Hindrance.UNREACHABLE: "event-leader-unreachable",
+    Hindrance.NO_STORE: "event-store-unreachable",
+    Hindrance.STALLED: "event-leader-stalled",
+}
 
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """An event and its effect, such as `n5 crashed` and `n2 elected after 0.24 s`.
+    """An event and its effects, such as `n5 crashed` and `n2 elected after 0.24 s`.
 
     If there is no room for all events, those with the highest `weight` are shown.
     """
 
     at_ns: int
     what: str
-    effect: str
-    weight: float
+    effects: tuple[str, ...] = ()
+    weight: float = 0
+
+
+def events_table(facts: Facts, limit: int | None) -> list[Block]:
+    """Return the table of the events of a run, or of the `limit` most serious ones."""
+    listed = events(facts)
+    if not listed:
+        return []
+    shown = sorted(sorted(listed, key=lambda event: -event.weight)[:limit], key=lambda event: event.at_ns)
+    rows = [
+        [format_instant(event.at_ns, facts.start.time_of_day_ns), event.what, "; ".join(event.effects)]
+        for event in shown
+    ]
+    blocks: list[Block] = [Table([Column(kind="number"), Column(), Column()], rows)]
+    if len(shown) < len(listed):
+        blocks.append(Paragraph(say("events-left-out", shown=len(shown), count=len(listed)), minor=True))
+    return blocks
 
 
 def events(facts: Facts) -> list[Event]:
-    """Return the events of a run."""
-    listed = [_leader_change(change) for change in facts.leader_changes]
-    listed += [_outage(outage) for outage in facts.outages if not outage.leader_change]
-    for record in facts.of(Exited):
-        restart = f"restarted after {format_duration(record.restart_after_ns)}"
-        effect = f"{record.reason}; {restart if record.restart_after_ns >= 0 else 'not restarted'}"
-        listed.append(Event(record.at_ns, f"{record.node} exited", effect, 0))
-    first_led_ns = next((led.at_ns for led in facts.of(Led)), 0)
-    for said in facts.of(Logged):
-        if said.at_ns >= first_led_ns:  # how the first election went is of no interest if it succeeded
-            listed.append(Event(said.at_ns, f"{said.program} on {said.node}", said.message, SECOND))
-    for incident in facts.split_brain:
-        effect = (
-            f"{' and '.join(dict.fromkeys(incident.nodes))} led for {format_duration(incident.duration_ns)}"
-        )
-        listed.append(Event(incident.from_ns, "split brain", effect, inf))
-    for lost in facts.of(AnomalyDetected):
-        if lost.anomaly == "updates_lost" and lost.since_ns >= 0:
-            effect = f"{lost.amount:,} write{'s' * (lost.amount > 1)}, {lost.detail}"
-            listed.append(Event(lost.since_ns, f"{lost.node} began to lose writes", effect, inf))
-    return sorted([*listed, *_stale_writes(facts)], key=lambda event: event.at_ns)
+    """Return the events of a run. What a fault led to at once is an effect of that fault."""
+    outages = [outage for outage in facts.outages if not outage.leader_change]
+    by_fault: dict[int, list[Event]] = {id(span.start): [] for span in facts.faults}
+    listed = []
+    for change in facts.leader_changes:
+        if change.onset and change.onset.at_ns == change.onset.fault.at_ns:
+            by_fault[id(change.onset.fault)].append(_leader_change(change))
+        else:
+            listed.append(_leader_change(change))
+    for outage in outages:
+        if (
+            outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND
+        ):  # else its time would be wrong
+            by_fault[id(outage.fault)].append(_outage(outage))
+        else:
+            listed.append(_outage(outage))
+    faults = [_fault(span, by_fault[id(span.start)], facts) for span in facts.faults]
+    return sorted([*faults, *listed, *_programs(facts), *_harms(facts)], key=lambda event: event.at_ns)
+
+
+def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
+    fault, what = span.start, span.start.event
+    if not (fault.at_once or fault.missed) and fault.at_ns < span.to_ns < facts.duration_ns:
+        what = say("event-lasting", event=what, duration=(span.to_ns - fault.at_ns) / SECOND)
+    if fault.description:
+        what = say("event-described", description=fault.description, event=what)
+    effects = tuple(effect for event in caused for effect in event.effects)
+    # The user's own account of an incident is kept whole, however little a part of it mattered.
+    least = SECOND if fault.description else 0
+    return Event(fault.at_ns, what, effects, max([least, *(event.weight for event in caused)]))
 
 
 def _leader_change(change: LeaderChange) -> Event:
     old, new, onset = change.old.node, change.new, change.onset
     if new is None:
-        effect = "no new leader until the run ended"
+        effects = [say("event-no-successor")]
+    elif onset is None:
+        effects = [say("event-elected-untimed", new=new.node, downtime=change.downtime_ns / SECOND)]
     else:
-        effect = f"{new.node} elected again" if new.node == old else f"{new.node} elected"
-        if onset is not None:
-            effect += f" after {format_duration(new.since_ns - onset.at_ns)}"
-        elif change.downtime_ns:
-            effect += f"; downtime {format_duration(change.downtime_ns)}"
+        key = "event-elected-again" if new.node == old else "event-elected"
+        effects = [say(key, new=new.node, duration=(new.since_ns - onset.at_ns) / SECOND)]
         if change.blocked_ns:
-            effect += f", of which {format_duration(change.blocked_ns)} blocked"
+            effects.append(say("event-blocked", duration=change.blocked_ns / SECOND))
     weight = change.to_ns - change.from_ns if change.recovered else inf
-    if onset is None:
-        return Event(change.from_ns, f"{old} was replaced" if new else f"{old} stepped down", effect, weight)
-    victims = (old,) if old in onset.fault.targets else onset.fault.targets
-    return Event(onset.at_ns, _hit(onset.fault, victims), effect, weight)
+    at_ns = onset.at_ns if onset else change.from_ns
+    return Event(at_ns, say("event-leader-lost", old=old), tuple(effects), weight)
 
 
 def _outage(outage: Outage) -> Event:
-    effect = "no service"
+    duration = outage.duration_ns / SECOND
+    effects = [say("event-outage" if outage.recovered else "event-endless-outage", duration=duration)]
     if outage.unserved < 1:
-        effect += f" to {format_value(outage.unserved, 'fraction')} of the clients"
-    effect += f" for {format_duration(outage.duration_ns)}" if outage.recovered else " until the run ended"
-    what = "outage"
-    if outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:  # else its time would be wrong
-        what = _hit(outage.fault, outage.fault.targets)
-    return Event(outage.from_ns, what, effect, outage.duration_ns if outage.recovered else inf)
+        effects.append(say("event-some-clients", share=outage.unserved))
+    if outage.hindrance and 2 * outage.hindered_ns > outage.downtime_ns:
+        effects.append(say(_OUTAGES[outage.hindrance]))
+    weight = outage.duration_ns if outage.recovered else inf
+    return Event(outage.from_ns, say("event-outage-began"), tuple(effects), weight)
 
 
-def _hit(fault: FaultStarted, victims: tuple[str, ...]) -> str:
-    """Return what a fault did, such as "n1 was paused"."""
-    if len(victims) <= 1:
-        return f"{victims[0] if victims else 'the cluster'} {fault.past}"
-    subject = " ".join(victims) if len(victims) == 2 else f"{len(victims)} nodes"
-    return f"{subject} {fault.past.replace('was ', 'were ').replace(' its ', ' their ')}"
+def _programs(facts: Facts) -> Iterator[Event]:
+    """Yield the exits of processes, and the reasons that hosted programs have logged."""
+    for record in facts.of(Exited):
+        restart = say("event-not-restarted")
+        if record.restart_after_ns >= 0:
+            restart = say("event-restarted", duration=record.restart_after_ns / SECOND)
+        yield Event(record.at_ns, say("event-exited", node=record.node), (record.reason, restart), 1)
+    first_led_ns = next((led.at_ns for led in facts.of(Led)), 0)
+    for said in facts.of(Logged):
+        if said.at_ns >= first_led_ns:  # how the first election went is of no interest if it succeeded
+            what = say("event-logged", program=said.program, node=said.node)
+            yield Event(said.at_ns, what, (said.message,), SECOND)
+
+
+def _harms(facts: Facts) -> Iterator[Event]:
+    for incident in facts.split_brain:
+        nodes, duration = list(dict.fromkeys(incident.nodes)), incident.duration_ns / SECOND
+        effect = say("event-led-together", nodes=nodes, duration=duration)
+        yield Event(incident.from_ns, say("event-split-brain"), (effect,), inf)
+    for lost in facts.of(AnomalyDetected):
+        if lost.anomaly == "updates_lost" and lost.since_ns >= 0:
+            effect = say("event-lost-writes", count=lost.amount, detail=lost.detail)
+            yield Event(lost.since_ns, say("event-losing-writes", node=lost.node), (effect,), inf)
+    for violation in {each.property: each for each in reversed(facts.of(Violated))}.values():
+        code = violation_code(violation.property, bool(violation.broken_assumption))
+        if code in ("invariant-violated", "assumption-broken", "liveness-violated"):
+            yield Event(violation.at_ns, say("event-violated", property=violation.property), (), inf)
+    yield from _stale_writes(facts)
 
 
 def _stale_writes(facts: Facts) -> Iterator[Event]:
@@ -94,9 +150,9 @@ def _stale_writes(facts: Facts) -> Iterator[Event]:
     by_leader: dict[tuple[str, int], list[WriteJudged]] = {}
     for write in facts.stale_writes:
         by_leader.setdefault((write.node, write.term), []).append(write)
-    details = {(record.node, record.term): record.detail for record in reversed(facts.of(AnomalyDetected))}
+    places = {(record.node, record.term): record.made_at for record in reversed(facts.of(AnomalyDetected))}
     for (node, term), writes in by_leader.items():
-        _, made_at, line = details.get((node, term), "").partition(MADE_AT)
-        effect = f"{len(writes):,} stale write{'s' * (len(writes) > 1)}"
-        effect += made_at + line.rpartition(", for ")[2].partition(" in ")[0]
-        yield Event(writes[0].at_ns, f"{node} wrote late", effect, inf)
+        effects = [say("event-stale-writes", count=len(writes))]
+        if place := places.get((node, term)):
+            effects.append(say("event-made-at", place=place))
+        yield Event(writes[0].at_ns, say("event-wrote-late", node=node), tuple(effects), inf)

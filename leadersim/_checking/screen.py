@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Literal, NamedTuple
 
 import analysis
+from analysis.answers.html import template
 from analysis.formatting import format_duration
-from analysis.summary.templates import template
 from leadersim._checking import battery
 from leadersim._checking.assessment import Assessment, trade_off
 from leadersim._checking.battery import FAILOVER_RUNS, LIMIT_RUNS, PROBES, Kind, Probe
@@ -364,7 +364,7 @@ def markdown(assessments: Sequence[Assessment], problems: Sequence[str]) -> str:
 
 def html(assessments: Sequence[Assessment], problems: Sequence[str], is_page: bool) -> str:
     """Return the screens and the problems as a page, or as a fragment for a notebook."""
-    sheets = ("summary/lanes/lanes.css", "report/report.css") if is_page else ()
+    sheets = ("answers/lanes/lanes.css", "answers/page.css") if is_page else ()
     style = "".join(Path(analysis.__file__).parent.joinpath(sheet).read_text("utf-8") for sheet in sheets)
     return template(Path(__file__).with_name("screen.html")).render(
         blocks=_all_blocks(assessments, problems), style=style

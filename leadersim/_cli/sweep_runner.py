@@ -12,9 +12,8 @@ from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.summary import Summary
 from analysis.sweep import summarise
 from leadersim._cli.options import Request, is_several, say_skipped
-from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, say, warn, worst
+from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, warn, worst
 from leadersim._cli.output.progress import Progress
-from leadersim._cli.output.sweep_summary import screen
 from leadersim._sweeps import SweepPlan, plan, run_sweep
 from leadersim._sweeps.grid import Configuration, Refused, settings, split_vary
 from leadersim._sweeps.store import Rows
@@ -37,7 +36,7 @@ def measure(
     if request.as_json:
         sys.stdout.write(json_of(_as_dict(sweep, summary, refused)))
     elif summary is not None and not request.quiet:
-        sys.stdout.write(screen(summary, sweep.plan, request.verbose, bool(sweep.stopped)))
+        sys.stdout.write(rendered(summary._answer(request.verbose)))
         sys.stdout.writelines(f"Refused: {', '.join(settings(v))}: {why}\n" for _, v, why in refused or ())
     sys.stdout.flush()
     _print_follow_up(finished, sweep, purpose)
@@ -58,7 +57,6 @@ def _as_dict(
         "stopped": sweep.stopped or None,
         "out": None if sweep.out is None else str(sweep.out),
         **(listed.as_dict() if listed else {"configurations": []}),
-        **({"headline": summary.headline, "lines": summary.lines} if summary else {}),
         "refused": [{"protocol": name, "vary": varied, "reason": why} for name, varied, why in refused or ()],
     }
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from analysis.summary.lanes.messages import messages
+from analysis.answers.lanes.messages import messages
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.engine.clock import STOPPED_PPB

@@ -19,9 +19,9 @@ from urllib.parse import parse_qs, urldefrag
 
 import yaml
 
+from analysis.answers.lanes import drawing
 from analysis.formatting import format_duration, format_value
 from analysis.result import Result
-from analysis.summary.lanes import drawing
 from analysis.summary.summary import Summary
 from leadersim._loading import load
 from leadersim._play.close_up import close_up

@@ -61,7 +61,6 @@ def run(
         **vars(simulate(resolved, run_seed, trace, progress=progress)),
         preconditions=resolved.preconditions,
         expect=resolved.expect,
-        description=resolved.description,
         replay=replay_command.command(source, run_seed, flags),
         scenario=resolved,
         excerpt=partial(simulation.excerpt, resolved, run_seed),

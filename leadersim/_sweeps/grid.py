@@ -66,7 +66,9 @@ class Configuration:
 
     def summary(self) -> Summary:
         """Return an empty summary, to which the rows of this configuration can be added."""
-        return Summary(self.scenario, self.protocol, self.varied, self.load().expect, self.replay)
+        scenario = self.load()
+        words = {"title": scenario.title, "description": scenario.description}
+        return Summary(self.scenario, self.protocol, self.varied, scenario.expect, self.replay, **words)
 
     def described(self) -> dict[str, Any]:
         """Return what `analysis.sweep` needs to rebuild the summary and to repeat a run, as JSON values."""

@@ -20,6 +20,7 @@ from leadersim._sweeps.user_code import UserCode
 from leadersim._sweeps.worker import ALL_METRICS, CODE, Done, Work, run_chunk
 from sim.errors import UserError
 from sim.schema.trust import Trusted
+from sim.trace.expectation import split_percentile
 
 PROBE_S = 0.25
 """The CPU seconds for which the first seeds run in this process, to measure the cost of a run."""
@@ -81,7 +82,7 @@ class SweepPlan:
 
     def check_tunable(self, goal: str) -> None:
         """Raise UserError for a goal that should be high, or for several scenarios."""
-        if goal == "availability":
+        if split_percentile(goal)[0] == "availability":
             raise UserError("the lowest availability is the worst; to maximise it, minimise downtime")
         if len(self.arguments["scenarios"]) > 1:
             raise UserError(f"expected one scenario to tune, found {len(self.arguments['scenarios'])}")
@@ -89,7 +90,7 @@ class SweepPlan:
     def metrics(self, goal: str) -> list[str]:
         """Return the metrics that the summaries need, including `goal` and those in `expect:`."""
         expected = (c.metric for configuration in self.configurations for c in configuration.load().expect)
-        return list(dict.fromkeys((*SUMMARY_METRICS, goal, *expected)))
+        return list(dict.fromkeys((*SUMMARY_METRICS, split_percentile(goal)[0], *expected)))
 
     def store(self, folder: Path, resume: bool, purpose: Purpose = "sweep", goal: str = "downtime") -> Store:
         """Open and lock the output directory of this sweep."""

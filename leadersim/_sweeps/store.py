@@ -46,7 +46,8 @@ COLUMNS: dict[str, Columns] = {
 
 def crashed(seed: int, error: str, verdict: str = CRASHED) -> Rows:
     """Return the rows of a run that ended with an exception. Pass "fail" if leadersim is not at fault."""
-    return {"runs": [{"seed": seed, **dict.fromkeys(OUTCOME, ""), "verdict": verdict, "error": error}]}
+    texts = {name: "" for name, kind in OUTCOME.items() if kind == "text"}
+    return {"runs": [{"seed": seed, **texts, "acts_alone": False, "verdict": verdict, "error": error}]}
 
 
 def schema(table: str, paths: Iterable[str]) -> pa.Schema:

@@ -20,7 +20,7 @@ import sim
 from analysis.measures.columns import rows_of
 from analysis.measures.metrics import METRICS, Metrics
 from analysis.measures.verdict import judge
-from analysis.summary import summary
+from analysis.summary import runs
 from leadersim._runner.single import simulate
 from leadersim._runner.user_traceback import user_traceback
 from leadersim._sweeps.store import TABLES, Rows, crashed
@@ -126,7 +126,7 @@ def _rows(scenario: Scenario, seed: int, names: Collection[str], tables: bool) -
     measured = Metrics(result)
     verdict = judge(result, scenario.preconditions, scenario.expect, measured, among_many=True)
     metrics = [name for name in names if name != "digest"]
-    return rows_of(measured, verdict, metrics, TABLES[:-1] if tables else summary.TABLES)
+    return rows_of(measured, verdict, metrics, TABLES[:-1] if tables else runs.TABLES)
 
 
 # The code version -----------------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-// The data that Python computes for a run (`drawing` in analysis/summary/lanes). Times are in µs.
+// The data that Python computes for a run (`drawing` in analysis/answers/lanes). Times are in µs.
 // A lane is an index in `nodes`. A leadership (a node and its term) is an index in `leaderships`, or -1 for none.
 
 export type Role = 'leads' | 'follows' | 'campaigns' | 'serves' | 'none';

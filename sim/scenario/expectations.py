@@ -132,7 +132,7 @@ SAFETY = "safety"
 
 _NOT_GUARANTEED = (
     "stale_writes", "lost_writes", "detail.violations.stale_write", "split_brain_incidents",
-    "not_recovered", "recovery_timeouts", "detail.missed_faults",
+    "not_recovered", "recovery_timeouts", "detail.missed_faults", "detail.violations.assumptions_broken",
 )  # fmt: skip
 SAFETY_CONDITIONS = dict.fromkeys(_NOT_GUARANTEED, ">= 0")
 """Allows all that fails a run without violating a guarantee, such as stale writes to an unfenced store."""

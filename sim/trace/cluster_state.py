@@ -101,6 +101,12 @@ class State:
             return any(candidates)
         return any(self._has_quorum_among(working, node) for node in candidates)
 
+    def lacks_quorum(self) -> bool:
+        """Return whether contenders run, and only the want of a majority keeps them from being elected."""
+        is_ensemble = len(self.servers) > 1 and self.quorum != "none" and not self.start.standby_servers
+        has_candidate = any(map(self._takes_part, self.contenders))
+        return is_ensemble and has_candidate and not self.obstacle() and not self.can_elect()
+
     def _takes_part(self, node: str) -> bool:
         """Return whether the node runs, and so do all its programs."""
         return node in self.running and not any(node in targets for _, targets in self._daemon_faults)

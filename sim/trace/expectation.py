@@ -66,3 +66,17 @@ class Condition:
     def allows_any(self) -> bool:
         """Whether every value satisfies the condition, given that no metric is negative."""
         return self.operator == ">=" and self.value <= 0
+
+
+def split_percentile(name: str) -> tuple[str, str]:
+    """Return the metric and the percentile in a name. The percentile is "" if the name has none.
+
+    The names of details may themselves end in `.p99` or `.max`, so only headline metrics take one.
+
+    >>> split_percentile("failover_time.p99"), split_percentile("detail.latency.p99")
+    (('failover_time', 'p99'), ('detail.latency.p99', ''))
+    """
+    metric, _, suffix = name.rpartition(".")
+    if suffix in PERCENTILES and metric and not name.startswith(DETAIL):
+        return metric, suffix
+    return name, ""

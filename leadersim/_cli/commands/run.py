@@ -14,6 +14,8 @@ import click
 from click.core import ParameterSource
 
 import leadersim
+from analysis import answers
+from analysis.answers import Step
 from analysis.measures.metrics import format_metric
 from leadersim import _replay_command as replay
 from leadersim._cli.options import Request, need_paths, request_options, say_skipped
@@ -24,6 +26,7 @@ from leadersim._cli.output.console import (
     discard,
     json_of,
     read_percentage,
+    rendered,
     say,
     warn,
     worst,
@@ -312,6 +315,7 @@ class Runs:
         text, status, ended = "", "crashed", False
         try:
             result = leadersim.run(job.scenario, seed=job.seed, trace=self.trace)
+            result.replay = job.replay
             text, status, ended = self.show(result, job), result.verdict.status, True
         except UserError:
             raise
@@ -326,7 +330,6 @@ class Runs:
         progress.advance(failed=status != "pass")
         try:
             if job.folder is not None and ended:
-                result.replay = job.replay
                 result.write(job.folder)
                 self.saved += 1
         finally:  # print the result even if the disk is full
@@ -370,9 +373,10 @@ def _as_json(result: leadersim.Result, job: Job) -> str:
 
 def _as_report(verbose: bool) -> Formatter:
     def show(result: leadersim.Result, job: Job) -> str:
-        from leadersim._cli.output.run_summary import report  # imported late: rich takes 0.1 s
-
-        return report(result, current_look(), job.replay, verbose)
+        answer = result._answer(verbose)
+        if result.verdict.status == "pass":
+            answer = replace(answer, steps=[*answer.steps, Step("next", answers.say("more-seeds"))])
+        return rendered(answer)
 
     return show
 

@@ -11,16 +11,19 @@ import shutil
 import sys
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import chdir
-from dataclasses import dataclass
 from difflib import get_close_matches
 from enum import IntEnum
 from functools import partial
 from importlib.machinery import PathFinder
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any, TextIO
+from typing import TYPE_CHECKING, Any, TextIO
 
 import click
+
+if TYPE_CHECKING:
+    from analysis.answers import Answer
+    from analysis.answers.terminal import Look
 
 
 class Exit(IntEnum):
@@ -37,6 +40,7 @@ class Exit(IntEnum):
 
 OF_VERDICT = {
     "pass": Exit.PASS,
+    "unsafe_as_expected": Exit.PASS,
     "fail": Exit.FAIL,
     "inconclusive": Exit.INCONCLUSIVE,
     "crashed": Exit.OUR_BUG,
@@ -117,10 +121,11 @@ def import_matplotlib() -> None:
 
 
 def known_metric(name: str) -> str:
-    """Return `name` if it is a metric; otherwise raise a usage error with a suggestion."""
+    """Return `name` if it is a metric or a percentile of one; otherwise raise a usage error with a suggestion."""
     from analysis.measures.metrics import METRICS
+    from sim.trace.expectation import split_percentile
 
-    if name not in METRICS:
+    if split_percentile(name)[0] not in METRICS:
         near = get_close_matches(name, METRICS, 1)
         hint = f"did you mean {near[0]}?" if near else "see leadersim show metrics"
         raise click.BadParameter(f"unknown metric {name!r}; {hint}")
@@ -215,28 +220,13 @@ def json_of(value: object, indent: int | None = 2) -> str:
 # Terminal capabilities ------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
-class Look:
-    """The capabilities of an output stream.
-
-    Attributes:
-        color: Whether to use ANSI colours.
-        width: The width in columns.
-        unicode: Whether the encoding has characters beyond ASCII.
-        watched: Whether the stream is a terminal.
-    """
-
-    color: bool = False
-    width: int = 80
-    unicode: bool = True
-    watched: bool = False
-
-
 def look(stream: TextIO, wanted: bool | None, environment: Mapping[str, str]) -> Look:
     """Return the capabilities of `stream`. A pipe or file has 80 columns and, by default, no colour.
 
     `wanted` forces colour on or off. With None, the environment and the stream decide.
     """
+    from analysis.answers.terminal import Look  # imported late, so that --help starts quickly
+
     watched = stream.isatty()
     width = shutil.get_terminal_size((80, 24)).columns if watched else 80
     unicode = (stream.encoding or "").lower().startswith("utf")
@@ -262,6 +252,13 @@ def current_look() -> Look:
     return look(sys.stdout, context.color if context else None, os.environ)
 
 
+def rendered(answer: Answer) -> str:
+    """Return an answer as text for stdout."""
+    from analysis.answers.terminal import render
+
+    return render(answer, current_look())
+
+
 def color_option(command: Callable[..., Any]) -> Callable[..., Any]:
     """Add `--color`, which is accepted before and after the name of the command."""
     return click.option(
@@ -273,21 +270,3 @@ def color_option(command: Callable[..., Any]) -> Callable[..., Any]:
 def _set_color(context: click.Context, _: click.Parameter, value: str | None) -> None:
     if value is not None:
         context.color = {"auto": None, "always": True, "never": False}[value]
-
-
-def drawn(parts: Iterable[object], look: Look, width: int = 10_000) -> str:
-    """Render rich texts and tables to a string without trailing spaces.
-
-    By default nothing is wrapped, so that numbers and commands stay on one line.
-    """
-    from rich.console import Console  # imported late: it takes 0.1 s
-
-    buffer = io.StringIO()
-    console = Console(
-        file=buffer, width=width, force_terminal=look.color, no_color=not look.color,
-        color_system="standard" if look.color else None,
-        legacy_windows=False, highlight=False, markup=False, emoji=False,
-    )  # fmt: skip
-    for part in parts:
-        console.print(part)
-    return "".join(f"{line.rstrip()}\n" for line in buffer.getvalue().splitlines())

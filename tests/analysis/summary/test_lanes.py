@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 
 from analysis.examples import split_brain, three_elections
-from analysis.summary.lanes import drawing, parts, strikes
-from analysis.summary.lanes.messages import HIDDEN, LABELS, messages
+from analysis.answers.lanes import drawing, parts, strikes
+from analysis.answers.lanes.messages import HIDDEN, LABELS, messages
 from protocols.api import MS
 from sim.trace.records import Message, Saved, Synced, TimerFired
 from tests.support.paths import ROOT

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from analysis.measures.state_history import STATES as NAMES
-from leadersim._cli.output.lanes import STATES, Scale, lanes, violations
+from analysis.answers.lanes.text import STATES, Scale, lanes, violations
 from sim.trace.records import (
     Campaigned,
     Crashed,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from leadersim._cli.output.lanes import Scale, fault_keys, fault_rows, sides, spans, time_axis
+from analysis.answers.lanes.text import Scale, fault_keys, fault_rows, sides, spans, time_axis
 from sim.trace.records import FaultEnded, FaultStarted, Record
 from tests.support.cli_fakes import S
 

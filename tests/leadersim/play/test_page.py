@@ -15,9 +15,9 @@ from tests.support.paths import ROOT
 PAGE = ROOT / "page"
 BUNDLES = {
     # The most bytes of each.
-    "analysis/summary/lanes/lanes.js": 35_000,
+    "analysis/answers/lanes/lanes.js": 35_000,
     "leadersim/_play/play.js": 60_000,
-    "analysis/summary/lanes/lanes.css": 8_000,
+    "analysis/answers/lanes/lanes.css": 8_000,
     "leadersim/_play/play.css": 12_000,
 }
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from analysis.summary.lanes import NOBODY, parts
+from analysis.answers.lanes import NOBODY, parts
 from leadersim._loading import from_dict
 from leadersim.errors import UserError
 from protocols.api import SECOND

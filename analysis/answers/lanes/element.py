@@ -9,10 +9,10 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from analysis.answers.lanes.data import NOBODY, STALE, drawing
+from analysis.answers.lanes.messages import HIDDEN, messages
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import nodes_of, started
-from analysis.summary.lanes.data import NOBODY, STALE, drawing
-from analysis.summary.lanes.messages import HIDDEN, messages
 from sim.trace.records import Message, Record, Violated
 from sim.trace.run_data import Run
 
@@ -24,7 +24,9 @@ MAX_EXCERPTS = 20
 MESSAGES_BEFORE_VIOLATION = 30
 
 
-def element(metrics: Metrics, close_up: Sequence[Any], every_excerpt: bool = False) -> str:
+def element(
+    metrics: Metrics, close_up: Sequence[Any], every_excerpt: bool = False, folded: bool = False
+) -> str:
     """Return the element as HTML. The page must include `asset("lanes.css")` and `asset("lanes.js")` once.
 
     Args:
@@ -33,6 +35,7 @@ def element(metrics: Metrics, close_up: Sequence[Any], every_excerpt: bool = Fal
             violation has an excerpt of its own.
         every_excerpt: Also include the messages of the other elections, and those that precede the first
             violation of each invariant. This needs a full trace.
+        folded: Show no excerpt until the reader asks for one.
     """
     data, run = drawing(metrics), metrics.facts.run
     excerpts = data["excerpts"]
@@ -49,7 +52,7 @@ def element(metrics: Metrics, close_up: Sequence[Any], every_excerpt: bool = Fal
         for excerpt in violations[:MAX_EXCERPTS]:
             messages_by_index[len(excerpts)] = messages(_between(run, excerpt[2], excerpt[3]), nodes)
             excerpts.append(excerpt)
-    data |= {"messages": sorted(messages_by_index.items()), "initial": initial}
+    data |= {"messages": sorted(messages_by_index.items()), "initial": None if folded else initial}
     text = json.dumps(data, separators=(",", ":"), default=str).replace("<", "\\u003c")
     return f'<leader-lanes><script type="application/json">{text}</script></leader-lanes>'
 

@@ -1,17 +1,15 @@
-"""The timeline of one run as text: a lane per node, with the faults and a time axis above.
-
-These functions only compute; `run_summary` prints the result.
-"""
+"""The timeline of one run as text: a lane per node, with the faults and a time axis above."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import count
+from itertools import count, groupby
 
-from analysis.formatting import format_duration
-from analysis.measures.state_history import end_ns, nodes_of
-from analysis.summary.lanes import NOBODY, Part, parts
+from analysis.answers.lanes import NOBODY, Part, parts, roles
+from analysis.formatting import format_duration, format_time_of_day
+from analysis.measures.state_history import end_ns, nodes_of, started
+from protocols.api import SECOND
 from sim.trace.records import FaultEnded, FaultStarted, LinksCut, Record, Violated
 
 
@@ -68,11 +66,12 @@ class Scale:
 
     end_ns: int
     columns: int
+    time_of_day_ns: int | None = None  # of the start of the run
 
     @classmethod
     def of(cls, records: Sequence[Record], columns: int) -> Scale:
         """Return the scale that covers a whole run, up to the time at which it actually ended."""
-        return cls(end_ns(records), columns)
+        return cls(end_ns(records), columns, started(records).time_of_day_ns)
 
     def column(self, at_ns: int) -> int:
         """Return the column of a time. The end of the run falls into the last column."""
@@ -207,17 +206,35 @@ def _key(occurrences: list[Span]) -> str:
 # Time -----------------------------------------------------------------------------------------------
 
 
+_CLOCK_STEPS_S = (1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600)
+
+
 def time_axis(scale: Scale) -> str:
     """Return the time axis: labelled ticks at round times."""
-    steps = (factor * 10**power for power in count() for factor in (1, 2, 5))
-    step = next(step for step in steps if _labels_fit(step, scale))
+    step = next(step for step in _steps(scale) if _labels_fit(step, scale))
     ruler = [" "] * scale.columns
     for at_ns in range(0, scale.end_ns + 1, step):
-        label = "|" + format_duration(at_ns, compact=True)
+        label = _label(at_ns, scale)
         start = scale.column(at_ns)
         if start + len(label) <= scale.columns:
             ruler[start : start + len(label)] = label
     return "".join(ruler).rstrip()
+
+
+def _steps(scale: Scale) -> Iterator[int]:
+    """Yield the round distances between ticks, in ascending order."""
+    unit_ns = 1
+    if scale.time_of_day_ns is not None:
+        yield from (seconds * SECOND for seconds in _CLOCK_STEPS_S)
+        unit_ns = 3600 * SECOND
+    for power in count():
+        yield from (factor * 10**power * unit_ns for factor in (1, 2, 5))
+
+
+def _label(at_ns: int, scale: Scale) -> str:
+    if scale.time_of_day_ns is None:
+        return "|" + format_duration(at_ns, compact=True)
+    return "|" + format_time_of_day(scale.time_of_day_ns + at_ns, decimals=0)
 
 
 def _labels_fit(step: int, scale: Scale) -> bool:
@@ -225,5 +242,54 @@ def _labels_fit(step: int, scale: Scale) -> bool:
     ticks = scale.end_ns // step
     if ticks > scale.columns:
         return False
-    widest = max(len(format_duration(tick * step, compact=True)) for tick in range(ticks + 1)) + len("| ")
+    widest = max(len(_label(tick * step, scale)) for tick in range(ticks + 1)) + 1
     return step * scale.columns >= widest * scale.end_ns
+
+
+# The whole picture ----------------------------------------------------------------------------------
+
+LANES_MAX = 40
+COLUMNS_MIN, COLUMNS_MAX = 20, 400
+Line = list[tuple[str, str]]
+"""The stretches of a line of text, each with its rich style."""
+
+
+def picture(records: Sequence[Record], width: int, unicode: bool, with_faults: bool) -> Iterator[Line]:
+    """Yield the lines of the lanes, their time axis and their legend, within `width` columns."""
+    names = [*nodes_of(records), "faults"] if with_faults else nodes_of(records)
+    margin = max(map(len, names)) + 2
+    scale = Scale.of(records, min(COLUMNS_MAX, max(COLUMNS_MIN, width - margin - 1)))
+    faults = spans(records) if with_faults else []
+    for number, row in enumerate(fault_rows(faults, scale, "─" if unicode else "-")):
+        yield [(("" if number else "faults").ljust(margin), ""), (row, "yellow")]
+    yield [(" " * margin + time_axis(scale), "dim")]
+    symbols = {state: state.symbol if unicode else state.plain for state in STATES}
+    by_node = lanes(records, scale)
+    for node, lane in list(by_node.items())[:LANES_MAX]:
+        stretches = [(symbols[cell.state] * len(list(cells)), cell.style) for cell, cells in groupby(lane)]
+        yield [(node.ljust(margin), ""), *stretches]
+    if len(by_node) > LANES_MAX:
+        yield [(f"and {len(by_node) - LANES_MAX} more nodes", "")]
+    states = {cell.state for lane in by_node.values() for cell in lane}
+    keys = [f"{symbols[state]} {state.name}" for state in STATES[:-1] if state in states]
+    if broken := violations(records, scale):
+        marks = "".join("!" if column in broken else " " for column in range(scale.columns))
+        yield [(" " * margin, ""), (marks, "bold red")]
+        keys.append("! invariant violated")
+    yield from _legend(keys, width)
+    if len(named := roles(records)) > 1:
+        yield from _legend(named, width)
+    for key in fault_keys(faults):
+        yield [(key, "")]
+
+
+def _legend(entries: Sequence[str], width: int) -> Iterator[Line]:
+    """Yield the entries side by side, in as few lines as keep each of them whole."""
+    lines = list(entries[:1])
+    for entry in entries[1:]:
+        joined = f"{lines[-1]}   {entry}"
+        if len(joined) <= width:
+            lines[-1] = joined
+        else:
+            lines.append(entry)
+    return ([(line, "dim")] for line in lines)

@@ -1,0 +1,31 @@
+"""Answers: what a command says, as values, and the one renderer that puts them on a screen or a page.
+
+A result object, such as a `Summary`, builds an `Answer` from blocks, findings and a conclusion. Its sentences
+come from `catalogue.yaml`. `terminal`, `markdown` and `html` render it, and `Answer.as_dict` gives its JSON.
+Nothing reads the text back: decisions use `Finding.code`, `Finding.severity` and `Finding.fields`.
+"""
+
+from analysis.answers.blocks import Block, Code, Column, Lanes, Paragraph, Plot, Section, Table
+from analysis.answers.catalogue import Severity, say
+from analysis.answers.displayed import Displayed
+from analysis.answers.finding import Finding
+from analysis.answers.model import LABELS, Answer, Conclusion, Step
+
+__all__ = [
+    "LABELS",
+    "Answer",
+    "Block",
+    "Code",
+    "Column",
+    "Conclusion",
+    "Displayed",
+    "Finding",
+    "Lanes",
+    "Paragraph",
+    "Plot",
+    "Section",
+    "Severity",
+    "Step",
+    "Table",
+    "say",
+]

@@ -1,0 +1,90 @@
+"""The parts of an `Answer`. They hold plain text, which each renderer escapes, wraps and aligns."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from analysis.measures.metrics import Metrics
+
+
+@dataclass(frozen=True, slots=True)
+class Paragraph:
+    """Whole sentences. A `minor` paragraph is printed faintly."""
+
+    text: str
+    minor: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Code:
+    """Lines whose breaks and indentation matter, such as a traceback or YAML."""
+
+    text: str
+
+
+@dataclass(frozen=True, slots=True)
+class Column:
+    """A column of a `Table`.
+
+    Attributes:
+        title: Its heading. A line break in it shows where a terminal should break it.
+        kind: "text" is aligned left and may be wrapped, "number" is aligned right, and "bars" is a histogram
+            in block characters, which a narrow terminal leaves out.
+    """
+
+    title: str = ""
+    kind: Literal["text", "number", "bars"] = "text"
+
+
+@dataclass(frozen=True, slots=True)
+class Table:
+    """Rows with a cell for each column. It has a header if any column has a title.
+
+    The first column names the row, and spaces at the start of its cell indent it. A terminal that is too
+    narrow shows the other columns in several tables, each with the first.
+    """
+
+    columns: Sequence[Column]
+    rows: Sequence[Sequence[str]]
+
+    @property
+    def has_header(self) -> bool:
+        """Whether any column has a title."""
+        return any(column.title for column in self.columns)
+
+
+@dataclass(frozen=True, slots=True)
+class Lanes:
+    """Who led when in one run. It is left out of Markdown and JSON, and of a pipe unless `with_faults`.
+
+    Attributes:
+        metrics: The metrics of the run.
+        close_up: The messages that a page can show, as in `Result.close_up`.
+        with_faults: Whether a terminal also shows a row and a legend for the faults.
+    """
+
+    metrics: Metrics
+    close_up: Sequence[Any] = ()
+    with_faults: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Plot:
+    """A figure as SVG. Only HTML shows it."""
+
+    title: str
+    svg: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class Section:
+    """Blocks under a heading. A page shows a `folded` section only when the reader opens it."""
+
+    title: str
+    blocks: Sequence[Block]
+    folded: bool = False
+
+
+Block = Paragraph | Code | Table | Lanes | Plot | Section

@@ -1,0 +1,121 @@
+"""The sentences of `catalogue.yaml`, and how values fill their slots."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+from functools import cache
+from pathlib import Path
+from string import Formatter
+from typing import Any
+
+import yaml
+
+from analysis.formatting import format_duration, format_value
+from protocols.api import SECOND
+
+
+class Severity(StrEnum):
+    """How much a finding matters, from the most to the least."""
+
+    UNSAFE = "unsafe"  # an invariant was violated, a write was stale or lost, or split brain was not fenced
+    ERROR = "error"  # the cluster did not recover, a program failed, or an expectation does not hold
+    INCONCLUSIVE = "inconclusive"  # the runs did not test what they were meant to
+    WARNING = "warning"  # harm that does not decide the verdict
+    NOTE = "note"  # what a reader needs in order to use the figures
+    DETAIL = "detail"  # shown only with --verbose
+
+    @property
+    def rank(self) -> int:
+        """The position in the order above, from 0."""
+        return list(Severity).index(self)
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    """What the catalogue says about one code of findings.
+
+    Attributes:
+        severity: How much such a finding matters.
+        title: Its subject in a few words, such as "stale writes".
+        one: The template for one run, and for findings that are not counted in runs.
+        many: The template for many runs, or "" if `one` serves.
+        about: A paragraph on what it means and what to do about it.
+    """
+
+    severity: Severity
+    title: str
+    one: str
+    many: str
+    about: str
+
+
+@dataclass(frozen=True, slots=True)
+class Catalogue:
+    """The entries of the findings by code, and the templates of all other text by key."""
+
+    findings: dict[str, Entry]
+    phrases: dict[str, str]
+
+
+@cache
+def catalogue() -> Catalogue:
+    """Return the contents of `catalogue.yaml`."""
+    text = Path(__file__).with_suffix(".yaml").read_text("utf-8")
+    loaded = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))  # noqa: S506
+    findings = {
+        code: Entry(
+            Severity(entry["severity"]), entry["title"], entry["one"], entry.get("many", ""), entry["about"]
+        )
+        for code, entry in loaded["findings"].items()
+    }
+    return Catalogue(findings, loaded["phrases"])
+
+
+def say(key: str, /, **fields: Any) -> str:
+    """Return a phrase of the catalogue with its slots filled.
+
+    >>> say("downtime", downtime=0.38, period=9.8, availability=0.9612)
+    '0.38 s of 9.8 s (availability 96.12%)'
+    """
+    return fill(catalogue().phrases[key], fields)
+
+
+def fill(template: str, fields: Mapping[str, Any]) -> str:
+    """Fill the slots of a template. The head of `catalogue.yaml` lists their formats.
+
+    >>> fill("{nodes:and} made {count:write|writes}.", {"nodes": ["n1", "n2", "n3"], "count": 1200})
+    'n1, n2 and n3 made 1,200 writes.'
+    """
+    return _Slots().vformat(template, (), fields)
+
+
+class _Slots(Formatter):
+    def format_field(self, value: Any, format_spec: str) -> str:
+        """Format a value as `str.format` does, with the further formats of the catalogue."""
+        if "|" in format_spec:
+            singular, plural = format_spec.split("|")
+            return f"{value:,} {singular if value == 1 else plural}"
+        match format_spec:
+            case "seconds":
+                return format_duration(value * SECOND)
+            case "percent":
+                return format_value(value, "fraction")
+            case "share":
+                return format_value(_rounded_share(value), "fraction")
+            case "and" | "or":
+                return _listed(value, format_spec)
+        return format(value, format_spec)
+
+
+def _rounded_share(fraction: float) -> float:
+    """Round to two significant digits, unless that would turn a part into the whole."""
+    rounded = float(f"{fraction:.2g}")
+    return fraction if rounded == 1 else rounded
+
+
+def _listed(items: Sequence[str], conjunction: str) -> str:
+    if len(items) < 2:
+        return "".join(items)
+    return f"{', '.join(items[:-1])} {conjunction} {items[-1]}"

@@ -1,0 +1,703 @@
+# Every sentence that leadersim says about a result. No code reads this text, so any of it can be reworded.
+#
+# A slot is a field in braces, with an optional format:
+#
+#   {duration:seconds}      0.24 s, from seconds
+#   {availability:percent}  99.98%, from a fraction
+#   {share:share}           72%, from a fraction, with two significant digits
+#   {count:write|writes}    1 write, 1,200 writes
+#   {nodes:and}             n1, n2 and n3, from a list; likewise {nodes:or}
+#   {runs:,}                1,200, and any other format of Python
+#
+# Words that a user has chosen, such as the name of a fault, go into a cell of a table or behind a colon.
+
+# A finding has a stable code, and:
+#
+#   severity  unsafe, error, inconclusive, warning, note, or detail (shown only with --verbose)
+#   title     its subject in a few words
+#   one       its sentences for one run
+#   many      its sentences for many runs, of which {runs} out of {total} have it; without them, `one` serves
+#   about     a paragraph for `leadersim show CODE` and the reference
+findings:
+
+  # Unsafe: the run fails, unless the scenario expects this ----------------------------------------------
+
+  invariant-violated:
+    severity: unsafe
+    title: violated invariants
+    one: "The invariant {property} was violated: {evidence}."
+    many: "The invariant {property} was violated in {runs:,} of {total:,} runs. For example: {evidence}."
+    about: >-
+      A property that the protocol must guarantee did not hold, although the run stayed within the protocol's
+      assumptions. This is a bug in the protocol or the recipe, or the effect of a setting that gives the
+      guarantee up. `leadersim show properties` describes each invariant.
+  assumption-broken:
+    severity: unsafe
+    title: invariants violated beyond the protocol's assumptions
+    one: >-
+      The invariant {property} was violated: {evidence}. The faults had broken an assumption of the protocol:
+      {assumption}.
+    many: >-
+      The invariant {property} was violated in {runs:,} of {total:,} runs. For example: {evidence}. The faults
+      had broken an assumption of the protocol: {assumption}.
+    about: >-
+      An invariant did not hold after a fault that the protocol does not claim to tolerate, such as too much
+      clock drift or a disk that loses its contents. That is no bug in the protocol, but the harm is as real.
+      To accept it, expect `detail.violations.assumptions_broken`.
+  same-term:
+    severity: unsafe
+    title: two leaders in one term
+    one: Two nodes were elected in the same term.
+    many: Two nodes were elected in the same term in {runs:,} of {total:,} runs.
+    about: >-
+      Terms serve as fencing tokens, so a store cannot tell these two leaders apart. It does not matter
+      whether they led at the same time.
+  lost-write:
+    severity: unsafe
+    title: lost writes
+    one: The cluster lost {count:write|writes} that it had acknowledged.
+    many: The cluster lost acknowledged writes in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    about: >-
+      A client was told that a write had succeeded, and the final state lacks it. With asynchronous
+      replication, these are the writes that had not reached the replica that was promoted. With a lock, two
+      holders overwrote each other's updates.
+  stale-write:
+    severity: unsafe
+    title: stale writes
+    one: The store accepted {count:write|writes} from a leader that had been replaced.
+    many: >-
+      The store accepted writes from a replaced leader in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    about: >-
+      A write of an old leader was accepted after its successor had already written or read there. No timeout
+      can rule this out, because a leader may be paused between checking its role and writing. A store that
+      checks fencing tokens rejects such writes: set `workload.fenced` to true.
+  split-brain:
+    severity: unsafe
+    title: unfenced split brain
+    one: Two nodes acted as leader at once for {duration:seconds}, without fencing.
+    many: >-
+      Two nodes acted as leader at once, without fencing, in {runs:,} of {total:,} runs, for up to
+      {duration:seconds} in a run.
+    about: >-
+      Two running nodes considered themselves leader, the older one could act without anyone's consent, and no
+      store checked fencing tokens. This is unsafe even if the older leader happened to write nothing. A stale
+      leader that needs a quorum for each write, as in Raft, is not split brain.
+
+  # Errors: the cluster or a program did not work, or an expectation does not hold -----------------------
+
+  simulation-failed:
+    severity: error
+    title: exceptions
+    one: "An exception ended the simulation: {message}"
+    many: "An exception ended the simulation in {runs:,} of {total:,} runs: {message}"
+    about: >-
+      The code of a protocol, a fault or a workload raised an exception, or looped without end. Replay the run
+      to see the traceback. If none of that code is your own, this is a bug in leadersim.
+  uncaught-exception:
+    severity: error
+    title: uncaught exceptions
+    one: "The program on {node} did not catch an exception: {message}"
+    many: "The program did not catch an exception in {runs:,} of {total:,} runs: {message}"
+    about: >-
+      A hosted program raised an exception that points to a programming error, such as a TypeError, and
+      nothing caught it. The traceback shows where.
+  no-leader:
+    severity: error
+    title: no leader
+    one: No leader served at any time within the scenario's duration.
+    many: No leader served at any time within the scenario's duration in {runs:,} of {total:,} runs.
+    about: >-
+      The first election did not succeed in time. Either the duration is shorter than that election, the
+      faults prevent it from the start, or the timeouts are too short for the network.
+  not-recovered:
+    severity: error
+    title: no recovery
+    one: The cluster did not recover. No leader was serving when the run ended.
+    many: The cluster did not recover in {runs:,} of {total:,} runs. No leader was serving when they ended.
+    about: >-
+      The run ended during an outage, although it was extended to give the cluster time. The length of that
+      outage is only a lower bound. If that is the point of the scenario, expect `not_recovered`.
+  recovery-overdue:
+    severity: error
+    title: overdue recovery
+    one: No leader served for at least {bound:seconds}, although no fault prevented one.
+    many: >-
+      In {runs:,} of {total:,} runs no leader served for at least {bound:seconds}, although no fault prevented one.
+    about: >-
+      A majority was running and connected, and still no leader became effective within the recovery bound.
+      That bound is ten times the protocol's longest timer, or the deadline of `liveness:`.
+  liveness-violated:
+    severity: error
+    title: violated liveness
+    one: "The liveness property {property} did not hold: {evidence}."
+    many: "The liveness property {property} did not hold in {runs:,} of {total:,} runs. For example: {evidence}."
+    about: >-
+      The scenario's `liveness:` demands progress after all faults have ended, and the cluster did not make it
+      in time. The deadline may also be shorter than the protocol's timers allow.
+  expectation-failed:
+    severity: error
+    title: failed expectations
+    one: The scenario expects {name} to be {expected}, but it is {measured}.
+    many: >-
+      The scenario expects {name} to be {expected}, but in {runs:,} of {total:,} runs it is not. In the first of
+      them it is {measured}.
+    about: >-
+      A condition in `expect:` does not hold. A condition on a metric applies to each run, and one on a
+      percentile, such as `failover_time.p99`, to all runs together.
+
+  # Inconclusive: the runs did not test what they were meant to ------------------------------------------
+
+  precondition-failed:
+    severity: inconclusive
+    title: unmet preconditions
+    one: A precondition needs {name} to be {expected}, but it is {measured}.
+    many: A precondition needs {name} to be {expected}, but in {runs:,} of {total:,} runs it is not.
+    about: >-
+      A condition in `preconditions:` does not hold, so the run did not reach the situation that it is meant
+      to test. Change the faults, or try another seed.
+  expectation-undecided:
+    severity: inconclusive
+    title: undecided expectations
+    one: Whether {name} is {expected} cannot be decided, because it is {measured}.
+    many: Whether {name} is {expected} cannot be decided in {runs:,} of {total:,} runs, because it is {measured}.
+    about: >-
+      The run had nothing to measure for a condition in `expect:`, as for stale writes without a store, or it
+      ended before the measured interval did.
+  nothing-to-time:
+    severity: inconclusive
+    title: nothing to time
+    one: Whether {name} is {expected} cannot be decided, because no fault is known to have begun such a change of leader.
+    many: >-
+      Whether {name} is {expected} cannot be decided in {runs:,} of {total:,} runs, because no fault is known to
+      have begun such a change of leader.
+    about: >-
+      Election time and failover time run from a fault of the leader, and handover time from a graceful stop or
+      a transfer. If the leader did not change, or changed for no known reason, there is no such time. To bound
+      every interruption, expect `longest_outage` instead.
+  too-few-runs:
+    severity: inconclusive
+    title: too few runs
+    one: Whether {name} is {expected} cannot be decided. That needs {needed} runs that have a value for it.
+    about: >-
+      A p90 needs 30 runs and a p99 needs 300. For the times of leader changes, each fault that causes any must
+      cause one in that many runs. Add `--seeds`, or raise its number.
+  history-undecided:
+    severity: inconclusive
+    title: unchecked linearizability
+    one: "Linearizability cannot be checked: {obstacle}."
+    about: >-
+      The scenario has an expectation on linearizability, but the history of the clients' operations was not
+      recorded, or is too hard to check.
+  expectations-unknown:
+    severity: inconclusive
+    title: unknown expectations
+    one: The expectations of this run are unknown, because its trace was read without its result.json.
+    about: >-
+      A trace does not contain the scenario's `expect:`. Read the whole directory that `--out` wrote.
+  fault-missed:
+    severity: inconclusive
+    title: faults that hit nothing
+    one: "This fault found no node to hit, and so tested nothing: {fault}."
+    many: "This fault found no node to hit in {runs:,} of {total:,} runs, and so tested nothing there: {fault}."
+    about: >-
+      The selector of a fault matched no node when it struck, as `leader` does while there is none. Let it
+      strike later.
+  no-fault-struck:
+    severity: inconclusive
+    title: no fault struck
+    one: None of the scenario's faults struck, so they tested nothing.
+    about: >-
+      Faults with a low rate rarely strike in a short run, and a trigger may wait for an event that never
+      comes. `leadersim year` estimates what rare faults cost.
+  first-leader-late:
+    severity: inconclusive
+    title: a late first leader
+    one: >-
+      The first leader served only after {duration:seconds}, when a fault had struck or much of the run was over.
+      That time does not count as downtime.
+    many: >-
+      In {runs:,} of {total:,} runs the first leader served only when a fault had struck or much of the run was
+      over, after up to {duration:seconds}. That time does not count as downtime.
+    about: >-
+      Availability is measured from the first effective leader on, and a fault that strikes earlier causes no
+      failover. Let the faults strike later, or lengthen the duration.
+  ended-too-early:
+    severity: inconclusive
+    title: an early end
+    one: The run ended while an old leader was still paused, so split brain may follow. Lengthen the duration.
+    many: >-
+      In {runs:,} of {total:,} runs an old leader was still paused at the end, so split brain may follow. Lengthen
+      the duration.
+    about: >-
+      A paused leader does its harm when it resumes. A run that ends before then says nothing about its safety.
+  no-runs:
+    severity: inconclusive
+    title: no runs
+    one: No run has finished.
+    about: The sweep was interrupted before its first run had finished.
+
+  # Warnings: harm that does not decide the verdict ------------------------------------------------------
+
+  fenced-split-brain:
+    severity: warning
+    title: fenced split brain
+    one: >-
+      Two nodes acted as leader at once for {duration:seconds}. The store checks fencing tokens, and rejected
+      {rejected:write|writes}.
+    many: >-
+      Two nodes acted as leader at once in {runs:,} of {total:,} runs, for up to {duration:seconds} in a run. The
+      store checks fencing tokens, and rejected {rejected:write|writes} in all.
+    about: >-
+      An old leader went on acting after it had been replaced, and the store rejected its writes once it had
+      seen the successor's token. Anything else that the old leader does, such as sending mail, is not fenced.
+  job-overlap:
+    severity: warning
+    title: overlapping jobs
+    one: The job ran on several nodes at once.
+    many: The job ran on several nodes at once in {runs:,} of {total:,} runs.
+    about: >-
+      With ShedLock the leader is the node that runs the job, so split brain means that the job overlapped with
+      itself. That happens when it outlasts `lock_at_most_for`, or when clocks differ.
+  split-brain-at-end:
+    severity: warning
+    title: lasting split brain
+    one: The split brain was still going on when the run ended.
+    many: The split brain was still going on at the end in {runs:,} of {total:,} runs.
+    about: Its duration is only a lower bound. It may last until someone restarts a node.
+  overwritten-update:
+    severity: warning
+    title: overwritten updates
+    one: A leader overwrote {count:update|updates} that it had not read.
+    many: A leader overwrote updates that it had not read in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    about: Two primaries wrote to the same database, and one of them worked from outdated contents.
+  critical-sections-overlap:
+    severity: warning
+    title: overlapping critical sections
+    one: A node entered the critical section while another was in it, {count:time|times}.
+    many: >-
+      A node entered the critical section while another was in it in {runs:,} of {total:,} runs, up to
+      {count:time|times} in a run.
+    about: >-
+      The lock did not provide mutual exclusion, usually because it expired while its holder was paused.
+      Fencing tokens protect the data in the store, and nothing else that the critical section does.
+  duplicate-job:
+    severity: warning
+    title: duplicate jobs
+    one: A leader started {count:job|jobs} that another had already started.
+    many: Jobs were started twice in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    about: >-
+      Either two leaders ran at once, or a leader failed after it had started a job and before it had recorded
+      that. Election cannot rule out the latter, so jobs must be idempotent.
+  missed-job:
+    severity: warning
+    title: missed jobs
+    one: The scheduler never ran {count:job|jobs}.
+    many: Jobs were never run in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    about: A job was due while there was no leader, or its leader failed, and nobody made up for it.
+  configuration-number-reused:
+    severity: warning
+    title: reused configuration numbers
+    one: A leader published {count:configuration|configurations} under a number that was already used.
+    many: Configuration numbers were used twice in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    about: Two leaders counted independently, so subscribers may hold different contents under one number.
+  configuration-out-of-order:
+    severity: warning
+    title: configurations out of order
+    one: Subscribers applied {count:configuration|configurations} after a newer one.
+    many: Subscribers applied a configuration after a newer one in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    about: An old leader published after its successor had, and so rolled the subscribers back.
+  over-the-limit:
+    severity: warning
+    title: requests over the limit
+    one: The rate limiter admitted {count:request|requests} over its limit.
+    many: The rate limiter admitted requests over its limit in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    about: Two leaders each handed out the budget of one window, or a new leader did not know what had been spent.
+  anomaly:
+    severity: warning
+    title: anomalies
+    one: The workload counted {count:anomaly|anomalies}.
+    many: The workload counted anomalies in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    about: A workload of your own counted anomalies of its own kinds. `Result.anomalies` lists them.
+  requests-failed:
+    severity: warning
+    title: failed requests
+    one: >-
+      Of the clients' requests, {share:share} failed or took over {timeout:seconds}. That is more than the
+      downtime explains.
+    many: >-
+      In {runs:,} of {total:,} runs, {share:share} of the clients' requests failed or took over {timeout:seconds}.
+      That is more than the downtime explains.
+    about: >-
+      There was a leader, but clients were not served well, for example because the network lost their requests
+      or they did not find it. Availability then overstates the service, and configurations are ranked by their
+      failed requests instead.
+  subscriber-outdated:
+    severity: warning
+    title: outdated subscribers
+    one: A subscriber received a new configuration {duration:seconds} late.
+    many: A subscriber received a new configuration late in {runs:,} of {total:,} runs, by up to {duration:seconds}.
+    about: A subscriber kept an old configuration for notably longer than the outages explain.
+  outage-outlasts-duration:
+    severity: warning
+    title: outages beyond the duration
+    one: Some outages outlast the scenario's duration, and downtime counts only until then. Lengthen it.
+    about: The ranking understates the downtime of the slower configurations.
+  less-stable:
+    severity: warning
+    title: more leader changes
+    one: It loses its leader {ours:.3g} times per run, against {theirs:.3g} times with {other}.
+    about: Short timeouts shorten a failover, and cause failovers that were not needed.
+  short-timeout-untested:
+    severity: warning
+    title: an untested short timeout
+    one: >-
+      This scenario has nothing that a short timeout would suffer from. Before you shorten one, add the jitter,
+      pauses or disk stalls that cause needless failovers.
+    about: >-
+      If the only fault is a dead leader, the shortest timeout always wins. In production, it also deposes
+      leaders that are merely slow.
+
+  # Notes: what a reader needs in order to use the figures -----------------------------------------------
+
+  quorum-lost:
+    severity: note
+    title: a lost quorum
+    one: No leader could be elected, because there was no quorum.
+    many: In {runs:,} of {total:,} runs no leader could be elected, because there was no quorum.
+    about: >-
+      No contender reached a working majority of the servers. A correct protocol stops then, rather than risk
+      split brain.
+  failover-impossible:
+    severity: note
+    title: an impossible failover
+    one: "{obstacle}"
+    many: "In {runs:,} of {total:,} runs: {obstacle}"
+    about: >-
+      Too few sentinels were left to agree on a failover, or no remaining node was allowed or fit to take over.
+  leader-never-served:
+    severity: note
+    title: leaders that never served
+    one: A leader was elected, but it never completed a write in time.
+    many: In {runs:,} of {total:,} runs a leader was elected, but it never completed a write in time.
+    about: The leader did not reach its clients, its store or a quorum, or it was deposed before it could serve.
+  program-exited:
+    severity: note
+    title: programs that exited
+    one: "The program on {node} ended with an exception, {count:time|times}: {message}"
+    many: "The program ended with an exception in {runs:,} of {total:,} runs: {message}"
+    about: >-
+      A hosted program exited, or did not catch an exception that its environment caused, such as a timeout.
+      That does not fail the run, since many programs rely on being restarted.
+  lock-left-free:
+    severity: note
+    title: overlong waits for the lock
+    one: The lock stayed free for longer than notification_timeout, {count:time|times}.
+    many: >-
+      The lock stayed free for longer than notification_timeout in {runs:,} of {total:,} runs, up to
+      {count:time|times} in a run.
+    about: Contenders were waiting, and none acquired the lock in time. This usually reflects an outage.
+  late-job:
+    severity: note
+    title: late jobs
+    one: The scheduler started {count:job|jobs} late.
+    many: Jobs started late in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    about: A job started more than `late_after` behind its schedule. This usually reflects an outage.
+  refused-below-the-limit:
+    severity: note
+    title: needless refusals
+    one: The rate limiter refused {count:request|requests} although it was below its limit.
+    many: >-
+      The rate limiter refused requests although it was below its limit in {runs:,} of {total:,} runs, up to
+      {count:,} in a run.
+    about: A new leader must assume that the budget of the current window has been spent.
+  asynchronous-replication:
+    severity: note
+    title: asynchronous replication
+    one: No write was lost here. With asynchronous replication and more lag, a failover may still lose some.
+    about: >-
+      Whether a failover loses writes depends on how far the replica lags at that moment. Try a higher rate of
+      writes, a slower network, or a partition that leaves the old primary some clients.
+  health-check:
+    severity: note
+    title: health checks
+    one: Clients follow a health check every {interval:seconds} (workload.health_check).
+    about: How clients find the primary decides for how long they write to an old one.
+  no-health-check:
+    severity: note
+    title: no health check
+    one: Clients stay with a primary as long as it confirms their writes (workload.health_check).
+    about: Without a health check, clients go on writing to an old primary that they can still reach.
+  no-workload:
+    severity: note
+    title: no writes
+    one: Only leadership was measured. Nothing in this scenario checks for stale or lost writes.
+    about: Add a `workload:` that writes to a store or to the replicated log, such as `database-primary`.
+  onset-assumed:
+    severity: note
+    title: an assumed onset
+    one: The fault did not plainly disable the leader, so the election time is counted from the start of the fault.
+    many: >-
+      In {runs:,} of {total:,} runs the fault did not plainly disable the leader, so the election time is counted
+      from the start of the fault.
+    about: >-
+      Under packet loss or with a slow disk, no single moment ends a leadership. If only one fault can be the
+      cause, the clock starts with it. The leader may have served for much of that time; see the downtime.
+  fault-never-struck:
+    severity: note
+    title: faults that never struck
+    one: "This fault never struck: {fault}."
+    about: Its rate is too low for these runs, or the event for which it waits never came.
+  first-leader-disturbed:
+    severity: note
+    title: a disturbed first election
+    one: The first leader served only after {duration:seconds}. That time does not count as downtime.
+    many: >-
+      In {runs:,} of {total:,} runs the first leader served late, after up to {duration:seconds}. That time does not
+      count as downtime.
+    about: A fault struck before there was a leader, by chance or in few of the runs.
+  paused-at-end:
+    severity: note
+    title: a paused leader at the end
+    one: In {runs:,} of {total:,} runs an old leader was still paused at the end, so split brain may follow.
+    about: With random faults some runs end like this, however long they are.
+  assumption-exceeded:
+    severity: note
+    title: an exceeded assumption
+    one: The safety of {protocol} rests on a {bound} of at most {assumed}. The largest was {measured} ({where}).
+    about: >-
+      A protocol's assumptions are sufficient for its safety. Exceeding one need not do harm, but voids the
+      guarantee.
+  assumed-absent:
+    severity: note
+    title: an assumption that did not hold
+    one: The safety of {protocol} rests on there being no {bound}. The largest was {measured} ({where}).
+    about: A lease is safe without fencing only if its holder is never paused between its check and its write.
+  goal-not-measured:
+    severity: note
+    title: an unmeasured goal
+    one: The {goal} was not measured, so there is nothing to rank.
+    about: >-
+      The runs had nothing to measure for the figure that is minimised, ended before the measured interval did,
+      or are too few for the percentile.
+  also-found:
+    severity: note
+    title: repeated findings
+    one: "There is also a finding of {title} in: {place}."
+    about: A comparison repeats a finding for up to three configurations, and names the others that have it.
+  limits-of-advice:
+    severity: note
+    title: the limits of a recommendation
+    one: >-
+      This holds only for the scenario's faults. No failure in {count:,} runs still allows a failure rate of
+      {rate:share}.
+    about: That rate is the upper limit of the one-sided 95 % confidence interval.
+  unfenced-store:
+    severity: note
+    title: an unfenced store
+    one: Longer faults can still cause stale writes, because the store checks no fencing tokens.
+    about: A longer timeout outlasts the pauses of this scenario, and not those that are longer still.
+
+  # Details: shown with --verbose ------------------------------------------------------------------------
+
+  safety-margin:
+    severity: detail
+    title: safety margins
+    one: The largest {bound} was {measured}, and {protocol} tolerates {assumed}.
+    about: This shows how close the run came to a limit on which the protocol's safety rests.
+  client-timeout:
+    severity: detail
+    title: the client timeout
+    one: A leader also counts as down while a write waits for over {timeout:seconds} (client_timeout).
+    about: A leader that does not answer in time is of no use to its clients. Set `client_timeout` to theirs.
+
+  # Baselines, pytest and the command line ---------------------------------------------------------------
+
+  # Years ------------------------------------------------------------------------------------------------
+
+  # Explanations and the fuzzer --------------------------------------------------------------------------
+
+# All other text, by key.
+phrases:
+
+  # What was simulated -----------------------------------------------------------------------------------
+
+  system: "{system}; {seeds}"
+  system-of: "Simulated for {name}: {system}"
+  configurations: "{count:configuration|configurations}, each with {seeds}"
+  scenarios: "{count:scenario|scenarios}"
+
+  # The figures of one run -------------------------------------------------------------------------------
+
+  none: none
+  not-measured: not measured
+  more-than: over {value}
+  many-times: median {median}, longest {longest} ({count:,} changes of leader)
+  election-after-no-quorum: "{times}, not counting {blocked:seconds} without a quorum"
+  election-after-blocked: "{times}, not counting {blocked:seconds} in which no election was possible"
+  handovers: "planned handover: {times}"
+  untimed-changes: not timed for {count:change|changes} of leader without a single known cause
+  no-successor: no new leader was elected before the run ended
+  never-elected: no leader was ever elected
+  no-leader-change: no change of leader
+  only-first-election: no change of leader; the first one served after {startup:seconds}
+  only-releases: no failover; a released lock was acquired within {wait:seconds}
+
+  split-brain-unfenced: "{duration}, unfenced"
+  split-brain-fenced: "{duration}, fenced; the store rejected {rejected:write|writes}"
+  stale-without-quorum: none; a stale leader for {duration:seconds} could not commit
+  stale-and-paused: none; a replaced leader was paused for a further {duration:seconds}
+
+  downtime: "{downtime:seconds} of {period:seconds} (availability {availability:percent})"
+  downtime-no-quorum: of which {duration:seconds} without a quorum
+  downtime-no-election: of which {duration:seconds} while no election was possible
+  downtime-leader-unreachable: of which {duration:seconds} with a leader that clients could not reach
+  downtime-store-unreachable: of which {duration:seconds} with a leader that could not reach the store
+  downtime-leader-stalled: of which {duration:seconds} with a leader whose writes took over {timeout:seconds}
+  downtime-ongoing: the last outage had not ended when the run did
+  downtime-longest-outage: the longest outage lasted {duration:seconds}, of which only a part counts
+  downtime-without-split-brain: the time of split brain counts as available
+
+  none-stale-or-lost: none stale or lost
+  none-stale: none stale
+  none-lost: none lost
+  stale-and-lost: "{stale:,} stale, {lost:,} lost"
+  some-stale: "{stale:,} stale"
+  some-lost: "{lost:,} lost"
+  lost-write-period: the lost ones were confirmed within {duration:seconds} (RPO)
+  writes-rejected: fencing rejected {rejected:write|writes} of replaced leaders
+  writes-failed: "{share:share} of the requests failed or took over {timeout:seconds}"
+  write-latency: "latency: median {median:seconds}, p99 {p99:seconds}"
+
+  # The figures of many runs -----------------------------------------------------------------------------
+
+  untimed: not timed
+  unfenced-label: split brain, unfenced
+  fenced-label: split brain, fenced
+  downtime-label: downtime in {period:seconds}
+  no-quorum-label: without a quorum
+  no-election-label: no election possible
+  leader-unreachable-label: leader not reachable
+  store-unreachable-label: store not reachable
+  leader-stalled-label: leader too slow
+  availability-label: availability {availability:percent}
+  outages-label: other outages
+  untimed-changes-label: downtime of an untimed change of leader
+  cause-none: without a fault
+  cause-unknown: no single known cause
+  lost-write-period-label: period of lost writes (RPO)
+  acquire-time-label: wait for a released lock
+  failed-writes-label: failed requests
+  latency-label: write latency, p99 of a run
+
+  legend-runs: Each row covers those of the {total:,} runs that had what it names.
+  legend-blocked: Election times leave out the time in which no election was possible.
+  legend-censored: '">" marks a time that had not ended when its run did.'
+  legend-split-brain: The time of split brain counts as available.
+  legend-p99: A p99 needs {needed} runs.
+
+  # Comparisons ------------------------------------------------------------------------------------------
+
+  some-runs: "{share:share}"
+  runs-unfenced: "{share:share}, unfenced"
+  runs-fenced: "{share:share}, fenced"
+  legend-means: Downtime and availability are means over runs of about {period:seconds}.
+  legend-slowest-fault: Election times are those after the fault for which they are longest.
+  every-configuration: every configuration
+  some-configurations: "{count:,} of {total:,} configurations"
+  goal-mean: mean {metric}
+  goal-failed-writes: share of failed requests
+  best: best
+  tie: tie
+  not-ranked: not ranked
+
+  ranked-best: "{name} has the lowest {goal}: {value}."
+  ranked-tie: "{names:and} tie, with no significant difference in the {goal} (about {value})."
+  ranked-alone: Only {name} can be ranked. Its {goal} is {value}.
+  ranked-by-warnings: "{name} ties for the lowest {goal} ({value}), and has no {avoided}."
+  ranked-by-longest-outage: "{name} ties for the lowest {goal} ({value}), and recovers soonest."
+  ranked-without: That leaves out {names:and}; see the findings.
+  none-sound: None of {names:and} was safe and recovered in every run.
+  none-measured: None of {names:and} was safe, recovered, and has a {goal} to compare.
+  no-difference: These settings make no difference in this scenario.
+  too-few-for-advice: A recommendation needs {needed} runs of each setting, and there were {count:,}. Raise --seeds.
+  guarantee-broken: "A guarantee of the protocol itself did not hold for: {names:and}."
+  sweep-all: This is the verdict of every configuration.
+  sweep-some: "This is the verdict of {count:,} of the {total:,} configurations: {names:and}."
+  sweep-passed-with-warnings: Nothing unsafe happened in {total:,} runs, but there are warnings.
+
+  # Verdicts and next steps ------------------------------------------------------------------------------
+
+  passed: Nothing unsafe happened.
+  passed-many: Nothing unsafe happened in {total:,} runs.
+  passed-with-warning: Nothing unsafe happened, but there is a warning.
+  passed-with-allowed-error: Nothing unsafe happened, and the scenario allows for the following.
+  safe-but-not-passed: Nothing unsafe happened.
+  not-finished: Only {count:,} of {planned:,} planned runs have finished.
+  more-seeds: This is one run. For typical and worst times, add --seeds 100.
+  fence-it: "Let the store check fencing tokens: --set workload.fenced=true"
+  until-when: Let `leading` return until when it leads, or a token that the store can check.
+  program-waits: "Where the program waits at the end of the run with seed {seed}:"
+
+  # Events -----------------------------------------------------------------------------------------------
+
+  event-described: "{description}: {event}"
+  event-lasting: "{event} ({duration:seconds})"
+  event-leader-lost: "{old} lost its role"
+  event-elected: "{new} elected after {duration:seconds}"
+  event-elected-again: "{new} elected again after {duration:seconds}"
+  event-elected-untimed: "{new} elected; downtime {downtime:seconds}"
+  event-blocked: no election was possible for {duration:seconds} of that
+  event-no-successor: no new leader until the run ended
+  event-outage-began: an outage began
+  event-outage: no service for {duration:seconds}
+  event-endless-outage: no service until the run ended
+  event-some-clients: this affected {share:share} of the clients
+  event-no-quorum: there was no quorum
+  event-no-election: no election was possible
+  event-leader-unreachable: the leader was not reachable
+  event-store-unreachable: the leader could not reach the store
+  event-leader-stalled: the leader's writes stalled
+  event-exited: "{node} exited"
+  event-restarted: restarted after {duration:seconds}
+  event-not-restarted: not restarted
+  event-logged: "{program} on {node} logged"
+  event-split-brain: split brain began
+  event-led-together: "{nodes:and} led for {duration:seconds}"
+  event-losing-writes: "{node} began to lose writes"
+  event-lost-writes: "{count:write|writes}, {detail}"
+  event-violated: "{property} was violated"
+  event-wrote-late: "{node} wrote as a stale leader"
+  event-stale-writes: the store accepted {count:write|writes}
+  event-made-at: made at {place}
+  events-left-out: These are the {shown} most serious of {count:,} events. --verbose shows all.
+
+  # Headings and pages -----------------------------------------------------------------------------------
+
+  and-more: and {count:,} more
+  heading-events: What happened
+  heading-lanes: Who led when
+  heading-worst-run: "The worst run: seed {seed}"
+  heading-violations: Violated properties
+  heading-expectations: Expectations
+  heading-assumptions: Assumptions of the protocol
+  heading-metrics: Metrics
+  heading-details: Detailed metrics
+  heading-drawn: Values drawn at random, and the digest
+  heading-intervals: Medians and their 95% confidence intervals
+  heading-runs: Each run
+  heading-settings: Settings
+  heading-phases: Phases of each failover
+  heading-messages: Messages by type
+  first-curves: "{title} (the first {shown} of {count:,})"
+  run-not-shown: "This run cannot be shown: {problem}"
+  configurations-left-out: The table has {count:further configuration|further configurations}.
+
+  # The chain of an explanation --------------------------------------------------------------------------
+
+  # Explanations and the fuzzer --------------------------------------------------------------------------
+
+  # Years ------------------------------------------------------------------------------------------------
+
+  # Baselines, pytest and the command line ---------------------------------------------------------------
+
+  # The playground ---------------------------------------------------------------------------------------

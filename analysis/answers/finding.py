@@ -1,0 +1,75 @@
+"""`Finding`: one typed conclusion about a run, or about many."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from analysis.answers.catalogue import Severity, catalogue, fill
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """Something that was found in one run or in many. `leadersim show findings` lists the codes.
+
+    Attributes:
+        code: What was found, such as "split-brain". Codes are stable; the wording of `text` is not.
+        fields: The values that describe it, as JSON values by name, with durations in seconds. If it
+            summarises many runs, `runs` is the number that have it and `total` the number of all.
+        seed: The seed of the run that shows it best, or None.
+        place: Where it was found, such as the configurations of a comparison, or "".
+        detail: Further lines, such as a traceback.
+        metric: The metric that is above zero in the runs that have it, or "".
+
+    Example:
+        >>> import leadersim
+        >>> finding = leadersim.examples.split_brain().summary.findings[0]
+        >>> finding.code, finding.severity.value, finding.fields["count"]
+        ('stale-write', 'unsafe', 1)
+    """
+
+    code: str
+    fields: Mapping[str, Any] = field(default_factory=dict)
+    seed: int | None = None
+    place: str = ""
+    detail: str = ""
+    metric: str = ""
+
+    @property
+    def severity(self) -> Severity:
+        """How much it matters: "unsafe", "error", "inconclusive", "warning", "note" or "detail"."""
+        return catalogue().findings[self.code].severity
+
+    @property
+    def title(self) -> str:
+        """Its subject in a few words, such as "stale writes"."""
+        return catalogue().findings[self.code].title
+
+    @property
+    def text(self) -> str:
+        """The finding in whole sentences."""
+        entry = catalogue().findings[self.code]
+        is_many = "total" in self.fields and bool(entry.many)
+        return fill(entry.many if is_many else entry.one, self.fields)
+
+    @property
+    def is_serious(self) -> bool:
+        """Whether it is at least a warning."""
+        return self.severity.rank <= Severity.WARNING.rank
+
+    def __str__(self) -> str:
+        return f"{self.place}: {self.text}" if self.place else self.text
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the attributes, the `severity` and the `text` as JSON values."""
+        return {
+            "code": self.code,
+            "severity": self.severity.value,
+            "fields": dict(self.fields),
+            "seed": self.seed,
+            "place": self.place,
+            "metric": self.metric,
+            "text": self.text,
+            "detail": self.detail,
+        }

@@ -1,0 +1,102 @@
+"""An answer as HTML: a card for a notebook, or a page that needs no network, server or other files."""
+
+from __future__ import annotations
+
+from base64 import b64encode
+from collections.abc import Callable, Sequence
+from functools import cache
+from html import escape
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from analysis.answers.blocks import Lanes
+from analysis.answers.lanes.element import asset, element
+from analysis.answers.model import Answer
+from analysis.measures.metrics import Metrics
+from analysis.measures.state_history import nodes_of
+from sim.trace.records import Message
+
+if TYPE_CHECKING:
+    from jinja2 import Template
+
+_HERE = Path(__file__).parent
+FITTED = """
+if (frameElement) {
+  const fit = () => {
+    frameElement.style.height = document.body.scrollHeight + "px";
+    const { colorScheme } = getComputedStyle(frameElement);
+    document.documentElement.style.colorScheme = colorScheme === "normal" ? "" : colorScheme;
+  };
+  new ResizeObserver(fit).observe(document.body);
+  new MutationObserver(fit).observe(parent.document.body, { attributes: true });
+}"""
+"""A script that fits the iframe's height to its content and copies the colour scheme of the page."""
+
+
+def card(answer: Answer) -> str:
+    """Return an answer as a fragment of HTML that brings its own styles, and takes its colours from the page."""
+    body = _body(answer, 3, lambda lanes: framed(lanes.metrics, lanes.close_up))
+    return f"<style>{_style('answer.css')}</style>\n{body}"
+
+
+def page(answers: Sequence[Answer], appendix: Sequence[Answer] = ()) -> str:
+    """Return a whole page. The answers of the `appendix` follow the others, with smaller headings."""
+    bodies = [_body(answer, 1, _in_page) for answer in answers]
+    bodies += [_body(answer, 2, _in_page) for answer in appendix]
+    return template(_HERE / "page.html").render(
+        first=answers[0],
+        bodies=bodies,
+        style=asset("lanes.css") + _style("page.css") + _style("answer.css"),
+        script=asset("lanes.js"),
+    )
+
+
+def _body(answer: Answer, level: int, lanes: Callable[[Lanes], str]) -> str:
+    return template(_HERE / "answer.html").render(
+        answer=answer,
+        level=level,
+        lanes=lanes,
+        kind=lambda block: type(block).__name__,
+        base64=lambda data: b64encode(data).decode(),
+    )
+
+
+def _in_page(lanes: Lanes) -> str:
+    has_messages = any(type(record) is Message for record in lanes.metrics.facts.run.details)
+    return element(lanes.metrics, lanes.close_up, every_excerpt=has_messages, folded=True)
+
+
+def _style(name: str) -> str:
+    return (_HERE / name).read_text("utf-8")
+
+
+def framed(metrics: Metrics, close_up: Sequence[Any]) -> str:
+    """Return the lanes and their script in an iframe.
+
+    The iframe needs no notebook extension, is saved with the notebook, and is isolated from the page's
+    styles.
+    """
+    page = [
+        "<!doctype html><meta charset=utf-8><style>body { margin: 0 }", asset("lanes.css"), "</style>",
+        element(metrics, close_up), "<script type=module>", asset("lanes.js"), FITTED, "</script>",
+    ]  # fmt: skip
+    lanes = len(nodes_of(metrics.facts.run.records))
+    height = 130 + 48 * lanes  # an estimate, for viewers that run no scripts
+    if close_up:
+        height += 150 + 42 * lanes
+    style = f'title="Leadership over time" loading="lazy" style="width: 100%; height: {height}px; border: 0"'
+    return f'<iframe {style} srcdoc="{escape("".join(page))}"></iframe>'
+
+
+@cache
+def template(path: Path) -> Template:
+    """Load a Jinja template that escapes every value."""
+    from jinja2 import Environment, StrictUndefined
+
+    environment = Environment(
+        autoescape=True,  # not the default of Jinja
+        undefined=StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
+    )
+    return environment.from_string(path.read_text("utf-8"))

@@ -1,0 +1,68 @@
+"""An answer as GitHub Flavored Markdown."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+
+from analysis.answers.blocks import Block, Code, Paragraph, Section, Table
+from analysis.answers.finding import Finding
+from analysis.answers.model import Answer
+
+_MARKUP = re.compile(r"[\\`*\[\]<>|@#&~]|(?<!\w)_|:(?=//)")
+
+
+def render(answer: Answer) -> str:
+    """Return an answer as Markdown, with its conclusion first. Lanes and plots are left out."""
+    parts = [f"## {_escaped(answer.title)}"] if answer.title else []
+    if conclusion := answer.conclusion:
+        parts.append(f"**{_escaped(conclusion.label)}** {_escaped(conclusion.sentences)}".rstrip())
+    parts += _blocks([*answer.subject, *answer.figures], level=3)
+    parts.append("\n".join(map(_finding, answer.listed)))
+    parts += _blocks([*answer.blocks, *answer.details], level=3)
+    for step in answer.steps:
+        parts.append(f"{step.label}: {_escaped(step.text)}".rstrip())
+        if step.command:
+            parts.append(_fenced(step.command))
+    return "\n\n".join(filter(None, parts)) + "\n"
+
+
+def _escaped(text: str) -> str:
+    """Return text on one line, so that names and descriptions from a scenario cannot become links or mentions."""
+    return _MARKUP.sub(r"\\\g<0>", " ".join(text.split()))
+
+
+def _fenced(text: str) -> str:
+    fence = "```"
+    while fence in text:
+        fence += "`"
+    return f"{fence}\n{text}\n{fence}"
+
+
+def _finding(finding: Finding) -> str:
+    return f"- **{finding.severity}** {_escaped(str(finding))} (`{finding.code}`)"
+
+
+def _blocks(blocks: Sequence[Block], level: int) -> Iterator[str]:
+    for block in blocks:
+        match block:
+            case Paragraph():
+                yield _escaped(block.text)
+            case Code():
+                yield _fenced(block.text)
+            case Table() if block.rows:
+                yield _table(block)
+            case Section():
+                yield f"{'#' * level} {_escaped(block.title)}"
+                yield from _blocks(block.blocks, level + 1)
+
+
+def _table(table: Table) -> str:
+    rows = [
+        [_escaped(column.title) for column in table.columns],
+        ["--:" if column.kind == "number" else ":--" for column in table.columns],
+    ]
+    for first, *others in table.rows:
+        indent = "&emsp;" if first.startswith(" ") else ""
+        rows.append([indent + _escaped(first), *map(_escaped, others)])
+    return "\n".join(f"| {' | '.join(row)} |" for row in rows)

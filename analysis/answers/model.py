@@ -1,0 +1,116 @@
+"""`Answer`: everything that a command says about its result, before it is laid out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from analysis.answers.blocks import Block, Code, Paragraph, Section, Table
+from analysis.answers.catalogue import Severity
+from analysis.answers.finding import Finding
+
+LABELS = {
+    "crashed": "CRASHED",
+    "fail": "FAILED",
+    "inconclusive": "INCONCLUSIVE",
+    "unsafe_as_expected": "UNSAFE, as expected",
+    "pass": "PASSED",
+}
+"""The words for each verdict, from the worst to the best."""
+
+
+@dataclass(frozen=True, slots=True)
+class Conclusion:
+    """The verdict of an answer: the last thing on a terminal, and the first on a page.
+
+    Attributes:
+        status: A key of `LABELS`, which decides the colour.
+        label: The verdict in a word or two, usually that of `LABELS`.
+        text: Whole sentences that follow the label, or "".
+        finding: The finding that decided it, if any. It follows `text`, and is not listed a second time.
+    """
+
+    status: str
+    label: str
+    text: str = ""
+    finding: Finding | None = None
+
+    @property
+    def sentences(self) -> str:
+        """The text and the finding."""
+        return " ".join(str(part) for part in (self.text, self.finding) if part)
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """What the reader can do next: advice in `text`, or a `command`. The `label` is a word such as "why"."""
+
+    label: str
+    text: str = ""
+    command: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """What a command says. A terminal shows the attributes in this order; a page leads with the conclusion.
+
+    Attributes:
+        title: The title of the scenario, or else its name.
+        subject: Paragraphs that say what was simulated.
+        figures: The main results, which always stand first.
+        blocks: What happened, and anything else.
+        findings: The findings, the most severe first.
+        conclusion: The verdict, if there is one.
+        steps: What the reader can do next.
+        verbose: Whether findings of the severity "detail" are shown.
+    """
+
+    title: str = ""
+    subject: Sequence[Paragraph] = ()
+    figures: Sequence[Block] = ()
+    blocks: Sequence[Block] = ()
+    findings: Sequence[Finding] = ()
+    conclusion: Conclusion | None = None
+    steps: Sequence[Step] = ()
+    verbose: bool = False
+
+    @property
+    def listed(self) -> list[Finding]:
+        """The findings that are shown in a list, which are all but the conclusion's and hidden details."""
+        deciding = self.conclusion.finding if self.conclusion else None
+        shown = (f for f in self.findings if self.verbose or f.severity is not Severity.DETAIL)
+        return [finding for finding in shown if finding != deciding]
+
+    @property
+    def details(self) -> list[Code]:
+        """The further lines of the findings that are shown, such as tracebacks."""
+        shown = (f for f in self.findings if self.verbose or f.severity is not Severity.DETAIL)
+        return [Code(detail) for detail in dict.fromkeys(f.detail.rstrip() for f in shown) if detail]
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the `findings`, and under `text` what a screen shows, as JSON values."""
+        conclusion = self.conclusion
+        text = {
+            "title": self.title,
+            "subject": [paragraph.text for paragraph in self.subject],
+            "figures": list(_as_json(self.figures)),
+            "blocks": list(_as_json(self.blocks)),
+            "conclusion": conclusion and {"label": conclusion.label, "text": conclusion.sentences},
+            "steps": [{"label": s.label, "text": s.text, "command": s.command} for s in self.steps],
+        }
+        return {"findings": [finding.as_dict() for finding in self.findings], "text": text}
+
+
+def _as_json(blocks: Sequence[Block]) -> Iterator[dict[str, Any]]:
+    for block in blocks:
+        match block:
+            case Paragraph():
+                yield {"paragraph": block.text}
+            case Code():
+                yield {"code": block.text}
+            case Table():
+                columns = [column.title.replace("\n", " ") for column in block.columns]
+                yield {"columns": columns, "rows": [list(row) for row in block.rows]}
+            case Section():
+                yield {"section": block.title, "blocks": list(_as_json(block.blocks))}

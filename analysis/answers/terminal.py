@@ -1,0 +1,274 @@
+"""An answer as text for a terminal or a pipe. It fits the width, and no word is broken."""
+
+from __future__ import annotations
+
+import io
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from analysis.answers.blocks import Block, Code, Column, Lanes, Paragraph, Section, Table
+from analysis.answers.catalogue import Severity
+from analysis.answers.finding import Finding
+from analysis.answers.lanes.text import picture
+from analysis.answers.model import Answer, Conclusion, Step
+
+if TYPE_CHECKING:
+    from rich.console import RenderableType
+
+_STATUS_STYLES = {"pass": "bold green", "inconclusive": "bold yellow", "unsafe_as_expected": "bold yellow"}
+_SEVERITY_STYLES = {
+    Severity.UNSAFE: "bold red",
+    Severity.ERROR: "bold red",
+    Severity.INCONCLUSIVE: "bold yellow",
+    Severity.WARNING: "yellow",
+}
+_INDENT = _GAP = 2
+_NARROWEST_TEXT = 24
+"""A table is split rather than have a column of text wrapped to less than this."""
+_PROSE_MAX = 100
+"""Longer lines of prose are hard to read, however wide the terminal."""
+_TIE = "\ue000"
+"""Stands for a space at which a line must not be broken. rich breaks lines even at U+00A0."""
+_BEFORE_UNIT = re.compile(r"(?<=\d) (?=m?s\b)|(?<=[<>]) (?=\d)")
+_SHELL_WORD = re.compile(r"""(?:--?[\w-]+ (?!-))?(?:[^\s'"]|'[^']*'|"[^"]*")+""")
+"""An argument of a command, together with the option whose value it is."""
+_ASCII_BARS = str.maketrans("▁▂▃▄▅▆▇█", "..::||##")
+
+
+@dataclass(frozen=True, slots=True)
+class Look:
+    """The capabilities of an output stream.
+
+    Attributes:
+        color: Whether to use ANSI colours.
+        width: The width in columns.
+        unicode: Whether the encoding has characters beyond ASCII.
+        watched: Whether the stream is a terminal. Otherwise it gets no lanes, and commands and code stay on
+            their lines, so that programs can read them.
+    """
+
+    color: bool = False
+    width: int = 80
+    unicode: bool = True
+    watched: bool = False
+
+
+def render(answer: Answer, look: Look | None = None) -> str:
+    """Return an answer as lines of text. The default is plain text of 80 columns."""
+    writer = _Writer(look or Look())
+    paragraphs = [
+        writer.subject(answer.title, answer.subject),
+        *writer.blocks([*answer.figures, *answer.blocks, *answer.details]),
+        writer.findings(answer.listed),
+        writer.conclusion(answer.conclusion) + writer.steps(answer.steps),
+    ]
+    return "\n".join(filter(None, paragraphs))
+
+
+class _Writer:
+    """Lays out the parts of an answer. Each method returns whole lines, or "" if there is nothing to show."""
+
+    def __init__(self, look: Look) -> None:
+        from rich.console import Console  # imported late: it takes 0.1 s
+
+        self._look = look
+        self._console = Console(
+            file=io.StringIO(), width=100_000, force_terminal=look.color, no_color=not look.color,
+            color_system="standard" if look.color else None,
+            legacy_windows=False, highlight=False, markup=False, emoji=False,
+        )  # fmt: skip
+
+    def _print(self, part: RenderableType) -> str:
+        with self._console.capture() as captured:
+            self._console.print(part)
+        return "".join(f"{line.rstrip()}\n" for line in captured.get().replace(_TIE, " ").splitlines())
+
+    def _line(self, *stretches: tuple[str, str]) -> str:
+        from rich.text import Text
+
+        return self._print(Text.assemble(*stretches))
+
+    def _prose(self, text: str, style: str = "", label: str = "", label_style: str = "") -> str:
+        """Wrap text at its spaces. It hangs under itself, to the right of the `label`."""
+        lines = _wrapped(_tied(text), min(self._look.width, _PROSE_MAX) - len(label))
+        first = self._line((label, label_style), (lines[0], style))
+        return first + "".join(self._line((" " * len(label), ""), (line, style)) for line in lines[1:])
+
+    def subject(self, title: str, paragraphs: Sequence[Paragraph]) -> str:
+        heading = self._prose(title, "bold") if title else ""
+        return heading + "".join(self.blocks(paragraphs))
+
+    def blocks(self, blocks: Sequence[Block]) -> Iterator[str]:
+        for block in blocks:
+            match block:
+                case Paragraph():
+                    yield self._prose(block.text, "dim" if block.minor else "")
+                case Code():
+                    yield "".join(map(self._code, block.text.splitlines()))
+                case Table() if block.rows:
+                    yield from map(self._table, _split(block, self._look.width))
+                case Lanes() if self._look.watched or block.with_faults:
+                    yield self._lanes(block)
+                case Section():
+                    yield self._prose(block.title, "bold") + "\n".join(self.blocks(block.blocks))
+
+    def _code(self, line: str) -> str:
+        if not self._look.watched or _width(line) <= self._look.width:
+            return self._line((line, ""))
+        indent = " " * (len(line) - len(line.lstrip()))
+        first, *rest = _wrapped(line, self._look.width - len(indent) - _INDENT)
+        lines = [indent + first, *(indent + " " * _INDENT + each for each in rest)]
+        return "".join(self._line((each, "")) for each in lines)
+
+    def _lanes(self, block: Lanes) -> str:
+        look, lines = self._look, []
+        for line in picture(block.metrics.facts.run.records, look.width, look.unicode, block.with_faults):
+            if len(line) == 1 and _width(line[0][0]) > look.width:
+                lines.append(self._prose(*line[0]))
+            else:
+                lines.append(self._line(*line))
+        return "".join(lines)
+
+    def _table(self, table: Table) -> str:
+        from rich import table as rich_table
+        from rich.padding import Padding
+
+        drawn = rich_table.Table(
+            box=None,
+            show_header=table.has_header,
+            header_style="dim",
+            padding=(0, _GAP, 0, 0),
+            pad_edge=False,
+        )
+        widths = _widths(table, self._look.width)
+        for column, width in zip(table.columns, widths, strict=True):
+            title = "\n".join(_cell(line, column, width) for line in column.title.split("\n"))
+            drawn.add_column(title, justify="right" if column.kind == "number" else "left", no_wrap=True)
+        for row in table.rows:
+            drawn.add_row(*map(_cell, row, table.columns, widths))
+        text = self._print(Padding(drawn, (0, 0, 0, _INDENT), expand=False))
+        return text if self._look.unicode else text.translate(_ASCII_BARS)
+
+    def findings(self, findings: Sequence[Finding]) -> str:
+        width = max((len(finding.severity) for finding in findings), default=0) + _GAP
+        lines = []
+        for finding in findings:
+            text = f"{finding} [{finding.code}]" if finding.is_serious else str(finding)
+            style = _SEVERITY_STYLES.get(finding.severity, "dim")
+            lines.append(self._prose(text, "", finding.severity.ljust(width), style))
+        return "".join(lines)
+
+    def conclusion(self, conclusion: Conclusion | None) -> str:
+        if conclusion is None:
+            return ""
+        text = conclusion.sentences
+        if conclusion.finding is not None:
+            text += f" [{conclusion.finding.code}]"
+        style = _STATUS_STYLES.get(conclusion.status, "bold red")
+        return self._prose(text, "", conclusion.label + " " * _GAP, style)
+
+    def steps(self, steps: Sequence[Step]) -> str:
+        width = max((len(step.label) for step in steps), default=0) + len(": ")
+        lines = []
+        for step in steps:
+            label = f"{step.label}:".ljust(width)
+            if step.text:
+                lines.append(self._prose(step.text, "", label, "dim"))
+                label = " " * width
+            if step.command:
+                lines.append(self._command(label, step.command))
+        return "".join(lines)
+
+    def _command(self, label: str, command: str) -> str:
+        """Continue a long command with backslashes, so that it can still be pasted into a shell."""
+        room = self._look.width - len(label)
+        lines = [command]
+        if self._look.watched and _width(command) > room:
+            words = (word.replace(" ", _TIE) for word in _SHELL_WORD.findall(command))
+            lines = _wrapped(" ".join(words), room - len(" \\"))
+        text = (" \\\n" + " " * len(label)).join(lines)
+        return self._line((label, "dim"), (text, ""))
+
+
+def _width(text: str) -> int:
+    from rich.cells import cell_len
+
+    return cell_len(text)
+
+
+def _tied(text: str) -> str:
+    """Keep each number on one line with its unit."""
+    return _BEFORE_UNIT.sub(_TIE, text)
+
+
+def _wrapped(text: str, width: int) -> list[str]:
+    """Break text at spaces only. Unlike `textwrap`, this counts wide characters as two columns."""
+    lines = [""]
+    for word in text.split():
+        joined = f"{lines[-1]} {word}".lstrip()
+        if lines[-1] and _width(joined) > width:
+            lines.append(word)
+        else:
+            lines[-1] = joined
+    return lines
+
+
+# Tables ---------------------------------------------------------------------------------------------
+
+
+def _cell(text: str, column: Column, width: int) -> str:
+    if column.kind != "text" or _width(text) <= width:
+        return text
+    indent = " " * (len(text) - len(text.lstrip()))
+    return "\n".join(indent + line for line in _wrapped(_tied(text), width - len(indent)))
+
+
+def _texts(table: Table, index: int) -> list[str]:
+    return [*table.columns[index].title.split("\n"), *(row[index] for row in table.rows)]
+
+
+def _natural_width(table: Table, index: int) -> int:
+    return max(map(_width, _texts(table, index)))
+
+
+def _least_width(table: Table, index: int) -> int:
+    """Return the narrowest that a column may become."""
+    natural = _natural_width(table, index)
+    if table.columns[index].kind != "text":
+        return natural
+    words = (_width(word) + _INDENT for text in _texts(table, index) for word in _tied(text).split())
+    return min(natural, max([_NARROWEST_TEXT, *words]))
+
+
+def _total(widths: Sequence[int]) -> int:
+    return _INDENT + sum(widths) + _GAP * (len(widths) - 1)
+
+
+def _widths(table: Table, width: int) -> list[int]:
+    """Return the width of each column. The widest columns of text give way until the table fits."""
+    indexes = range(len(table.columns))
+    widths = [_natural_width(table, index) for index in indexes]
+    least = [_least_width(table, index) for index in indexes]
+    while _total(widths) > width and widths != least:
+        widest = max((index for index in indexes if widths[index] > least[index]), key=widths.__getitem__)
+        widths[widest] -= 1
+    return widths
+
+
+def _split(table: Table, width: int) -> Iterator[Table]:
+    """Yield the table in as many parts as the width requires. Each repeats the first column."""
+    least = [_least_width(table, index) for index in range(len(table.columns))]
+    parts = [[0]]
+    for index, column in enumerate(table.columns[1:], 1):
+        fits = _total([least[each] for each in (*parts[-1], index)]) <= width
+        if column.kind == "bars":
+            if fits and least[index]:
+                parts[-1].append(index)
+        elif fits or parts[-1] == [0]:
+            parts[-1].append(index)
+        else:
+            parts.append([0, index])
+    for part in parts:
+        yield Table([table.columns[i] for i in part], [[row[i] for i in part] for row in table.rows])

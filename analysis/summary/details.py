@@ -1,0 +1,108 @@
+"""The sections that --verbose adds to an answer, and that a page folds away."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from analysis.answers import LABELS, Block, Column, Section, Table, say
+from analysis.formatting import format_duration, format_instant, format_value
+from analysis.measures.metrics import METRICS, Metrics, format_metric
+from analysis.measures.verdict import bounds
+from analysis.summary.findings import measured_text
+from analysis.summary.runs import Runs
+from protocols.api import SECOND
+from sim.trace.expectation import DETAIL
+from sim.trace.records import Violated
+
+_VIOLATIONS_MAX = 40
+_NUMBER = Column(kind="number")
+
+
+def of_one_run(metrics: Metrics, runs: Runs, with_definitions: bool = False) -> list[Block]:
+    """Return the violations, expectations, assumptions, metrics and random draws of a run."""
+    run = metrics.facts.run
+    measured = dict(_metrics(metrics))
+    tables = {
+        say("heading-violations"): _violations(metrics),
+        say("heading-expectations"): _expectations(runs),
+        say("heading-assumptions"): _assumptions(metrics),
+        say("heading-metrics"): _metrics_table(measured, False, with_definitions),
+        say("heading-details"): _metrics_table(measured, True, with_definitions),
+        say("heading-drawn"): Table(
+            [Column(), Column()], [*run.drawn.items(), ("digest", run.digest or "-")]
+        ),
+    }
+    return [Section(title, [table], folded=True) for title, table in tables.items() if table.rows]
+
+
+def _violations(metrics: Metrics) -> Table:
+    facts = metrics.facts
+    rows = [
+        [format_instant(each.at_ns, facts.start.time_of_day_ns, decimals=6), each.property, each.evidence]
+        for each in facts.of(Violated)[:_VIOLATIONS_MAX]
+    ]
+    if hidden := len(facts.of(Violated)) - len(rows):
+        rows.append(["", say("and-more", count=hidden), ""])
+    return Table([_NUMBER, Column(), Column()], rows)
+
+
+def _expectations(runs: Runs) -> Table:
+    columns = [Column(), Column("expected"), Column("measured", "number"), Column()]
+    rows = [
+        [f"{row['section']}: {row['name']}", row["expected"], measured_text(row), row["outcome"]]
+        for row in runs.rows("expectations")
+    ]
+    return Table(columns, rows)
+
+
+def _assumptions(metrics: Metrics) -> Table:
+    titles = ("assumed", "must_tolerate", "worst seen", "too much by")
+    rows = []
+    for bound in bounds(metrics.facts.run.records):
+        values = (bound.assumed, bound.must_tolerate, bound.measured, bound.exceeded_by)
+        rows.append([bound.bound, *(format_value(value, bound.unit) for value in values), bound.worst_of])
+    return Table([Column(), *(Column(title, "number") for title in titles), Column("where")], rows)
+
+
+def _metrics(metrics: Metrics) -> Iterator[tuple[str, str]]:
+    """Yield the name and the value of each metric that the run has measured."""
+    for name, value in metrics.items():
+        if (at_least := metrics.at_least(name)) is not None:
+            yield name, f"> {format_metric(name, at_least)}"
+        elif value is not None:
+            yield name, format_metric(name, value)
+
+
+def _metrics_table(measured: Mapping[str, str], details: bool, with_definitions: bool) -> Table:
+    rows = [[name, text] for name, text in measured.items() if name.startswith(DETAIL) == details]
+    if not with_definitions:
+        return Table([Column(), _NUMBER], rows)
+    defined = [[name, text, METRICS[name].doc if name in METRICS else ""] for name, text in rows]
+    return Table([Column(), _NUMBER, Column()], defined)
+
+
+def of_many_runs(runs: Runs) -> list[Block]:
+    """Return the confidence intervals of the medians, and a line for each run."""
+    medians = []
+    for row in runs.by_fault:
+        if (median := row.median) and median.low is not None and median.high is not None:
+            times = (format_duration(time * SECOND) for time in (median.value, median.low, median.high))
+            medians.append([f"{row.label}: {row.cause}", *times])
+    longest = runs.distribution("longest_outage")
+    each = [
+        [
+            str(run["seed"]),
+            LABELS[run["verdict"]],
+            longest.format(next(iter(longest.by_seed.get(run["seed"], ())), None)),
+            run["reason"],
+        ]
+        for run in runs.rows("runs")
+    ]
+    limits = [Column(title, "number") for title in ("median", "from", "to")]
+    tables = {
+        say("heading-intervals"): Table([Column(), *limits], medians),
+        say("heading-runs"): Table(
+            [Column("seed", "number"), Column("verdict"), Column("longest outage", "number"), Column()], each
+        ),
+    }
+    return [Section(title, [table], folded=True) for title, table in tables.items() if table.rows]

@@ -1,0 +1,91 @@
+"""`Goal`: the figure by which configurations are ranked, and when two of its values differ."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from analysis.answers import say
+from analysis.confidence import Estimate, is_mostly_positive, quantile
+from analysis.formatting import format_duration
+from analysis.measures.leader_changes import TIMES
+from analysis.measures.metrics import METRICS, format_metric
+from analysis.summary.runs import Runs
+from protocols.api import SECOND
+from sim.trace.expectation import PERCENTILES, split_percentile
+
+
+@dataclass(frozen=True, slots=True)
+class Goal:
+    """The mean of a metric over the runs or, if there is a `percentile`, that key of `PERCENTILES`."""
+
+    metric: str
+    percentile: str = ""
+
+    @classmethod
+    def named(cls, name: str) -> Goal:
+        """Return the goal for a name as `expect:` spells it, such as "downtime" or "failover_time.p99"."""
+        return cls(*split_percentile(name))
+
+    @property
+    def label(self) -> str:
+        """The goal in words, such as "mean downtime" or "failover_time.p99"."""
+        if self.percentile:
+            return f"{self.metric}.{self.percentile}"
+        return (
+            say("goal-failed-writes")
+            if self.metric == "failed_writes"
+            else say("goal-mean", metric=self.metric)
+        )
+
+    def value(self, runs: Runs) -> float | None:
+        """Return its value, or None if it was not measured, is censored, or needs more runs."""
+        if not self.percentile:
+            mean = runs.mean(self.metric)
+            return None if mean is None else mean.value
+        observed = runs.percentile(self.metric, self.percentile)
+        return None if observed is None or observed.censored else observed.value
+
+    def text(self, runs: Runs) -> str:
+        """Return its value as it is shown, or "-"."""
+        value = self.value(runs)
+        if value is not None and METRICS[self.metric].unit == "seconds":
+            return format_duration(value * SECOND)
+        return format_metric(self.metric, value)
+
+    def is_worse(self, ours: Runs, theirs: Runs) -> bool:
+        """Return whether our value is higher, significantly and by enough to show in a table."""
+        our_value, their_value = self.value(ours), self.value(theirs)
+        if our_value is None or their_value is None:
+            return False
+        if our_value <= their_value or self.text(ours) == self.text(theirs):
+            return False
+        if self.percentile in ("", "max"):
+            return self._is_higher_by_seed(ours, theirs)
+        low, high = self._interval(ours).low, self._interval(theirs).high
+        if high is None:  # a high percentile gets an upper limit only from very many runs
+            high = Goal(self.metric, "max").value(theirs)
+        if low is None:  # as does a median from under six
+            return self._is_higher_by_seed(ours, theirs)
+        return high is not None and low > high
+
+    def _is_higher_by_seed(self, ours: Runs, theirs: Runs) -> bool:
+        difference = ours.minus(theirs, self.metric)
+        if difference is None:
+            return False
+        if difference.low is not None:
+            return difference.low > 0
+        their_values = theirs.values(self.metric)
+        paired = [
+            v - their_values[seed] for seed, v in ours.values(self.metric).items() if seed in their_values
+        ]
+        return min(paired) > 0 or is_mostly_positive(paired)
+
+    def _interval(self, runs: Runs) -> Estimate:
+        """Return the percentile with its 95 % confidence interval, after the fault for which it is largest."""
+        rows = runs.times(self.metric) if self.metric in TIMES else [runs.distribution(self.metric)]
+        probability, _ = PERCENTILES[self.percentile]
+        estimates = [
+            quantile([[value for value, _ in of_run] for of_run in row.by_seed.values()], probability)
+            for row in rows
+        ]
+        return max(estimates, key=lambda estimate: estimate.value)

@@ -1,0 +1,259 @@
+"""`Runs`: the rows of the runs of one configuration, and the statistics over them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import Any, Self
+
+from analysis.answers.catalogue import catalogue, say
+from analysis.confidence import Estimate, difference, mean
+from analysis.measures.columns import AT_LEAST, Row, Rows, observed_in
+from analysis.measures.distribution import Distribution, Observed, largest
+from analysis.measures.leader_changes import TIMES
+from analysis.measures.metrics import METRICS, anomaly_metric
+
+TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions", "expectations")
+"""The tables that a summary needs in addition to `runs`."""
+ANOMALY_CODES = {
+    anomaly_metric(anomaly): code
+    for anomaly, code in {
+        "updates_lost": "lost-write",
+        "stale_writes": "stale-write",
+        "updates_overwritten": "overwritten-update",
+        "two_in_critical_section": "critical-sections-overlap",
+        "jobs_run_twice": "duplicate-job",
+        "jobs_missed": "missed-job",
+        "duplicate_numbers": "configuration-number-reused",
+        "older_after_newer": "configuration-out-of-order",
+        "admitted_over_limit": "over-the-limit",
+        "missed_notifications": "lock-left-free",
+        "late_starts": "late-job",
+        "refused_below_limit": "refused-below-the-limit",
+    }.items()
+}
+"""The metrics that count anomalies, the most severe first, each with the code of its finding."""
+_REPAIRS = ("heal", "restart")
+
+
+def anomaly_title(metric: str) -> str:
+    """Return what one of `ANOMALY_CODES` counts, such as "stale writes"."""
+    return catalogue().findings[ANOMALY_CODES[metric]].title
+
+
+class Runs:
+    """The rows of any number of runs. `Summary` adds what follows from them."""
+
+    def __init__(self) -> None:
+        self._runs: list[Row] = []
+        self._values: dict[str, dict[int, Any]] = {}
+        self._rows: dict[str, list[Row]] = {table: [] for table in TABLES}
+
+    def add(self, rows: Rows) -> Self:
+        """Add more runs.
+
+        Args:
+            rows: The rows of the runs by table, as a sweep stores them.
+
+        Returns:
+            This summary.
+        """
+        self._runs += rows["runs"]
+        for table in rows.keys() - {"runs"}:
+            self._rows.setdefault(table, []).extend(rows[table])
+        self._values.clear()
+        for cached in ("findings", "by_fault", "_measured"):
+            vars(self).pop(cached, None)
+        return self
+
+    @property
+    def runs(self) -> int:
+        """The number of runs."""
+        return len(self._runs)
+
+    @cached_property
+    def _measured(self) -> list[Row]:
+        return [run for run in self._runs if not run["error"]]
+
+    def rows(self, table: str) -> Sequence[Row]:
+        """Return the rows that the summary is computed from, as dicts with a `seed`.
+
+        Args:
+            table: "runs", "leader_changes", "outages", "faults", "violations", "exceptions", "assumptions"
+                or "expectations".
+        """
+        return self._runs if table == "runs" else self._rows.get(table, ())
+
+    def values(self, metric: str) -> dict[int, Any]:
+        """Return the value of a metric in each run that measured it, by seed. Censored values are left out.
+
+        Args:
+            metric: The name of a metric, or of another column of the table of runs.
+        """
+        if metric not in self._values:
+            self._values[metric] = {r["seed"]: r[metric] for r in self._measured if r.get(metric) is not None}
+        return self._values[metric]
+
+    def above_zero(self, metric: str) -> dict[int, Any]:
+        """Return those of `values` that are neither zero nor empty.
+
+        Args:
+            metric: The name of a metric, or of another column of the table of runs.
+        """
+        return {seed: value for seed, value in self.values(metric).items() if value}
+
+    def setting(self, column: str) -> Any:
+        """Return the value of a column that is the same in all runs, or None if no run has it.
+
+        Args:
+            column: A column of the table of runs, such as "fencing".
+        """
+        return next(iter(self.values(column).values()), None)
+
+    def runs_with(self, metric: str) -> int | None:
+        """Return the number of runs in which a metric is above zero, or None if no run measured it.
+
+        Args:
+            metric: The name of a metric, such as "split_brain_incidents".
+        """
+        values = self.values(metric)
+        return sum(map(bool, values.values())) if values else None
+
+    def mean(self, metric: str) -> Estimate | None:
+        """Return the mean of a metric with its 95 % confidence interval, which needs 100 runs.
+
+        It is None if no run measured the metric, or if its value is censored in any run.
+
+        Args:
+            metric: The name of a metric.
+        """
+        values = self.values(metric)
+        return mean([*values.values()]) if values and not self.values(metric + AT_LEAST) else None
+
+    def minus(self, other: Runs, metric: str) -> Estimate | None:
+        """Return the mean difference of a metric from another summary's, paired by seed, or None as `mean`.
+
+        Args:
+            other: The summary of another configuration, run with the same seeds.
+            metric: The name of a metric.
+        """
+        ours, theirs = self.values(metric), other.values(metric)
+        seeds = [seed for seed in ours if seed in theirs]
+        if not seeds or self.mean(metric) is None or other.mean(metric) is None:
+            return None
+        return difference([ours[seed] for seed in seeds], [theirs[seed] for seed in seeds])
+
+    def distribution(self, metric: str, label: str = "", affected: bool = False) -> Distribution:
+        """Return the distribution of a metric over the runs, including its censored values.
+
+        For `election_time`, `failover_time` and `handover_time`, it is over the single leader changes after
+        one fault: the one with the highest median. `by_fault` has them all.
+
+        Args:
+            metric: The name of a metric.
+            label: The label of the distribution. The default is the name of the metric.
+            affected: Whether to leave out the runs in which the metric is zero.
+        """
+        if metric in TIMES:
+            slowest = max(
+                self.times(metric), key=lambda row: row.percentile("p50") or Observed(0), default=None
+            )
+            if slowest is None:
+                return Distribution(label or metric, "seconds", metric=metric)
+            return replace(slowest, label=label or slowest.label)
+        by_seed = {seed: [Observed(v)] for seed, v in self.values(metric).items() if v or not affected}
+        by_seed |= {seed: [Observed(v, True)] for seed, v in self.values(metric + AT_LEAST).items()}
+        if metric == "split_brain_time":
+            ongoing = (seed for seed, value in self.values("detail.at_end.split_brain").items() if value)
+            by_seed |= {seed: [Observed(self.values(metric)[seed], censored=True)] for seed in ongoing}
+        return Distribution(label or metric, METRICS[metric].unit, by_seed)
+
+    def percentile(self, metric: str, name: str) -> Observed | None:
+        """Return the percentile that `expect:` checks, as `value` and `censored`, or None for too few runs.
+
+        For `election_time`, `failover_time` and `handover_time`, it is over single leader changes, and the
+        largest of any fault. For other metrics it is over the runs.
+
+        Args:
+            metric: The name of a metric.
+            name: "p50", "p90" (needs 30 runs), "p99" (needs 300 runs) or "max".
+        """
+        return largest(self.times(metric) if metric in TIMES else [self.distribution(metric)], name)
+
+    def times(self, metric: str) -> list[Distribution]:
+        """Return the distribution of a time after each fault that led to a change of leader.
+
+        Args:
+            metric: "election_time", "failover_time" or "handover_time".
+        """
+        return [row for row in self.by_fault if row.metric == metric]
+
+    @cached_property
+    def by_fault(self) -> list[Distribution]:
+        """The times of the leader changes after each fault, and the durations of the other outages."""
+        faults = {row["fault"]: row for row in self._rows["faults"] if row["hits"]}
+        distributions = []
+        for index, fault in sorted(faults.items()):
+            changes = [row for row in self._rows["leader_changes"] if row["fault"] == index]
+            distributions += [_times_after(fault, metric, changes) for metric in TIMES]
+            distributions.append(self._outages(index, fault["name"]))
+        untimed = Distribution(say("untimed-changes-label"), "seconds", cause=say("cause-unknown"))
+        for row in self._rows["leader_changes"]:
+            if row["onset_s"] is None:
+                untimed.add(row["seed"], Observed(row["downtime_s"], not row["recovered"]))
+        distributions.append(untimed)
+        distributions.append(self._outages(None, say("cause-none"), "none"))
+        distributions.append(self._outages(None, say("cause-unknown"), "unknown"))
+        return [row for row in distributions if row.runs]
+
+    def _outages(self, fault: int | None, name: str, cause: str = "") -> Distribution:
+        """Return the durations of the outages that no leader change accounts for, and that have one cause.
+
+        That is the index of a `fault` or, if this is None, the `cause` "none" or "unknown".
+        """
+        durations = Distribution(say("outages-label"), "seconds", fault=fault, cause=name)
+        for row in self._rows["outages"]:
+            has_cause = row["fault"] == fault and (fault is not None or row["cause"] == cause)
+            if has_cause and not row["leader_change"]:
+                durations.add(row["seed"], Observed(row["duration_s"], not row["recovered"]))
+        return durations
+
+    @property
+    def faults_without_election(self) -> list[str]:
+        """The names of the faults that hit a node, but are not known to have begun any change of leader."""
+        timed = {row.fault for row in self.by_fault if row.metric}
+        hit = {row["fault"]: row for row in self._rows["faults"] if row["hits"]}
+        return [
+            row["name"]
+            for index, row in sorted(hit.items())
+            if index not in timed and row["action"] not in _REPAIRS
+        ]
+
+    @property
+    def distributions(self) -> list[Distribution]:
+        """The rows `by_fault`, and those of split brain, anomalies, downtime and write latency."""
+        rows = [*self.by_fault, self.distribution("split_brain_time", "split brain", affected=True)]
+        others = [self.distribution("downtime", "downtime"), *self.client_distributions]
+        return rows + [row for row in others if row.runs]
+
+    @property
+    def client_distributions(self) -> list[Distribution]:
+        """The distributions of what the workload observed, for the runs in which it observed anything."""
+        rows = [self.distribution(metric, anomaly_title(metric), affected=True) for metric in ANOMALY_CODES]
+        rows += [
+            self.distribution("lost_write_period", say("lost-write-period-label"), affected=True),
+            self.distribution("acquire_time", say("acquire-time-label")),
+            self.distribution("failed_writes", say("failed-writes-label")),
+            self.distribution("detail.latency.p99", say("latency-label")),
+        ]
+        return [row for row in rows if row.runs]
+
+
+def _times_after(fault: Row, metric: str, changes: Sequence[Row]) -> Distribution:
+    """Return the distribution of one of `TIMES` over the leader changes that a fault caused."""
+    times = Distribution(metric.replace("_", " "), "seconds", {}, fault["fault"], metric, fault["name"])
+    for row in changes:
+        if observed := observed_in(row, metric):
+            times.add(row["seed"], observed)
+    return times

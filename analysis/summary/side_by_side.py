@@ -1,0 +1,154 @@
+"""The table and the findings of several configurations, side by side."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from statistics import median
+
+from analysis.answers import LABELS, Block, Column, Finding, Paragraph, Table, say
+from analysis.formatting import format_duration
+from analysis.measures.distribution import Distribution
+from analysis.summary.figures import has_slow_failover
+from analysis.summary.goal import Goal
+from analysis.summary.runs import ANOMALY_CODES, anomaly_title
+from analysis.summary.summary import Summary
+from protocols.api import SECOND
+from sim.trace.expectation import PERCENTILES
+
+Names = Mapping[Summary, str]
+"""The configurations, each with what distinguishes it from the others."""
+_Cell = Callable[[Summary], str]
+_SEPARATE_MAX = 3
+"""A finding is repeated with the figures of up to this many configurations."""
+_NAMED_MAX = 4
+
+
+def table(names: Names, goals: Sequence[Goal], marks: Mapping[Summary, str]) -> list[Block]:
+    """Return a row for each configuration, and the legend.
+
+    Args:
+        names: The configurations.
+        goals: Figures that must be shown, because the ranking uses them.
+        marks: The result of the ranking for each configuration that has one, such as "best".
+    """
+    summaries = list(names)
+    cells = dict(_columns(summaries, goals))
+    columns = [Column(), *(Column(title, "number") for title in cells), Column("verdict")]
+    rows = [[name, *(cell(s) for cell in cells.values()), _verdict(s)] for s, name in names.items()]
+    if marks:
+        columns.append(Column("rank"))
+        rows = [[*row, marks.get(summary, "")] for row, summary in zip(rows, summaries, strict=True)]
+    return [Table(columns, rows), Paragraph(" ".join(_legend(summaries)), minor=True)]
+
+
+def _legend(summaries: Sequence[Summary]) -> Iterator[str]:
+    periods = [period for summary in summaries for period in summary.values("period_s").values()]
+    if periods:
+        yield say("legend-means", period=median(periods))
+    if any(len(summary.times("election_time")) > 1 for summary in summaries):
+        yield say("legend-slowest-fault")
+    if any(row["blocked_s"] for summary in summaries for row in summary.rows("leader_changes")):
+        yield say("legend-blocked")
+    if any(s.runs_with("split_brain_time") and s.setting("fencing") != "fenced" for s in summaries):
+        yield say("legend-split-brain")
+
+
+def _columns(summaries: Sequence[Summary], goals: Sequence[Goal]) -> Iterator[tuple[str, _Cell]]:
+    """Yield the title of each column of figures, and the function that gives its cells."""
+    fewest = min(summary.runs for summary in summaries)
+    tail = "p99" if fewest >= PERCENTILES["p99"][1] else "max"
+    shown = {Goal("downtime"), Goal("election_time", "p50"), Goal("election_time", tail)}
+    for name in ("p50", tail):
+        yield f"election\ntime {name}", partial(_time, "election_time", name)
+    yield "runs with\nsplit brain", _split_brain
+    yield "downtime", Goal("downtime").text
+    yield "availability", Goal("availability").text
+
+    if any(map(has_slow_failover, summaries)):
+        shown.add(Goal("failover_time", "p50"))
+        yield "failover\ntime p50", partial(_time, "failover_time", "p50")
+    if any(summary.times("handover_time") for summary in summaries):
+        shown.add(Goal("handover_time", "p50"))
+        yield "handover\ntime p50", partial(_time, "handover_time", "p50")
+    yield "longest\noutage", partial(_time, "longest_outage", "max")
+    if any(summary.values("failed_writes") for summary in summaries):
+        shown.add(Goal("failed_writes"))
+        yield "failed\nrequests", Goal("failed_writes").text
+    if any(summary.values("detail.latency.p50") for summary in summaries):
+        yield "write\nlatency p50", _latency
+    for goal in goals:
+        if goal not in shown:
+            yield goal.label.replace(" ", "\n", 1), goal.text
+    counted = {"not_recovered": "no recovery"} | {metric: anomaly_title(metric) for metric in ANOMALY_CODES}
+    for metric, title in counted.items():
+        if any(summary.runs_with(metric) for summary in summaries):
+            yield f"runs with\n{title}", partial(_runs_with, metric)
+
+
+def _time(metric: str, percentile: str, summary: Summary) -> str:
+    return Distribution("", "seconds").format(summary.percentile(metric, percentile))
+
+
+def _runs_with(metric: str, summary: Summary) -> str:
+    count = summary.runs_with(metric)
+    if count is None:
+        return "-"
+    return say("some-runs", share=count / summary.runs) if count else say("none")
+
+
+def _split_brain(summary: Summary) -> str:
+    count = summary.runs_with("split_brain_time")
+    if not count:
+        return _runs_with("split_brain_time", summary)
+    key = "runs-fenced" if summary.setting("fencing") == "fenced" else "runs-unfenced"
+    return say(key, share=count / summary.runs)
+
+
+def _latency(summary: Summary) -> str:
+    medians = summary.values("detail.latency.p50").values()
+    return format_duration(median(medians) * SECOND) if medians else "-"
+
+
+def _verdict(summary: Summary) -> str:
+    return LABELS[summary.status]
+
+
+def merged(names: Names) -> list[Finding]:
+    """Return the findings of all configurations, the most severe first, each with those that have it.
+
+    No code is lost. A finding whose figures differ is repeated, or else shown for the first configuration.
+    """
+    by_code: dict[str, list[tuple[Summary, Finding]]] = {}
+    for summary in names:
+        for finding in summary.findings:
+            by_code.setdefault(finding.code, []).append((summary, finding))
+    found = [finding for alike in by_code.values() for finding in _merged(alike, names)]
+    return sorted(found, key=lambda finding: finding.severity.rank)
+
+
+def _merged(alike: Sequence[tuple[Summary, Finding]], names: Names) -> Iterator[Finding]:
+    variants: list[tuple[Finding, list[Summary]]] = []
+    for summary, finding in alike:
+        same = next((owners for first, owners in variants if first.fields == finding.fields), None)
+        if same is None:
+            variants.append((finding, [summary]))
+        else:
+            same.append(summary)
+    for finding, owners in variants[:_SEPARATE_MAX]:
+        yield replace(finding, place=_place(owners, names))
+    if others := [summary for _, owners in variants[_SEPARATE_MAX:] for summary in owners]:
+        finding = variants[0][0]
+        if finding.is_serious:
+            fields = {"title": finding.title, "code": finding.code, "place": _place(others, names)}
+            yield Finding("also-found", fields)
+
+
+def _place(owners: Sequence[Summary], names: Names) -> str:
+    distinct = [names[summary] for summary in dict.fromkeys(owners)]
+    if len(distinct) == len(names) > 1:
+        return say("every-configuration")
+    if len(distinct) > _NAMED_MAX:
+        return say("some-configurations", count=len(distinct), total=len(names))
+    return ", ".join(distinct)
