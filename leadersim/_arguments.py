@@ -21,7 +21,7 @@ from sim.engine.recorder import LEVELS
 from sim.errors import UserError
 from sim.scenario.model import SEED_MAX, Scenario
 from sim.schema.base import keys_of, nearest
-from sim.schema.quantities import describe, positive_duration
+from sim.schema.quantities import describe, is_duration, positive_duration
 from sim.schema.yaml_document import inline
 
 P = ParamSpec("P")
@@ -202,10 +202,14 @@ def _key(path: Any) -> str:
 def _text(value: Any) -> str:
     """Return a value as YAML. Text is YAML already, as on the command line."""
     # Varied values label tables and plots, so durations are left unquoted: [150ms, 300ms].
-    return value if isinstance(value, str) else _QUOTED_DURATION.sub(r"\1", inline(value))
+    return value if isinstance(value, str) else _QUOTED.sub(_unquoted_duration, inline(value))
 
 
-_QUOTED_DURATION = re.compile(r'(?<!\\)"(\d[\d.]*(?:[num]?s|min|h|d))"')
+def _unquoted_duration(quoted: re.Match[str]) -> str:
+    return quoted[1] if is_duration(quoted[1]) else quoted[0]
+
+
+_QUOTED = re.compile(r'(?<!\\)"([\w.]+)"')
 _COUNT_MAX = 10**9
 _seed = partial(_integer, 0, SEED_MAX)
 _count = partial(_integer, 1, _COUNT_MAX)

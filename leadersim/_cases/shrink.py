@@ -41,7 +41,7 @@ from leadersim._loading import from_dict
 from protocols.registry import get as protocol_named
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
-from sim.schema.quantities import duration, written_duration
+from sim.schema.quantities import duration, is_duration, written_duration
 
 Fails = Callable[[Case], int | None]
 """The predicate: the time in nanoseconds at which a case shows the failure of interest, or None."""
@@ -272,11 +272,6 @@ def _longest_duration(distribution: Mapping[str, Any]) -> list[str]:
     """Return the longest duration that a distribution mentions, as a list of at most one."""
     durations = [value for _, value in walk(distribution) if is_duration(value)]
     return sorted(durations, key=duration, reverse=True)[:1]
-
-
-def is_duration(value: Any) -> bool:
-    """Return whether a value is a duration in the form that the generator writes."""
-    return isinstance(value, str) and re.fullmatch(r"\d+(us|ms|s)", value) is not None
 
 
 def _rounder(value: str) -> Iterator[str]:

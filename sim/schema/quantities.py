@@ -4,8 +4,8 @@ Parsing uses integer arithmetic and is exact: `0.1us` is 100 ns, and `0.5ns` is 
 whole number of nanoseconds. Call a quantity with a value from a scenario file. It returns the parsed value,
 or raises a ValueError that states what was found and what was expected.
 
->>> duration("1.5s")
-1500000000
+>>> duration("1.5s"), duration("1m20s")
+(1500000000, 80000000000)
 """
 
 from __future__ import annotations
@@ -34,6 +34,9 @@ DURATIONS = {
     "h": 3600 * SECOND,
     "d": 86_400 * SECOND,
 }
+"""The units in which durations are written, and which the header of a CSV column may name."""
+_READ_DURATIONS = DURATIONS | {"m": DURATIONS["min"], "w": 7 * DURATIONS["d"], "y": 365 * DURATIONS["d"]}
+"""Adds the units of Go and Prometheus. They are not for CSV files, where `distance_m` would be in metres."""
 SIZES = {"B": 1, "kB": 1000, "MB": 10**6, "GB": 10**9, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
 BANDWIDTHS = {"bit/s": 1, "kbit/s": 1000, "Mbit/s": 10**6, "Gbit/s": 10**9}
 BANDWIDTHS |= {f"{unit}/s": 8 * size for unit, size in SIZES.items()}
@@ -157,10 +160,13 @@ class Quantity(Syntax, Generic[T]):
         if match is None or match[3] not in self.units:
             raise ValueError(f"found {describe(value)}{self._hint(value)}")
         sign, number, unit = match.groups()
-        if sign and self.minimum >= 0:
-            raise ValueError(f"found {describe(value)}, expected {self.expected}, without a sign")
+        self._check_sign(sign, value)
         whole, _, decimals = number.partition(".")
         return int(sign + whole + decimals) * self.units[unit], 10 ** len(decimals) * self._per
+
+    def _check_sign(self, sign: str, value: object) -> None:
+        if sign and self.minimum >= 0:
+            raise ValueError(f"found {describe(value)}, expected {self.expected}, without a sign")
 
     def _hint(self, value: object) -> str:
         """Return the end of an error message: what was expected, and the units if the unit is wrong."""
@@ -169,6 +175,33 @@ class Quantity(Syntax, Generic[T]):
         known = [unit for unit in self.units if unit.isascii()]
         numeric = isinstance(value, str) and re.match(r"[+-]?[0-9]", value) and len(known) > 1
         return f", expected {self.expected}" + (f" (units: {', '.join(known)})" if numeric else "")
+
+
+class _Duration(Quantity[int]):
+    """A parser for a duration, which may be a sum of several parts as in Go and Prometheus: `1h30m`."""
+
+    _DECIMALS_MAX = 18
+    _PART = re.compile(r"([0-9]+)(?:\.([0-9]+))?(\D+)")
+    _LATER_NUMBER = r"[0-9]{1,18}(?:\.[0-9]{1,18})?"  # it may have a leading zero, as in `1m05s`
+
+    def __init__(self, name: str, expected: str, minimum: int, out_of_range: str) -> None:
+        super().__init__(name, DURATIONS, _WHOLE, expected, minimum, DURATION_MAX_NS, out_of_range)
+        unit = f"(?:{'|'.join(_READ_DURATIONS)})"
+        unsigned = f"{NUMBER}{unit}(?:{self._LATER_NUMBER}{unit}){{0,8}}"
+        self.pattern = f"^[+-]?{unsigned}$" if minimum < 0 else f"^{unsigned}$"
+        self._syntax = re.compile(f"([+-]?)({unsigned})")
+
+    def _as_ratio(self, value: object) -> tuple[int, int]:
+        match = self._syntax.fullmatch(value) if isinstance(value, str) else None
+        if match is None:
+            raise ValueError(f"found {describe(value)}{self._hint(value)}")
+        sign, parts = match.groups()
+        self._check_sign(sign, value)
+        total = sum(
+            int(sign + whole + decimals.ljust(self._DECIMALS_MAX, "0")) * _READ_DURATIONS[unit]
+            for whole, decimals, unit in self._PART.findall(parts)
+        )
+        return total, 10**self._DECIMALS_MAX
 
 
 class Rate(NamedTuple):
@@ -183,21 +216,11 @@ def _rate(events: int, decades: int) -> Rate:
     return Rate(events * SECOND / span_ns, (2 * span_ns + events) // (2 * events))
 
 
-_LONGEST, _LARGEST = DURATION_MAX_NS, 1 << 40
+_LARGEST = 1 << 40
 _TIME, _DECADE = "a duration such as 150ms or 5s", "more than the limit of 10 years (87600h)"
-duration = Quantity("duration", DURATIONS, _WHOLE, _TIME, 0, _LONGEST, _DECADE)
-positive_duration = Quantity(
-    "positiveDuration",
-    DURATIONS,
-    _WHOLE,
-    _TIME,
-    1,
-    _LONGEST,
-    "expected a duration above zero, up to 10 years",
-)
-signed_duration = Quantity(
-    "signedDuration", DURATIONS, _WHOLE, "a duration such as -5s or 150ms", -_LONGEST, _LONGEST, _DECADE
-)
+duration = _Duration("duration", _TIME, 0, _DECADE)
+positive_duration = _Duration("positiveDuration", _TIME, 1, "expected a duration above zero, up to 10 years")
+signed_duration = _Duration("signedDuration", "a duration such as -5s or 150ms", -DURATION_MAX_NS, _DECADE)
 size = Quantity("size", SIZES, _WHOLE, "a size such as 64KiB", 0, _LARGEST, "more than the limit of 1024GiB")
 bandwidth = Quantity(
     "bandwidth", BANDWIDTHS, _WHOLE, "a bandwidth such as 10Mbit/s or 1MB/s", 1, _LARGEST,
@@ -272,6 +295,15 @@ def ratio(value: object) -> float:
     if isinstance(value, int | float) and not isinstance(value, bool) and 0 <= value <= 10**12:
         return float(value)
     return _percentage(value)
+
+
+def is_duration(value: object) -> bool:
+    """Return whether a value is a valid duration."""
+    try:
+        duration(value)
+    except ValueError:
+        return False
+    return True
 
 
 def written_duration(value_ns: float, unit: str | None = None, resolution_ns: int = 1) -> str:
