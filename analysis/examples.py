@@ -70,9 +70,9 @@ def split_brain() -> Result:
             0,
             "partition",
             ("n1", "n2", "n3"),
-            "n1 | n2, n3",
+            "",
             "partition",
-            "was partitioned",
+            "n1 was partitioned from n2 and n3",
             "partition",
         ),
         LinksCut(5000 * MS, cut),
@@ -131,7 +131,7 @@ def _election(node: str, term: int, at: int) -> list[Record]:
 
 def _crash(at: int, number: int, node: str, term: int) -> list[Record]:
     return [
-        FaultStarted(at * MS, number, "crash", (node,), f"crash {node}", "crash", "crashed", "crash"),
+        FaultStarted(at * MS, number, "crash", (node,), "", "crash", f"{node} crashed", "crash"),
         Followed(at * MS, node, term, "crashed"),
         Crashed(at * MS, node, "crash", True),
     ]

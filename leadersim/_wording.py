@@ -30,12 +30,12 @@ def wrapped(text: str, indent: str = "") -> str:
 
 def phrase(entry: Mapping[str, Any], *remarks: str) -> str:
     """Return an entry of `faults:` in words, such as "pause of the leader (for 40s, at 60s)"."""
-    from sim.faults import fault_type
-    from sim.faults.base import in_words
+    from sim.faults import fault_name
+    from sim.faults.wording import in_words
 
     duration = entry.get("for", entry.get("restart_after"))
     lasted = f"for {in_words(duration)}, " if duration else ""
-    return f"{fault_type(entry).describe(entry)} ({lasted}{', '.join((when(entry), *remarks))})"
+    return f"{fault_name(entry)} ({lasted}{', '.join((when(entry), *remarks))})"
 
 
 def when(entry: Mapping[str, Any]) -> str:
@@ -50,11 +50,12 @@ def when(entry: Mapping[str, Any]) -> str:
 
 def _event(trigger: Mapping[str, Any], repeats: bool) -> str:
     """Return a trigger in words, such as "on receiving ping" or "on leader elected, every 3rd time"."""
-    from sim.faults.base import in_words
+    from sim.faults.wording import in_words, selected
 
     event = {"received": "receiving"}.get(trigger["event"], trigger["event"])
     subject = f"{event} {trigger.get('message', trigger.get('record', ''))}".strip()
-    filters = [f"{key} {in_words(trigger[key])}" for key in ("node", "term", "lasting") if key in trigger]
+    filters = [f"at {selected(trigger['node'])}"] if "node" in trigger else []
+    filters += [f"{key} {trigger[key]}" for key in ("term", "lasting") if key in trigger]
     if (nth := trigger.get("nth", 1)) > 1:
         ending = "th" if nth % 100 in (11, 12, 13) else {1: "st", 2: "nd", 3: "rd"}.get(nth % 10, "th")
         # Without `times`, only the first match triggers the fault.

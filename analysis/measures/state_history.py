@@ -177,8 +177,8 @@ class FaultSpan:
 
     @property
     def description(self) -> str:
-        """The fault's note in the scenario, or else its action and targets."""
-        return self.start.description or " ".join([self.start.action, *self.start.targets])
+        """The user's name for the fault, or else what happened."""
+        return self.start.description or self.start.event
 
 
 def fault_spans(records: Sequence[Record]) -> list[FaultSpan]:
@@ -230,8 +230,8 @@ class FaultHistory:
         return self._spans[count - 1].start
 
     def cause(self, fault: FaultStarted | None, at_ns: int) -> str:
-        """Return the action of a fault. Without one, return "none" if none had hit by then, or "unknown"."""
+        """Return a fault's description or else its action; without a fault, "none" or "unknown"."""
         if fault is not None:
-            return fault.action
+            return fault.description or fault.action
         # Until the first fault, the run is identical to the fault-free run of its seed.
         return "unknown" if self.has_hit(at_ns) else "none"

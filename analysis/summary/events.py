@@ -11,7 +11,7 @@ from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.outages import Outage
 from protocols.api import SECOND
-from sim.trace.records import MADE_AT, AnomalyDetected, Exited, FaultStarted, Led, Logged, WriteJudged
+from sim.trace.records import MADE_AT, AnomalyDetected, Exited, Led, Logged, WriteJudged
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,8 +66,7 @@ def _leader_change(change: LeaderChange) -> Event:
     weight = change.to_ns - change.from_ns if change.recovered else inf
     if onset is None:
         return Event(change.from_ns, f"{old} was replaced" if new else f"{old} stepped down", effect, weight)
-    victims = (old,) if old in onset.fault.targets else onset.fault.targets
-    return Event(onset.at_ns, _hit(onset.fault, victims), effect, weight)
+    return Event(onset.at_ns, onset.fault.event, effect, weight)
 
 
 def _outage(outage: Outage) -> Event:
@@ -77,16 +76,8 @@ def _outage(outage: Outage) -> Event:
     effect += f" for {format_duration(outage.duration_ns)}" if outage.recovered else " until the run ended"
     what = "outage"
     if outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:  # else its time would be wrong
-        what = _hit(outage.fault, outage.fault.targets)
+        what = outage.fault.event
     return Event(outage.from_ns, what, effect, outage.duration_ns if outage.recovered else inf)
-
-
-def _hit(fault: FaultStarted, victims: tuple[str, ...]) -> str:
-    """Return what a fault did, such as "n1 was paused"."""
-    if len(victims) <= 1:
-        return f"{victims[0] if victims else 'the cluster'} {fault.past}"
-    subject = " ".join(victims) if len(victims) == 2 else f"{len(victims)} nodes"
-    return f"{subject} {fault.past.replace('was ', 'were ').replace(' its ', ' their ')}"
 
 
 def _stale_writes(facts: Facts) -> Iterator[Event]:

@@ -29,6 +29,7 @@ from sim.engine.kernel import Livelock
 from sim.engine.run_limits import EVENTS_MAX
 from sim.run import EXCEPTION, Attempt, attempt, attempt_twice, not_deterministic
 from sim.schema.quantities import duration, written_duration
+from sim.schema.times import time_in
 from sim.trace.records import Violated
 
 STEPS = (2_500, 7_500, 20_000)
@@ -141,7 +142,7 @@ def liveness_end_ns(case: Case) -> int | None:
     if not (liveness := case.get("liveness")):
         return None
     phases = ("heal_at", "settle", "within", "steady")
-    return sum(duration(liveness[phase]) for phase in phases if phase in liveness) + 1
+    return sum(time_in(case, liveness[phase]) for phase in phases if phase in liveness) + 1
 
 
 def judge(

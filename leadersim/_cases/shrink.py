@@ -39,6 +39,7 @@ from typing import Any
 from leadersim._cases.editing import Case, put, walk, without, without_faults
 from leadersim._loading import from_dict
 from protocols.registry import get as protocol_named
+from sim.cluster.topology import Topology
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
 from sim.schema.quantities import duration, is_duration, written_duration
@@ -71,7 +72,7 @@ ENDINGS = ("crash", "isolate", "settle")
 PLAIN: Mapping[str, Any] = {"clients": 1, "keys": 1}
 DRAWN = ("latency", "for", "restart_after")
 NEEDLESS = (
-    *("times", "nth", "delay", "jitter", "until", "stream", "description"),
+    *("times", "nth", "delay", "jitter", "until", "stream"),
     *("direction", "mode", "silent_after", "to", "fifo"),
 )
 
@@ -144,6 +145,7 @@ class _Shrinker:
                 continue
             self.tried.add(repr(case))
             try:
+                case = _without_unused_names(case)
                 at_ns = self.fails(case)
             except UserError:  # the candidate is not a valid scenario
                 break
@@ -166,6 +168,16 @@ class _Shrinker:
         elif not case.get("faults") and "liveness" not in case and end_ns > SHORT_NS:
             # Nothing has to happen first, so another seed may fail sooner.
             yield put(case, ("duration",), written_duration(end_ns // 2_000_000 * 1_000_000))
+
+
+def _without_unused_names(case: Case) -> Case:
+    """Return the case without the names of the nodes that a shrink pass has removed."""
+    if "names" not in case:
+        return case
+    cluster = {key: case[key] for key in ("duration", "protocol", "workload") if key in case}
+    group = Topology(from_dict(cluster)).group
+    nodes = {*group.contenders, *group.servers, *group.clients, *group.resources}
+    return {**case, "names": {node: name for node, name in case["names"].items() if node in nodes}}
 
 
 def _sizes(case: Case) -> dict[str, int]:

@@ -36,10 +36,11 @@ from protocols.registry import BUILT_IN
 from protocols.tcp import RETRANSMISSION, Segment
 from sim.engine.run_limits import events, work_s
 from sim.engine.steps import Note, Sent, Step, Write
-from sim.faults import fault_type
+from sim.faults import fault_name
 from sim.run import Replay, replay
 from sim.schema.quantities import duration
 from sim.trace import records
+from sim.trace.node_names import NodeNames
 
 MAX_STEPS, MAX_EVENTS = 14, 10
 """How many steps of processes are shown, and how many faults, crashes and restarts."""
@@ -103,7 +104,7 @@ def causal_chain(case: Case, signature: FailureSignature, budget_s: float = 2.0)
     if at_ns is None:
         return Chain((), ("The failure did not recur in a replay, so its steps cannot be shown.",))
     from_ns = max(0, at_ns - at_ns * WINDOW_EVENTS // max(1, events() - before))
-    names = [fault_type(entry).describe(entry) for entry in case.get("faults", ())]
+    names = [fault_name(entry) for entry in case.get("faults", ())]
     run = partial(replay, scenario, case["seed"], signature.name)
     violation, fixed, ranked = run((from_ns, at_ns), partial(_candidates, names))
     is_hosted = scenario.protocol.spec.is_hosted
@@ -145,14 +146,25 @@ def causal_chain(case: Case, signature: FailureSignature, budget_s: float = 2.0)
         "The timers, variables and files of a hosted program are not visible, and no message was tested by "
         "a replay.": is_hosted,
     }
-    return Chain(tuple(links), tuple(text for text, applies in limits.items() if applies))
+    return Chain(
+        _named(links, NodeNames(scenario.names)), tuple(text for text, applies in limits.items() if applies)
+    )
+
+
+def _named(links: Sequence[Link], names: NodeNames) -> tuple[Link, ...]:
+    """Return the lines with the user's names for the nodes, which a replay does not use."""
+    named = names.in_text
+    return tuple(
+        replace(link, node=named(link.node), text=named(link.text), effects=named(link.effects))
+        for link in links
+    )
 
 
 def _add_isolation(links: list[Link], case: Case, until_ns: int) -> None:
     """Insert the isolation by the liveness check, which has no step of its own."""
     isolation = liveness_faults(case).get("isolate")
     if isolation and (at_ns := duration(isolation["at"])) <= until_ns:
-        text = f"{fault_type(isolation).describe(isolation)} (by liveness.isolate) begins"
+        text = f"{fault_name(isolation)} (by liveness.isolate) begins"
         insort_left(links, Link(at_ns, "", text), key=attrgetter("at_ns"))
 
 

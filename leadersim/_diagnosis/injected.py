@@ -7,7 +7,9 @@ from typing import Any
 
 from leadersim._cases.editing import Case, without, without_faults
 from leadersim._wording import phrase
-from sim.schema.quantities import duration, written_duration
+from sim.schema.quantities import written_duration
+from sim.schema.times import time_in
+from sim.trace.node_names import NodeNames
 
 _ACTIONS = ("crash", "isolate")
 """The keys of `liveness:` that inject the fault of the same name."""
@@ -16,14 +18,15 @@ _ACTIONS = ("crash", "isolate")
 def liveness_faults(case: Case) -> dict[str, dict[str, Any]]:
     """Return the faults of the liveness check by their keys, in the form of entries of `faults:`."""
     liveness = case.get("liveness") or {}
-    at = written_duration(sum(duration(liveness[key]) for key in ("heal_at", "settle") if key in liveness))
-    return {key: {"at": at, key: liveness[key]} for key in _ACTIONS if liveness.get(key)}
+    at_ns = sum(time_in(case, liveness[key]) for key in ("heal_at", "settle") if key in liveness)
+    return {key: {"at": written_duration(at_ns), key: liveness[key]} for key in _ACTIONS if liveness.get(key)}
 
 
 def injected_faults(case: Case) -> list[str]:
     """Return each fault in words."""
     by_check = [phrase(entry, f"by liveness.{key}") for key, entry in liveness_faults(case).items()]
-    return [*map(phrase, case.get("faults", ())), *by_check]
+    names = NodeNames(case.get("names", {}))
+    return [names.in_text(text) for text in (*map(phrase, case.get("faults", ())), *by_check)]
 
 
 def without_injected(case: Case, indexes: Collection[int]) -> Case:

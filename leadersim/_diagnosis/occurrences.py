@@ -46,6 +46,7 @@ def with_fewer_occurrences(case: Case, signature: FailureSignature, budget_s: fl
 def _occurrences(case: Case, indexes: Sequence[int], records: Sequence[Record]) -> Iterator[Case]:
     """Yield an entry of `faults:` for each time that one of these faults stopped a node."""
     timing = {field.alias or name for name, field in Fault.model_fields.items()} | {"restart_after"}
+    timing.remove("description")
     until_ns: dict[tuple[str, str], int] = {}
     for position, record in enumerate(records):
         if type(record) is not FaultStarted or record.fault not in indexes:

@@ -34,7 +34,8 @@ def close_up(scenario: Scenario, seed: int, from_us: int, to_us: int) -> dict[st
     a pre-vote, that timeout precedes the candidacy.
     """
     topology = Topology(scenario)
-    nodes = {*topology.group.contenders, *topology.group.servers, *topology.group.resources}
+    group, names = topology.group, topology.names
+    nodes = set(map(names.in_text, (*group.contenders, *group.servers, *group.resources)))
     if topology.protocol.is_hosted:  # a hosted program runs in another process, with its own timers
         details = excerpt(scenario, seed, from_us * 1000, to_us * 1000)
         return {"from": from_us, "messages": messages(details, nodes), "terms": [], "timers": []}
@@ -49,14 +50,15 @@ def close_up(scenario: Scenario, seed: int, from_us: int, to_us: int) -> dict[st
     if expiries and max(expiries) < from_us:
         from_us = max(0, max(expiries) - width_us // 8)
     details = cluster.trace.details or []
+    shown = names.in_records([record for record in details if record.at_ns >= from_us * 1000])
     return {
         "from": from_us,
-        "messages": messages([record for record in details if record.at_ns >= from_us * 1000], nodes),
+        "messages": messages(shown, nodes),
         "terms": [
-            [node, at_us, f"{_term_name(topology, node)} {term}"]
+            [names.in_text(node), at_us, f"{_term_name(topology, node)} {term}"]
             for node, at_us, term in _terms((*cluster.trace.events, *details), from_us)
         ],
-        "timers": [timer for timer in timers if timer[3] > from_us],
+        "timers": names.in_value([timer for timer in timers if timer[3] > from_us]),
     }
 
 

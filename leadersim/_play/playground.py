@@ -35,6 +35,7 @@ from sim.scenario import Fault, Scenario
 from sim.scenario.loading import names
 from sim.schema.quantities import written_duration
 from sim.schema.trust import Trusted
+from sim.trace.node_names import NodeNames
 
 Setup = Mapping[str, Any]
 """{protocol: key, seed: 7, fenced: true or null, faults: [{kind, of, at, for, who}], timeouts}.
@@ -175,7 +176,8 @@ class Playground:
     def _untouched(self) -> dict[str, Any]:
         """Return the setup of the file itself."""
         workload = self.own.workload
-        faults = zip(self.own.faults, self.own.written.get("faults", ()), strict=True)
+        entries = NodeNames(self.own.names).in_value(self.own.written.get("faults", ()))  # as on the lanes
+        faults = zip(self.own.faults, entries, strict=True)
         return {
             "protocol": next(iter(self.protocols)),
             "seed": self.own.seed,

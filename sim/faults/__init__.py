@@ -6,6 +6,6 @@ module that you add there. The class declares its keys, its wording, its categor
 
 from sim.faults.base import Fault
 from sim.faults.parsing import FaultField, check_occurrences
-from sim.faults.registry import FAULTS, NAME, fault_type
+from sim.faults.registry import FAULTS, NAME, fault_name, fault_type
 
-__all__ = ["FAULTS", "NAME", "Fault", "FaultField", "check_occurrences", "fault_type"]
+__all__ = ["FAULTS", "NAME", "Fault", "FaultField", "check_occurrences", "fault_name", "fault_type"]

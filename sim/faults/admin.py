@@ -5,6 +5,7 @@ A transfer or membership change is a message from the node to itself, so a pause
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Self
 
@@ -13,6 +14,7 @@ from pydantic import Field, model_validator
 from protocols import api
 from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault
+from sim.faults.wording import listed, named, selected, were
 from sim.schema.base import Model, validation_error
 from sim.schema.selectors import Nodes, Targets
 from sim.trace.records import FaultStarted
@@ -22,9 +24,18 @@ class Campaign(Fault):
     """Make a node start an election now, without waiting for its timeout."""
 
     example = "{at: 10s, campaign: a follower}"
-    past, category = "was challenged", "admin"
+    category = "admin"
     at_once, command = True, "campaign"
     campaign: Targets = Field(description="nodes that start an election")
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "forced campaign of a follower"."""
+        return f"forced campaign of {selected(entry['campaign'])}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n2 was told to start an election"."""
+        return were(on.targets, "told to start an election")
 
     def begin(self, on: ActiveFault) -> None:
         """Send the command to the running targets. A leader stays leader."""
@@ -38,11 +49,22 @@ class Transfer(Fault):
     """Ask a leader to hand its leadership over to another node."""
 
     example = "{at: 10s, transfer: leader, to: a follower}"
-    noun, past, category, planned = "handover", "handed over", "admin", True
+    noun, category, planned = "handover", "admin", True
     at_once, command = True, api.TransferLeadership
     hint = " (Raft: leadership_transfer)"
     transfer: Targets = Field(description="node that hands over: leader, or service leader")
     to: Targets | None = Field(None, description="next leader (default: the leader chooses)")
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "handover from the leader to a follower"."""
+        successor = f" to {selected(entry['to'])}" if "to" in entry else ""
+        return f"handover from {selected(entry['transfer'])}{successor}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n1 was asked to hand over to n2"."""
+        successor = "" if self.to is None else f" to {on.groups[1][0]}"
+        return were(on.groups[0], f"asked to hand over{successor}")
 
     def begin(self, on: ActiveFault) -> None:
         """Send the command, unless `to` currently selects no node."""
@@ -65,11 +87,18 @@ class _Membership(Model):
     remove: Targets | None = Field(None, description="nodes that are removed")
 
 
+_CHANGES = {  # in the order of `Members._parts`: the phrase in the name of the fault, and that in its event
+    "voters": ("promotion of {}", "give {} a vote"),
+    "learners": ("learner status for {}", "keep {} without a vote"),
+    "remove": ("removal of {}", "remove {}"),
+}
+
+
 class Members(Fault):
     """Ask a leader to add, promote or remove members."""
 
     example = "{at: 10s, members: {remove: a follower}}"
-    noun, past, category, planned = "membership change", "lost its seat", "admin", True
+    noun, category, planned = "membership change", "admin", True
     at_once, command = True, api.ChangeMembers
     hint = " (Raft: membership)"
     members: _Membership = Field(description="the change")
@@ -89,7 +118,21 @@ class Members(Fault):
         _, learners, removed = self._parts(on)
         if any(node in learners or node in removed for node in on.groups[0]):
             return record
-        return replace(record, past="changed the membership", planned=False)
+        return replace(record, planned=False)
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "removal of a follower"."""
+        change = entry["members"]
+        return listed(
+            [name.format(selected(change[key])) for key, (name, _) in _CHANGES.items() if key in change]
+        )
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n1 was asked to remove n3"."""
+        parts = zip(_CHANGES.values(), self._parts(on), strict=True)
+        requests = [request.format(named(nodes)) for (_, request), nodes in parts if nodes]
+        return were(on.groups[0], f"asked to {listed(requests)}")
 
     def begin(self, on: ActiveFault) -> None:
         """Send the command to the nodes of `of`."""

@@ -8,15 +8,17 @@ from functools import cached_property
 from math import prod
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, get_args
 
-from pydantic import ConfigDict, Field
+from pydantic import ConfigDict, Field, field_validator
 
 from sim.faults.rates import FaultRate
 from sim.faults.triggers import Trigger
+from sim.faults.wording import selected, were, with_article
 from sim.rng.distributions import Distribution
-from sim.schema.base import Duration, Model, PositiveDuration, constructor, keys_of
+from sim.schema.base import Context, Duration, Model, PositiveDuration, constructor, keys_of
 from sim.schema.distributions import FaultDuration
-from sim.schema.quantities import ObservedCountField, Rate, Syntax, duration
-from sim.schema.selectors import EACH, Nodes, Selector, words_of
+from sim.schema.quantities import ObservedCountField, Rate, Syntax
+from sim.schema.selectors import EACH, Nodes, Selector, SelectorSyntax, words_of
+from sim.schema.times import TIME_PATTERN, Time, is_time_of_day, read_time
 from sim.trace.records import FaultStarted, kind_of
 
 if TYPE_CHECKING:
@@ -63,48 +65,22 @@ class TimeRange:
         return stream.randrange(self.earliest, self.latest + 1)
 
 
-def _time(written: Any, _: Any) -> int | TimeRange:
+def _time(written: Any, context: Context) -> int | TimeRange:
     """Parse a time, or a range of times such as `20s..25s`."""
     if not isinstance(written, str) or ".." not in written:
-        return duration(written)
-    earliest, latest = (duration(end.strip()) for end in written.split("..", 1))
-    if earliest >= latest:
+        return read_time(written, context)
+    earliest, latest = (read_time(end.strip(), context) for end in written.split("..", 1))
+    if earliest >= latest and (context.is_start_known or not is_time_of_day(written)):
         raise ValueError(f"found {written!r}, expected the earlier time first, such as 20s..25s")
     return TimeRange(earliest, latest)
 
 
 def _time_schema() -> dict[str, Any]:
-    single = duration.pattern.strip("^$")
     return {
         "type": "string",
-        "pattern": rf"^{single}(?: *\.\. *{single})?$",
-        "description": "a duration such as 20s, or a range such as 20s..25s",
+        "pattern": rf"^{TIME_PATTERN}(?: *\.\. *{TIME_PATTERN})?$",
+        "description": "a time such as 20s or 14:00:20, or a range such as 20s..25s",
     }
-
-
-def with_article(noun: str) -> str:
-    """Return a noun with its indefinite article: "a crash", "an isolation"."""
-    article = "an" if noun.startswith(tuple("aeiou")) else "a"
-    return f"{article} {noun}"
-
-
-def _entry_in_words(key: str, value: Any) -> str:
-    if key == "of":
-        return in_words(value)
-    if value is True:
-        return key
-    return f"{key} {in_words(value)}"
-
-
-def in_words(value: Any) -> str:
-    """Return a value from a scenario file as a short phrase."""
-    if isinstance(value, Mapping) and "uniform" in value:
-        return " to ".join(map(in_words, value["uniform"]))
-    if isinstance(value, Mapping):
-        return ", ".join(_entry_in_words(key, part) for key, part in value.items())
-    if isinstance(value, list | tuple):
-        return " | ".join(map(in_words, value))
-    return str(value).replace("_", " ")
 
 
 class Fault(Model):
@@ -123,7 +99,6 @@ class Fault(Model):
         name: The key in `faults:` and the name in traces. It is always derived from the class name:
             `RollingRestart` gives "rolling_restart", and `DiskFault` gives "disk".
         noun: How a sentence names the fault, such as "isolation". Default: the words of the class name.
-        past: What happened to a target, such as "was paused". Default: "was hit by a" and the noun.
         category: The kind of effect. `explain` tries isolation in place of the categories "crash" and
             "pause", and disables "clock". Default: that of the parent class, or else `name`.
         planned: Whether it asks a leader to step down, so that the failover counts as planned.
@@ -138,7 +113,7 @@ class Fault(Model):
     Example:
         >>> from leadersim.faults import Fault, Targets
         >>> class VmMigration(Fault):
-        ...     past, category = "was migrated", "pause"
+        ...     category = "pause"
         ...     nodes: Targets
         ...
         ...     def begin(self, on):
@@ -151,11 +126,11 @@ class Fault(Model):
 
     model_config = ConfigDict(json_schema_extra=_in_schema)
 
-    at: Annotated[int | TimeRange, Syntax(_time, _time_schema, "time")] | None = Field(
+    at: Annotated[int | TimeRange, Syntax(_time, _time_schema, "timeOrRange")] | None = Field(
         None, description="once, at this time; with a range such as 20s..25s, each run draws the time"
     )
     every: PositiveDuration | None = Field(None, description="periodically, with this period")
-    first: Duration | None = Field(
+    first: Time | None = Field(
         None, description="with `every`: the time of the first occurrence (default: one period)"
     )
     jitter: Duration | None = Field(
@@ -165,10 +140,10 @@ class Fault(Model):
     seen: ObservedCountField | None = Field(
         None, description="at random, at an observed rate, such as 4 in 18 months"
     )
-    from_: Duration | None = Field(
+    from_: Time | None = Field(
         None, alias="from", description="with `rate` or `seen`: the earliest time (default 0s)"
     )
-    until: Duration | None = Field(
+    until: Time | None = Field(
         None, description="with `every`, `rate` or `seen`: no occurrence from this time on"
     )
     when: Trigger | None = Field(None, description="when an event occurs")
@@ -179,12 +154,11 @@ class Fault(Model):
     stream: Annotated[int, Field(ge=0, le=10**6)] | None = Field(
         None, description="the number of its random stream (default: its index in the list)"
     )
-    description: str = Field("", description="a note that is shown in results")
+    description: str = Field("", description="your own name for the fault, which results then use")
     for_: FaultDuration | None = Field(None, alias="for", description="the duration (default: until healed)")
 
     name: ClassVar[str]
     noun: ClassVar[str]
-    past: ClassVar[str]
     category: ClassVar[str] = ""
     planned: ClassVar[bool] = False
     acts_on: ClassVar[str] = ""
@@ -198,8 +172,12 @@ class Fault(Model):
         super().__init_subclass__(**kwargs)
         cls.name = kind_of(cls).removesuffix("_fault")
         cls.noun = vars(cls).get("noun", kind_of(cls).replace("_", " "))
-        cls.past = vars(cls).get("past", f"was hit by {with_article(cls.noun)}")
         cls.category = cls.category or cls.name
+
+    @field_validator("description")
+    @classmethod
+    def _on_one_line(cls, value: str) -> str:
+        return " ".join(value.split())
 
     @constructor
     def __init__(self, /, *args: Any, **keys: Any) -> None:
@@ -231,14 +209,22 @@ class Fault(Model):
         Args:
             entry: The entry as it is written in the scenario file.
         """
-        value = entry.get(cls.main_key(), True)
-        if value is True:
+        key = cls.main_key()
+        if key not in entry or not any(
+            isinstance(each, SelectorSyntax) for each in keys_of(cls)[key].metadata
+        ):
             return cls.noun
-        words = in_words(value)
-        if isinstance(value, Mapping) and "of" not in value:
-            return f"{cls.noun} {words}"
-        article = "the " if words in ("leader", "service leader", "followers", "servers") else ""
-        return f"{cls.noun} of {article}{words}"
+        return f"{cls.noun} of {selected(entry[key])}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a complete clause in the past tense for one occurrence, such as "n1 was paused".
+
+        Args:
+            on: The occurrence, which has not begun yet. Its selectors have matched nodes.
+        """
+        if not on.targets:
+            return f"the cluster was hit by {with_article(self.noun)}"
+        return were(on.targets, f"hit by {with_article(self.noun)}")
 
     @classmethod
     def fuzz_weight(cls, tolerated: Assumptions) -> int:
@@ -267,25 +253,29 @@ class Fault(Model):
         return {cls.main_key(): target} | ({} if cls.at_once else {key: duration})
 
     @classmethod
-    def start_record(cls, at_ns: int, index: int, targets: Nodes, description: str = "") -> FaultStarted:
+    def start_record(
+        cls, at_ns: int, index: int, targets: Nodes, event: str, description: str = ""
+    ) -> FaultStarted:
         """Return the trace event for the start of such a fault, which is entry `index` of `faults:`.
 
         Args:
             at_ns: The start time, in nanoseconds.
             index: The index of the entry, from 0.
             targets: The names of the affected nodes.
-            description: The entry's note for results.
+            event: What happened, as `describe_event` returns it.
+            description: The user's name for the fault.
         """
-        traits = cls.noun, cls.past, cls.category, cls.planned, cls.at_once
+        traits = cls.noun, event, cls.category, cls.planned, cls.at_once
         return FaultStarted(at_ns, index, cls.name, targets, description, *traits)
 
     def record(self, on: ActiveFault) -> FaultStarted:
-        """Return the trace event for this occurrence. Override it if the wording depends on the targets.
+        """Return the trace event for this occurrence. Override it if its traits depend on the targets.
 
         Args:
             on: The occurrence, which has not begun yet.
         """
-        return self.start_record(on.world.now, on.index, on.targets, self.description)
+        event = f"{with_article(self.noun)} hit no node" if on.missed else self.describe_event(on)
+        return self.start_record(on.world.now, on.index, on.targets, event, self.description)
 
     def begin(self, on: ActiveFault) -> Steps | None:
         """Apply the fault, and register with `on.at_end` how to undo it.
@@ -481,6 +471,11 @@ class ActiveFault:
     def targets(self) -> Nodes:
         """The names of the nodes of all selectors, without duplicates."""
         return tuple(dict.fromkeys(node for group in self.groups for node in group))
+
+    @property
+    def missed(self) -> bool:
+        """Whether the selectors matched too few nodes. A fault between groups of nodes needs two groups."""
+        return sum(map(bool, self.groups)) < min(2, len(self.groups))
 
     def at_end(self, undo: Callable[[], Any]) -> None:
         """Call `undo` when the fault ends. Callbacks run in reverse order of registration.

@@ -16,8 +16,9 @@ from sim.faults.base import NETWORK, Fault
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.process import Restart
 from sim.schema.base import Context, ErrorAt, validation_error
-from sim.schema.quantities import written_duration
 from sim.schema.selectors import Nodes, static_nodes
+from sim.schema.times import written_time
+from sim.trace.node_names import NodeNames
 
 _FOREVER = 1 << 62
 _OVERLAPS_SHOWN = 20  # n faults can overlap n² times
@@ -29,7 +30,7 @@ def check(faults: tuple[Fault, ...], context: Context) -> None:
     Raises:
         ValidationError: It lists all errors.
     """
-    if context.names is not None:
+    if context.names is not None and context.is_start_known:
         errors = [*islice(_overlaps(faults, context), _OVERLAPS_SHOWN), *_restarts(faults, context)]
         if errors:
             raise validation_error(sorted(errors, key=lambda error: str(error[0])))
@@ -109,15 +110,16 @@ def _end(fault: Fault, start: int, enders: tuple[Fault, ...], context: Context) 
 
 
 def _overlap(earlier: _Span, later: _Span, resource: Any, context: Context) -> ErrorAt:
-    until = "" if earlier.end == _FOREVER else f" until {written_duration(earlier.end)}"
+    until = "" if earlier.end == _FOREVER else f" until {written_time(earlier.end, context)}"
     advice = "; heal it first" if earlier.fault.heals else "; end it first"
     if isinstance(resource, tuple):
         resource = " to ".join(resource)
-    on = f" on {resource}" if resource else ""
+    assert context.names is not None
+    on = f" on {NodeNames(context.names.given).in_text(resource)}" if resource else ""
     line = context.document.line(("faults", earlier.index))
     place = f"line {line}" if line else f"faults.{earlier.index}"
     message = (
-        f"found {later.fault.name} at {written_duration(later.start)} while the {earlier.fault.name} of "
+        f"found {later.fault.name} at {written_time(later.start, context)} while the {earlier.fault.name} of "
         f"{place} is still active{on}{until}{advice}"
     )
     return (later.index, later.fault.name), message
@@ -129,7 +131,7 @@ def _restarts(faults: tuple[Fault, ...], context: Context) -> Iterator[ErrorAt]:
         if not isinstance(fault, Restart) or fault.fixed_at is None:
             continue
         if not any(_may_kill(other, fault, fault.fixed_at, context) for other in faults):
-            at = written_duration(fault.fixed_at)
+            at = written_time(fault.fixed_at, context)
             yield (index, "restart"), f"found a restart at {at} of a process that has not crashed before"
 
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, Self
 
 from pydantic import Field, model_validator
 
 from sim.faults.base import ActiveFault, Fault
+from sim.faults.wording import owned_by, selected, with_duration
 from sim.rng.distributions import Distribution
 from sim.schema.base import Model, RateError, SignedDuration, validation_error
 from sim.schema.distributions import DurationDistribution, FsyncDistribution
@@ -54,12 +56,37 @@ class _ToDisks(_OneOf):
     torn: Literal[True] | None = Field(None, description="torn writes: some unsynced records survive a crash")
 
 
+_DISK_WORDS = {  # for each kind: the name of the fault, and what the disk did
+    "stall": ("disk stall", "stalled"),
+    "fsync": ("fsyncs", "became slow"),
+    "next_fsync": ("one fsync", "delayed an fsync"),
+    "full": ("full disk", "filled up"),
+    "lying": ("fsyncs without effect", "stopped making writes durable"),
+    "corrupt": ("disk corruption", "became corrupt"),
+    "torn": ("torn writes", "began to tear writes"),
+}
+
+
 class DiskFault(Fault):
     """Make a disk stall, sync slowly, fill up, lie about fsync, corrupt data or tear writes."""
 
     example = "{at: 10s, disk: {of: leader, stall: true}, for: 5s}"
-    past = "had a bad disk"
     disk: _ToDisks = Field(description="the nodes and the kind of fault")
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "disk stall on the leader"."""
+        disk = entry["disk"]
+        kind = next(key for key in disk if key != "of")
+        name, _ = _DISK_WORDS[kind]
+        if disk[kind] is not True:
+            name = with_duration(name, disk[kind])
+        return f"{name} on {selected(disk['of'])}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "s2's disk stalled"."""
+        _, did = _DISK_WORDS[self.disk.kind]
+        return f"{owned_by(on.targets, 'disk')} {did}"
 
     def begin(self, on: ActiveFault) -> None:
         """Apply the fault to the disk of each target."""
@@ -127,7 +154,6 @@ class ClockFault(Fault):
     """Step a node's wall clock, change the rate of its clocks, or freeze them."""
 
     example = "{at: 10s, clock: {of: leader, step: -5s}}"
-    past = "had a wrong clock"
     acts_on = "rate"
     clock: _ToClocks = Field(description="the nodes and the kind of fault")
 
@@ -141,6 +167,27 @@ class ClockFault(Fault):
     def lasts(self) -> bool:
         """False for a step, which is never undone."""
         return self.clock.step is None
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "clock step of -5s on the leader"."""
+        clock = entry["clock"]
+        nodes = selected(clock["of"])
+        if "step" in clock:
+            return f"clock step of {clock['step']} on {nodes}"
+        if "rate" in clock:
+            return f"clock drift of {clock['rate']} on {nodes}"
+        return f"frozen clock on {nodes}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n1's clock jumped back by 5s"."""
+        clocks, step, rate = owned_by(on.targets, "clock"), self.clock.step, self.clock.rate
+        amount = str(self.clock._as_written()[self.clock.kind]).lstrip("+-")
+        if step is not None:
+            return f"{clocks} jumped {'back' if step < 0 else 'ahead'} by {amount}"
+        if rate is not None:
+            return f"{clocks} began to run {amount} {'slow' if rate < 0 else 'fast'}"
+        return f"{clocks} stopped"
 
     def begin(self, on: ActiveFault) -> None:
         """Apply the fault to the clocks of each target."""

@@ -95,9 +95,7 @@ class Nemesis:
             return
         groups = resolve_all(fault.selectors, SelectorContext(world, stream, event_node))
         on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all)
-        # A fault between groups of nodes needs two of them.
-        missed = sum(map(bool, groups)) < min(2, len(groups))
-        record = replace(fault.record(on), missed=missed, random=bool(fault.rate or fault.seen))
+        record = replace(fault.record(on), missed=on.missed, random=bool(fault.rate or fault.seen))
         self._trace(record, on)
         if fault.lasts and not record.at_once:
             self._active[on] = None

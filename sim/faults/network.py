@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
 
 from pydantic import Field, model_validator
 
-from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration, in_words
+from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration
 from sim.faults.triggers import ClassName
-from sim.schema.base import Model, PositiveDuration, validation_error
+from sim.faults.wording import in_words, listed, named, selected, were
+from sim.schema.base import Model, PositiveDuration, keys_of, validation_error
 from sim.schema.links import LinkChanges
 from sim.schema.selectors import Nodes, Targets, Word, candidates
 
@@ -31,7 +32,6 @@ class Partition(Fault):
     """
 
     example = "{at: 10s, partition: [[leader], [others]], for: 5s}"
-    past = "was partitioned"
     acts_on, heals = NETWORK, True
     partition: Annotated[tuple[Targets, ...], Field(min_length=2)] = Field(
         description="the groups, such as [[leader], [others]]"
@@ -44,8 +44,14 @@ class Partition(Fault):
 
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
-        """Return a phrase such as "partition between n1, n2 and others"."""
-        return f"{cls.noun} between {' and '.join(map(in_words, entry['partition'])).replace(' | ', ', ')}"
+        """Return a phrase such as "partition of n1 and n2 from the other nodes"."""
+        first, *others = map(selected, entry["partition"])
+        return f"partition of {first} from {' and from '.join(others)}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n1 was partitioned from n2 and n3"."""
+        first, *others = (group for group in on.groups if group)
+        return were(first, f"partitioned from {' and from '.join(map(named, others))}")
 
 
 def between_groups(groups: Sequence[Sequence[str]]) -> list[Pair]:
@@ -70,10 +76,22 @@ class Cut(Fault):
     """Cut links in one direction only (an asymmetric partition)."""
 
     example = "{at: 10s, cut: {from: leader, to: a follower}, for: 5s}"
-    noun, past, category = "link cut", "was partitioned in one direction", "partition"
+    noun, category = "link cut", "partition"
     acts_on, heals = "cut", True
     cut: _FromTo = Field(description="the links to cut")
     mode: Mode = "drop"
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "cut of the links from the leader to s1"."""
+        return f"cut of the links from {selected(entry['cut']['from'])} to {selected(entry['cut']['to'])}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "the link from n1 to s1 was cut"."""
+        sources, targets = map(named, on.groups)
+        if len(between(*on.groups)) == 1:
+            return f"the link from {sources} to {targets} was cut"
+        return f"the links from {sources} to {targets} were cut"
 
     def begin(self, on: ActiveFault) -> None:
         """Cut the links from `from` to `to`."""
@@ -93,7 +111,7 @@ class Isolate(Fault):
     """Isolate nodes from all other nodes, and from each other."""
 
     example = "{at: 10s, isolate: leader, for: 5s}"
-    noun, past, category = "isolation", "was isolated", "partition"
+    noun, category = "isolation", "partition"
     acts_on, heals = "isolation", True
     isolate: Targets = Field(description="nodes that are isolated")
     direction: Literal["both", "in", "out"] = Field(
@@ -112,6 +130,19 @@ class Isolate(Fault):
             text = "both directions are cut at once; expected direction in or out"
             raise validation_error([(("silent_after",), text)])
         return self
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "inbound isolation of the leader"."""
+        kind = {"both": "isolation", "in": "inbound isolation", "out": "outbound isolation"}
+        return f"{kind[entry.get('direction', 'both')]} of {selected(entry['isolate'])}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n1 was isolated"."""
+        if self.direction == "both":
+            return were(on.targets, "isolated")
+        end = "to" if self.direction == "in" else "from"
+        return f"all links {end} {named(on.targets)} were cut"
 
     def begin(self, on: ActiveFault) -> None:
         """Cut the links of each target in the given direction."""
@@ -137,10 +168,19 @@ class Bridge(Fault):
     """Partition the servers into two halves. Only the bridge nodes can reach both."""
 
     example = "{at: 10s, bridge: a follower, for: 5s}"
-    noun, past, category = "bridge partition", "was partitioned", "partition"
+    noun, category = "bridge partition", "partition"
     acts_on, heals = NETWORK, True
     bridge: Targets = Field(description="nodes that reach both halves")
     mode: Mode = "drop"
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "partition with a follower as a bridge"."""
+        return f"partition with {selected(entry['bridge'])} as a bridge"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause that names the bridge."""
+        return f"the servers were split into two halves, joined only by {named(on.targets)}"
 
     def begin(self, on: ActiveFault) -> None:
         """Cut the links between two halves of the other servers."""
@@ -170,10 +210,14 @@ class Ring(Fault):
     """
 
     example = "{at: 10s, ring: true, for: 5s}"
-    noun, past, category = "ring partition", "was partitioned", "partition"
+    noun, category = "ring partition", "partition"
     acts_on, heals = NETWORK, True
     ring: Literal[True] = Field(description="true")
     mode: Mode = "drop"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause without names, since the fault hits every server."""
+        return "the servers were partitioned into a ring"
 
     def begin(self, on: ActiveFault) -> None:
         """Cut each server's links to all servers but its nearest neighbours in a ring."""
@@ -207,7 +251,7 @@ class Flap(Fault):
     """Cut and restore links alternately."""
 
     example = "{at: 10s, flap: {between: [leader, others], up: 1s, down: 1s}, for: 5s}"
-    noun, past, category = "flapping link", "had a flapping link", "partition"
+    noun, category = "flapping link", "partition"
     acts_on, heals = "flapping", True
     flap: _Flapping = Field(description="the links, and their up and down times")
     mode: Mode = "drop"
@@ -216,6 +260,17 @@ class Flap(Fault):
     def record(self, on: ActiveFault) -> FaultStarted:
         """Return the trace event, which is intermittent."""
         return replace(super().record(on), intermittent=True)
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "flapping connection of the leader to the other nodes"."""
+        one, other = map(selected, entry["flap"]["between"])
+        return f"flapping connection of {one} to {other}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "the connection of n1 to n2 and n3 began to flap"."""
+        one, other = map(named, on.groups)
+        return f"the connection of {one} to {other} began to flap"
 
     def begin(self, on: ActiveFault) -> Steps:
         """Alternate between down and up, starting with down."""
@@ -247,11 +302,48 @@ class _Degrading(LinkChanges):
     message: ClassName | None = Field(None, description="affect only this message type, such as request_vote")
 
 
+def _degradations(written: Mapping[str, Any]) -> str:
+    """Return the link properties of a `degrade` in words, such as "20% packet loss and a latency of 50ms"."""
+    return listed([_degradation(key, written[key]) for key in written if key in keys_of(LinkChanges)])
+
+
+def _degradation(key: str, value: Any) -> str:
+    match key:
+        case "latency" if isinstance(value, Mapping) and "uniform" not in value:
+            return "a random latency"
+        case "latency" | "bandwidth":
+            return f"a {key} of {in_words(value)}"
+        case "loss" if isinstance(value, Mapping):
+            return f"{value['burst']['rate']} packet loss in bursts"
+        case "loss":
+            return f"{value} packet loss"
+        case "duplicate":
+            return f"{value} duplication"
+        case "reorder":
+            return f"{value['probability'] if isinstance(value, Mapping) else value} reordering"
+    return "delivery in order" if value else "delivery in any order"
+
+
+def _links(ends: Mapping[str, str]) -> str:
+    """Return a phrase such as "the links from n1". `ends` has those of `from` and `to` that are not all."""
+    if not ends:
+        return "all links"
+    return " ".join(("the links", *(f"{end} {nodes}" for end, nodes in ends.items())))
+
+
+def _messages(written: Mapping[str, Any]) -> str:
+    return f"{in_words(written['message'])} messages"
+
+
+def _only(written: Mapping[str, Any]) -> str:
+    return f" for {_messages(written)}" if "message" in written else ""
+
+
 class Degrade(Fault):
     """Degrade links: change their latency, loss, duplication, reordering or bandwidth."""
 
     example = "{at: 10s, degrade: {loss: 20%, latency: 50ms}, for: 5s}"
-    noun, past = "network degradation", "had a bad network"
+    noun = "network degradation"
     acts_on, heals = "degradation", True
     degrade: _Degrading = Field(description="the links and their new properties")
     for_: RequiredDuration
@@ -280,11 +372,23 @@ class Degrade(Fault):
 
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
-        """Return a phrase such as "network degradation with latency 1s for each vote reply"."""
-        changes = dict(entry["degrade"])
-        only = f" for each {in_words(changes.pop('message'))}" if "message" in changes else ""
-        ends = "".join(f" {end} {in_words(changes.pop(end))}" for end in ("from", "to") if end in changes)
-        return f"{cls.noun}{ends} with {in_words(changes)}{only}"
+        """Return a phrase such as "20% packet loss on all links"."""
+        written = entry["degrade"]
+        ends = {end: selected(written[end]) for end in ("from", "to") if written.get(end, "all") != "all"}
+        return f"{_degradations(written)} on {_links(ends)}{_only(written)}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "all links lost 20% of packets"."""
+        written = self.degrade._as_written()
+        sides = zip(("from", "to"), self.selectors, on.groups, strict=True)
+        ends = {end: named(nodes) for end, selector, nodes in sides if selector != Word("all")}
+        links = _links(ends)
+        if len(ends) == 2 and len(between(*on.groups)) == 1:
+            links = f"the link from {ends['from']} to {ends['to']}"
+        if self.degrade.changes().keys() == {"loss"} and isinstance(written["loss"], str):
+            lost = _messages(written) if "message" in written else "packets"
+            return f"{links} lost {written['loss']} of {lost}"
+        return f"{links} had {_degradations(written)}{_only(written)}"
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
         """Return its links. Degradations of different message types do not conflict."""
@@ -311,7 +415,7 @@ class ResetConnections(Fault):
     """
 
     example = "{at: 10s, reset_connections: leader}"
-    noun, past, category = "connection reset", "had its connections reset", "partition"
+    noun, category = "connection reset", "partition"
     at_once = True
     reset_connections: Targets = Field(description="nodes whose connections are reset")
     to: Targets | None = Field(None, description="only the connections with these nodes (default: all)")
@@ -337,7 +441,21 @@ class ResetConnections(Fault):
         record = super().record(on)
         if self._resets(on):
             return record
-        return replace(record, noun=f"{self.noun} (none was open)", past="had no connection to reset")
+        return replace(record, noun=f"{self.noun} (none was open)")
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "reset of the connections of the leader"."""
+        peers = f" to {selected(entry['to'])}" if "to" in entry else ""
+        return f"reset of the connections of {selected(entry['reset_connections'])}{peers}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "the connections of n1 were reset"."""
+        nodes = named(on.groups[0])
+        peers = "" if self.to is None else f" to {named(on.groups[1])}"
+        if not self._resets(on):
+            return f"{nodes} had no connection{peers} to reset"
+        return f"the connections of {nodes}{peers} were reset"
 
     def begin(self, on: ActiveFault) -> None:
         """Reset each target's end at once. The peer is told over the network, which may lose that."""
@@ -359,9 +477,13 @@ class Heal(Fault):
     """End all partitions, cuts and degradations."""
 
     example = "{at: 10s, heal: true}"
-    past = "was reconnected"
+    noun = "network repair"
     at_once = True
     heal: Literal[True] = Field(description="true")
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause without names, since the fault has no targets."""
+        return "the network was healed"
 
     def begin(self, on: ActiveFault) -> None:
         """End every active fault whose class sets `heals`."""

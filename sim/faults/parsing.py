@@ -14,6 +14,7 @@ from sim.faults.registry import FAULTS, NAME, imported_fault
 from sim.schema.base import SHARED, Context, ErrorAt, nearest, validation_error
 from sim.schema.quantities import DURATION_MAX_NS, describe, written_duration
 from sim.schema.selectors import EACH, words_of
+from sim.schema.times import written_time
 
 OCCURRENCES_MAX = 1_000_000
 """The limit on scheduled occurrences of all faults in a run. Each adds records to the trace."""
@@ -110,16 +111,19 @@ def _not_exactly_one(what: str, given: list[str], known: Iterable[str], value: M
 
 def _time_errors(fault: Fault, context: Context) -> list[ErrorAt]:
     """Return errors for a fault whose times mean that it would never occur."""
+    if not context.is_start_known:
+        return []
     limit, name = context.duration_ns or DURATION_MAX_NS, "the end of the run"
     if context.heal_at_ns is not None and context.heal_at_ns < limit:
         limit, name = context.heal_at_ns, "liveness.heal_at, when all faults end"
     key, start = fault.first_time
     errors: list[ErrorAt] = []
     if start >= limit:
-        text = f"found {written_duration(start)}, expected a time before {written_duration(limit)}"
+        found = written_duration(start) if key == "delay" else written_time(start, context)
+        text = f"found {found}, expected a time before {written_time(limit, context)}"
         errors.append(((key,), f"{text}, {name}"))
     if fault.until is not None and fault.until <= start:
-        text = f"found a time that is not after the first one, {written_duration(start)}"
+        text = f"found a time that is not after the first one, {written_time(start, context)}"
         errors.append((("until",), text))
     return errors
 

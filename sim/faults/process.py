@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import fields, replace
 from functools import partial
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, cast
+from typing import TYPE_CHECKING, Annotated, Any, cast
 
 from pydantic import Field
 
 from protocols import api
 from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault, RequiredDuration
+from sim.faults.wording import named, owned_by, selected, were
 from sim.rng.distributions import Constant
 from sim.schema.base import Factor, PositiveDuration
 from sim.schema.distributions import FaultDuration
@@ -42,13 +43,12 @@ class ProcessFault(Fault):
     if TYPE_CHECKING:  # the subclasses declare it, because their targets must be the first field
         process: str | None
 
-    done_to_daemon: ClassVar[str]
-
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
         """Return a phrase such as "process pause of patroni on the leader"."""
-        text = super().describe(entry)
-        return text.replace(" of ", f" of {entry['process']} on ", 1) if "process" in entry else text
+        if "process" not in entry:
+            return super().describe(entry)
+        return f"{cls.noun} of {entry['process']} on {selected(entry[cls.main_key()])}"
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
         """Return the programs. One that has no time of restart may be restarted by another program."""
@@ -65,12 +65,17 @@ class ProcessFault(Fault):
         return replace(
             record,
             noun=f"{daemon.name} {self.name}",
-            past=f"had {daemon.name} {self.done_to_daemon}",
             # The node stays up, so only a fault that lasts shows that something prevents a leader.
             category="daemon",
             at_once=self._ends_at_once(on),
             planned=record.planned and not daemon.restarted_by,
         )
+
+    def _done_to(self, on: ActiveFault, participle: str) -> str:
+        """Return a clause such as "n1 was paused" or "Patroni was paused on n1"."""
+        if self.process is None:
+            return were(on.targets, participle)
+        return f"{self._daemon(on).name} was {participle} on {named(on.targets)}"
 
     def _daemon(self, on: ActiveFault) -> api.Daemon:
         return next(daemon for daemon in on.world.protocol.daemons if daemon.key == self.process)
@@ -101,12 +106,17 @@ class Crash(ProcessFault):
     """
 
     example = "{at: 10s, crash: leader, restart_after: 5s}"
-    noun, past, done_to_daemon = "process crash", "was killed", "killed"
-    category = "crash"
+    noun, category = "process crash", "crash"
     acts_on = "process"
     crash: Targets = Field(description="nodes whose process is killed")
     restart_after: RestartAfter = None
     process: DaemonKey = None
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n5 crashed"."""
+        if self.process is None:
+            return f"{named(on.targets)} crashed"
+        return f"{self._daemon(on).name} crashed on {named(on.targets)}"
 
     def begin(self, on: ActiveFault) -> None:
         """Kill the targets. Each restarts when the last fault that keeps it down ends."""
@@ -123,10 +133,14 @@ class PowerOff(Fault):
     """
 
     example = "{at: 10s, power_off: leader, restart_after: 5s}"
-    noun, past, category = "machine failure", "died with its machine", "crash"
+    noun, category = "machine failure", "crash"
     acts_on = "process"
     power_off: Targets = Field(description="nodes whose machine dies")
     restart_after: RestartAfter = None
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n1 and n2 lost power"."""
+        return f"{named(on.targets)} lost power"
 
     def begin(self, on: ActiveFault) -> None:
         """Power the targets off. Each restarts when the last fault that keeps it down ends."""
@@ -156,8 +170,7 @@ class Stop(ProcessFault):
     """
 
     example = "{at: 10s, stop: leader, restart_after: 5s}"
-    noun, past, category, planned = "graceful stop", "was stopped", "crash", True
-    done_to_daemon = "stopped"
+    noun, category, planned = "graceful stop", "crash", True
     acts_on = "process"
     stop: Targets = Field(description="nodes whose process is stopped")
     restart_after: RestartAfter = None
@@ -199,11 +212,19 @@ class Stop(ProcessFault):
     def record(self, on: ActiveFault) -> FaultStarted:
         """Return the trace event. It is not planned if the leader among the targets ignores SIGTERM."""
         record = super().record(on)
-        deciding = [node for node in on.nodes if node.leading_term is not None] or on.nodes
-        if all(node.process is None or _hands_over(node.process) for node in deciding):
+        if self._is_orderly(on):
             return record
-        past = "was stopped and did not hand over"
-        return replace(record, noun="stop without handover", past=past, planned=False)
+        return replace(record, noun="stop without handover", planned=False)
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n1 was stopped"."""
+        stopped = self._done_to(on, "stopped")
+        return stopped if self._is_orderly(on) else f"{stopped} and did not hand over"
+
+    @staticmethod
+    def _is_orderly(on: ActiveFault) -> bool:
+        deciding = [node for node in on.nodes if node.leading_term is not None] or on.nodes
+        return all(node.process is None or _hands_over(node.process) for node in deciding)
 
     def begin(self, on: ActiveFault) -> None:
         """Ask the targets to exit. One that still runs after the grace period or at its restart is killed."""
@@ -240,9 +261,12 @@ class Restart(Fault):
     """Restart a process that is down."""
 
     example = "{at: 10s, restart: n1}"
-    past = "was restarted"
     acts_on, at_once = "process", True
     restart: Targets = Field(description="nodes whose process is restarted")
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n1 was restarted"."""
+        return were(on.targets, "restarted")
 
     def begin(self, on: ActiveFault) -> None:
         """Start the targets, and cancel the restarts that earlier faults scheduled for them."""
@@ -266,12 +290,15 @@ class Pause(ProcessFault):
     """
 
     example = "{at: 10s, pause: leader, for: 5s}"
-    noun, past, done_to_daemon = "process pause", "was paused", "paused"
-    category = "pause"
+    noun, category = "process pause", "pause"
     acts_on = "process"
     pause: Targets = Field(description="nodes whose process is paused")
     for_: RequiredDuration
     process: DaemonKey = None
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n1 was paused"."""
+        return self._done_to(on, "paused")
 
     def begin(self, on: ActiveFault) -> None:
         """Pause the targets. A process that crashes and restarts during the pause is no longer paused."""
@@ -288,10 +315,14 @@ class Freeze(Fault):
     """
 
     example = "{at: 10s, freeze: leader, for: 5s}"
-    noun, past, category = "machine freeze", "froze with its machine", "pause"
+    noun, category = "machine freeze", "pause"
     acts_on = "process"
     freeze: Targets = Field(description="nodes whose machine is frozen")
     for_: RequiredDuration
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n1's machine froze"."""
+        return f"{owned_by(on.targets, 'machine')} froze"
 
     def begin(self, on: ActiveFault) -> None:
         """Freeze the targets whose process is running."""
@@ -319,11 +350,15 @@ class Slow(Fault):
     """Slow down the process, so that it takes longer to handle each message."""
 
     example = "{at: 10s, slow: leader, factor: 10x, for: 5s}"
-    noun, past = "slowdown", "was slowed down"
+    noun = "slowdown"
     acts_on = "speed"
     slow: Targets = Field(description="nodes that are slowed down")
     factor: Factor = Field(description="the factor on the time per message, such as 10x")
     for_: RequiredDuration
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n1 was slowed down"."""
+        return were(on.targets, "slowed down")
 
     def begin(self, on: ActiveFault) -> None:
         """Multiply the service time of the targets by `factor`."""

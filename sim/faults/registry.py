@@ -31,6 +31,11 @@ def fault_type(entry: Mapping[str, Any]) -> type[Fault]:
     )
 
 
+def fault_name(entry: Mapping[str, Any]) -> str:
+    """Return what results call an entry of `faults:`: its description, or else a phrase for what it does."""
+    return " ".join(entry.get("description", "").split()) or fault_type(entry).describe(entry)
+
+
 def imported_fault(target: str) -> type[Fault]:
     """Import the class that `module:Class` names. Raise LookupError if there is no such fault."""
     kind: type[Fault] = imported(target, "a Fault", lambda it: isinstance(it, type) and issubclass(it, Fault))

@@ -68,7 +68,9 @@ def build(
         except ScenarioError as error:
             document.problems += error.problems
     _expand_shorthand(document)
-    context = Context(document, trust, metrics)
+    changed_blocks = {_path(argument.partition("=")[0].strip())[0] for argument in overrides}
+    is_cluster_changed = protocol is not None or not changed_blocks.isdisjoint(("protocol", "workload"))
+    context = Context(document, trust, metrics, is_cluster_changed=is_cluster_changed)
     try:
         scenario = cls.model_validate(document.values, context=context)
     except ValidationError as error:

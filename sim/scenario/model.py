@@ -16,11 +16,13 @@ from sim.scenario import validation
 from sim.scenario.components import Component, Protocol, Workload
 from sim.scenario.expectations import Expect, Preconditions, expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
+from sim.scenario.names import GivenNames
 from sim.scenario.notices import of_combinations
 from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
 from sim.schema.links import Network
 from sim.schema.quantities import written_duration
 from sim.schema.selectors import TriggerTargets
+from sim.schema.times import Start, Time
 from sim.schema.yaml_document import to_yaml
 from sim.trace.expectation import MetricInfo
 
@@ -38,7 +40,7 @@ class Liveness(Model):
     within_ns: PositiveDuration = Field(
         alias="within", description="deadline for a leader to serve, counted from heal_at + settle"
     )
-    heal_at_ns: Duration = Field(
+    heal_at_ns: Time = Field(
         alias="heal_at", description="time at which all faults end and all stopped processes restart"
     )
     settle_ns: Duration = Field(
@@ -101,11 +103,14 @@ class Scenario(Model):
     Attributes:
         schema_version: The version of the format.
         name: The name in results. It defaults to the stem of the file name.
+        title: A heading in free text, or "" if there is none.
         description: What happens in the scenario, and what it demonstrates.
+        start_ns: The time of day at which a run starts, in nanoseconds since midnight, or None.
         duration_ns: The simulated duration of a run.
         seed: The default seed.
         protocol: The protocol's `name` and `parameters`.
         workload: The workload's `name` and `parameters`, or None.
+        names: The user's names of nodes by their default names, such as `{"n1": "billing-a"}`.
         network: Latency, loss and other properties of the links.
         clocks: Drift, offset and NTP correction of the clocks.
         disk: Write and fsync latency, stalls and torn writes.
@@ -150,7 +155,11 @@ class Scenario(Model):
         max_length=NAME_MAX,
         description="words in lower case, joined by hyphens (default: the name of the file)",
     )
+    title: str = Field("", description="a heading for results: one line of free text")
     description: str = Field("", description="what happens in the scenario, and what it demonstrates")
+    start_ns: Start | None = Field(
+        None, alias="start", description="time of day at which the run starts; allows times such as 14:01:20"
+    )
     duration_ns: PositiveDuration = Field(alias="duration", description="simulated duration of the run")
     seed: Annotated[int, Field(ge=0, lt=SEED_MAX + 1)] = Field(
         1, description="seed of all random choices in the run"
@@ -159,6 +168,7 @@ class Scenario(Model):
     workload: Workload | None = Field(
         None, description="the work that the leader does: a name and its parameters"
     )
+    names: GivenNames = Field({}, description="your own names for nodes, such as {n1: billing-a, s2: etcd-2}")
     network: Network = Field({}, validate_default=True, description="latency, loss and other link properties")
     clocks: Clocks = Field({}, validate_default=True, description="clock drift, offset and NTP correction")
     disk: Disk = Field({}, validate_default=True, description="disk latency, stalls and torn writes")
@@ -214,6 +224,13 @@ class Scenario(Model):
             raise ValueError(f"found version {value}, expected {VERSION}")
         return value
 
+    @field_validator("title")
+    @classmethod
+    def _one_line(cls, value: str) -> str:
+        if len(value.strip().splitlines()) > 1:
+            raise ValueError("found several lines, expected one; put the others in `description`")
+        return value.strip()
+
     @field_validator("duration_ns")
     @classmethod
     def _record_duration(cls, value: int, info: ValidationInfo[Context]) -> int:
@@ -231,7 +248,7 @@ class Scenario(Model):
     @classmethod
     def _inside_the_run(cls, value: Liveness | None, info: ValidationInfo[Context]) -> Liveness | None:
         duration = info.context.duration_ns
-        if value is None or duration is None:
+        if value is None or duration is None or not info.context.is_start_known:
             return value
         end = value.heal_at_ns + value.settle_ns + value.within_ns + (value.steady_ns or 0)
         if end > duration:
@@ -309,6 +326,8 @@ class Scenario(Model):
         The path of a product's configuration file is replaced by the settings that were taken from it.
         """
         values = self._as_written()
+        if "names" in values:  # without those of the nodes that an override has removed
+            values = values | {"names": dict(self.names)}
         if self.protocol.spec.read_config and (config := self.protocol.parameters.config):
             return values | {"protocol": {**values["protocol"], "config": config.written}}
         return values

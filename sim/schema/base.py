@@ -52,6 +52,7 @@ class Names(NamedTuple):
 
     roles: Mapping[str, tuple[str, ...]]  # "contenders", "servers", "clients", "resources"
     regions: tuple[str, ...] | None = ()  # None while `network.regions` is not validated
+    given: Mapping[str, str] = {}  # default name -> the name in `names:`
 
     @property
     def nodes(self) -> tuple[str, ...]:
@@ -73,6 +74,9 @@ class Context:
     protocol: Any = None  # the protocol's ProtocolSpec
     duration_ns: int | None = None
     heal_at_ns: int | None = None
+    start_ns: int | None = None  # since midnight; also None if the scenario has no `start`
+    is_start_known: bool = True  # not if `start` is invalid, or a block is validated outside a scenario
+    is_cluster_changed: bool = False  # whether an override has changed the protocol or the workload
     place: dict[str, str] = field(default_factory=dict)  # node -> region
     columns: dict[tuple[Any, ...], tuple[int, ...]] = field(default_factory=dict)  # read from CSV files
     histograms: dict[tuple[Any, ...], dict[float, float]] = field(default_factory=dict)  # read from files
@@ -164,6 +168,8 @@ _SYNONYMS = {
     "faults": ("nemesis", "failures", "events"),
     "expect": ("assert", "assertions", "checks"),
     "protocol": ("algorithm",),
+    "start": ("start_time", "started_at", "begin"),
+    "names": ("node_names", "hostnames", "hosts", "aliases"),
     "leader": ("primary", "master"),
     "servers": ("members", "cluster_size"),
     "nodes": ("members", "cluster_size", "servers", "replicas", "size", "node_count"),
@@ -237,7 +243,7 @@ def block_context(document: Document, metrics: Mapping[str, MetricInfo]) -> Iter
     """
     errors: list[ErrorAt] = []
     with _At(errors, ()):
-        yield Context(document, Trust(None, True), metrics)
+        yield Context(document, Trust(None, True), metrics, is_start_known=False)
     problems = list(document.problems)
     for path, text in errors:
         steps = [str(step) for step in path if not str(step).startswith("<")]

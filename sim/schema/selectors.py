@@ -35,7 +35,7 @@ class Word:
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """One node, by name."""
+    """One node, by its default name."""
 
     name: str
 
@@ -210,7 +210,10 @@ def words_of(selector: Selector) -> set[str]:
 # Parsing ----------------------------------------------------------------------------------------
 
 T = TypeVar("T")
-_NODE = re.compile(r"[a-z]{1,8}[1-9][0-9]{0,3}")
+DEFAULT_NAME = re.compile(r"[a-z]{1,8}[1-9][0-9]{0,3}")
+"""The name that a node has by its role, such as n1."""
+NAME = re.compile(r"[A-Za-z][A-Za-z0-9]*(?:[._-][A-Za-z0-9]+)*")
+"""Any name of a node, including those from `names:`."""
 
 
 def parse(value: Any, names: Names | None, words: Iterable[str] = tuple(WORDS)) -> Selector:
@@ -250,17 +253,22 @@ def _region(name: str, names: Names | None) -> Region:
 
 
 def _node(name: str, names: Names | None, words: tuple[str, ...]) -> Node:
-    nodes = names.nodes if names else ()
-    if _NODE.fullmatch(name):
-        if names is None or name in nodes:
-            return Node(name)
-        raise ValueError(f"found '{name}', expected one of the nodes {_ranges(names)}")
-    near = nearest(name, (*words, *ROLES, *nodes)) or "; expected a name such as n1, or words such as leader"
+    if names is None and NAME.fullmatch(name) and name not in WORDS:
+        return Node(name)
+    known: dict[str, str] = {}  # any name -> the default name
+    if names is not None:
+        known = {node: node for node in names.nodes} | {given: node for node, given in names.given.items()}
+        if name in known:
+            return Node(known[name])
+        if DEFAULT_NAME.fullmatch(name):
+            nodes = ", ".join((node_ranges(names), *names.given.values()))
+            raise ValueError(f"found '{name}', expected one of the nodes {nodes}")
+    near = nearest(name, (*words, *ROLES, *known)) or "; expected a name such as n1, or words such as leader"
     raise ValueError(f"found '{name}', which names no node{near}")
 
 
-def _ranges(names: Names) -> str:
-    """Return the node names in compact form, such as `n1..n5, c1`."""
+def node_ranges(names: Names) -> str:
+    """Return the default names of the nodes in compact form, such as `n1..n5, c1`."""
     roles = [nodes for nodes in dict.fromkeys(names.roles.values()) if nodes]
     return ", ".join(nodes[0] if len(nodes) == 1 else f"{nodes[0]}..{nodes[-1]}" for nodes in roles)
 
@@ -337,7 +345,7 @@ def _schema(words: tuple[str, ...]) -> dict[str, Any]:
     """Return the JSON Schema of a selector or a list of selectors."""
     single = [
         {"enum": [*words, *ROLES]},
-        {"type": "string", "pattern": f"^(?:{_NODE.pattern}|region .+)$"},
+        {"type": "string", "pattern": f"^(?:{NAME.pattern}|region .+)$"},
     ]
     several = {"type": "array", "minItems": 1, "items": {"anyOf": single}}
     return {

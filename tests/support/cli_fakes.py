@@ -83,7 +83,7 @@ def injected_crash() -> list[Record]:
     """Return the same ten seconds with the fault that caused the crash, so that the change is timed."""
     records = leader_crash()
     position = next(index for index, record in enumerate(records) if record.at_ns == 5 * S)
-    records.insert(position, FAULTS["crash"].start_record(5 * S, 0, ("n1",)))
+    records.insert(position, FAULTS["crash"].start_record(5 * S, 0, ("n1",), "n1 crashed"))
     return records
 
 

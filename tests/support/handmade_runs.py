@@ -99,7 +99,7 @@ def isolation(node: str, others: str = "abc") -> tuple[tuple[str, str], ...]:
 def fault(at: int, number: int, action: str, *targets: str) -> FaultStarted:
     """Return the start of a fault."""
     if action in FAULTS:
-        return FAULTS[action].start_record(at, number, targets)
+        return FAULTS[action].start_record(at, number, targets, f"{action} hit {' '.join(targets)}")
     return FaultStarted(at, number, action, targets, "")
 
 

@@ -180,7 +180,7 @@ def strikes(records: Sequence[Record]) -> list[Strike]:
     occurrences = []
     for span in (span for span in fault_spans(records) if not span.start.missed):
         nodes = span.start.targets
-        what = span.start.past.removeprefix("was ").removeprefix("had a ")
+        what = span.start.description or span.start.noun
         if span.start.category == "partition" and span.from_ns in lost:
             links = lost[span.from_ns]
             nodes = nodes or tuple(links)  # a ring partition has no targets

@@ -1,0 +1,78 @@
+"""The `names:` block, which gives nodes the names that they have in the user's system."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Annotated, Any
+
+from sim.schema import distributions
+from sim.schema.base import Context, Names, collect_errors
+from sim.schema.quantities import Syntax, describe
+from sim.schema.selectors import DEFAULT_NAME, NAME, ROLES, WORDS, node_ranges
+
+LENGTH_MAX = 32
+"""The longest name. A timeline on a terminal must have room beside it."""
+
+# The keys of `clocks.drift` are either nodes or the name of a distribution.
+_RESERVED = (*WORDS, *ROLES, "region", *distributions.NAMES)
+
+
+def _names(written: Any, context: Context) -> dict[str, str]:
+    names, context.names = context.names, None  # selectors cannot be checked if the block is invalid
+    if not isinstance(written, Mapping):
+        raise ValueError(f"found {describe(written)}, expected a mapping such as {{n1: billing-a}}")
+    given: dict[str, str] = {}
+    with collect_errors() as at:
+        for node, name in written.items():
+            if _is_left_out(node, names, context):
+                context.notices.append(f"this cluster has no {node}, so the name {name} is not used")
+                continue
+            with at(node):
+                _check_node(node, name, names)
+                _check_name(name, node, given, names)
+                given[node] = name
+    if names is not None:
+        context.names = names._replace(given=given)
+    return given
+
+
+def _is_left_out(node: str, names: Names | None, context: Context) -> bool:
+    """Return whether a node is missing from a cluster that overrides have changed, as a comparison does."""
+    if names is None or not context.is_cluster_changed:
+        return False
+    return node not in names.nodes and DEFAULT_NAME.fullmatch(node) is not None
+
+
+def _check_node(node: str, name: Any, names: Names | None) -> None:
+    if names is None or node in names.nodes:
+        return
+    hint = f"; write `{name}: {node}`" if name in names.nodes else ""
+    raise ValueError(f"unknown key '{node}', expected one of the nodes {node_ranges(names)}{hint}")
+
+
+def _check_name(name: Any, node: str, given: Mapping[str, str], names: Names | None) -> None:
+    if name in _RESERVED:
+        raise ValueError(f"found '{name}', which already has a meaning in scenarios; choose another name")
+    if not isinstance(name, str) or not NAME.fullmatch(name):
+        raise ValueError(
+            f"found {describe(name)}, expected a name such as billing-a: a letter, followed by letters and "
+            "digits with single hyphens, dots or underscores between them"
+        )
+    if len(name) > LENGTH_MAX:
+        raise ValueError(f"found a name of {len(name)} characters, more than the limit of {LENGTH_MAX}")
+    if names is not None and name != node and name in names.nodes:
+        raise ValueError(f"found '{name}', which is the default name of another node; choose another name")
+    for other, taken in given.items():
+        if taken == name:
+            raise ValueError(f"found '{name}', which is already the name of {other}")
+
+
+def _schema() -> dict[str, Any]:
+    return {
+        "type": "object",
+        "propertyNames": {"pattern": f"^{DEFAULT_NAME.pattern}$"},
+        "additionalProperties": {"type": "string", "pattern": f"^{NAME.pattern}$", "maxLength": LENGTH_MAX},
+    }
+
+
+GivenNames = Annotated[dict[str, str], Syntax(_names, _schema)]
