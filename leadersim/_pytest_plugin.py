@@ -1,6 +1,7 @@
 """Scenario files as tests (`pytest scenarios/ --leadersim-seeds 20`), and the fixture `simulate`.
 
-Each scenario file becomes one test per seed (`seed0`, `seed1` ...), which passes if the run's verdict does.
+Each scenario file becomes one test per seed (`seed0`, `seed1` ...), which passes if `leadersim run` would
+exit with 0. The first seed that fails gets the full report, and each further one a line.
 
 pytest loads this module wherever leadersim is installed, so it must not affect an unrelated test suite. It
 collects only files that are recognisably scenarios, claims no option name that another plugin might use, and
@@ -11,23 +12,27 @@ from __future__ import annotations
 
 import re
 import sys
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from difflib import get_close_matches
 from glob import glob
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
 import leadersim
 from leadersim import _replay_command as replay_command
 
+if TYPE_CHECKING:
+    from analysis.answers import Answer
+
 SNIFFED = 1 << 20
 """The number of characters that are searched for scenario keys. No valid scenario is longer."""
 SCENARIO_KEYS = frozenset((
     "schema", "name", "description", "duration", "seed", "protocol", "workload", "network", "clocks", "disk",
     "initial", "nodes", "liveness", "faults", "stop_when", "stop_after_faults", "client_timeout", "tie_break",
-    "must_tolerate",
+    "must_tolerate", "title", "start", "names",
     "preconditions", "expect",
 ))  # fmt: skip
 """The top-level keys of a scenario. They are repeated here so that collection need not import pydantic."""
@@ -197,8 +202,11 @@ class ScenarioFile(pytest.File):
             seeds = seeds or range(max(100, 2 * max(needed)))
             yield SweepItem.from_parent(self, name=f"seeds{seeds[0]}..{seeds[-1]}", seeds=seeds)
             return
+        reporter = _Reporter()
         for seed in seeds or (scenario.seed,):
-            yield ScenarioItem.from_parent(self, name=f"seed{seed}", scenario=scenario, seed=seed)
+            yield ScenarioItem.from_parent(
+                self, name=f"seed{seed}", scenario=scenario, seed=seed, reporter=reporter
+            )
 
 
 def _failure(item: pytest.Item, excinfo: pytest.ExceptionInfo[BaseException]) -> Any:
@@ -214,16 +222,17 @@ def _failure(item: pytest.Item, excinfo: pytest.ExceptionInfo[BaseException]) ->
 class ScenarioItem(pytest.Item):
     """A test that runs one scenario with one seed."""
 
-    def __init__(self, *, scenario: leadersim.Scenario, seed: int, **rest: Any) -> None:
+    def __init__(self, *, scenario: leadersim.Scenario, seed: int, reporter: _Reporter, **rest: Any) -> None:
         super().__init__(**rest)
         self._scenario = scenario
+        self._reporter = reporter
         self._seed = seed
         self._replay = replay_command.command(
             self.path, seed, replay_command.flags(None, (), scenario.needs_trust)
         )
 
     def runtest(self) -> None:
-        """Run the scenario. Any verdict but `pass` fails the test, with the output of `leadersim run`."""
+        """Run the scenario. The test fails unless the verdict is `ok`."""
         result = leadersim.run(self._scenario, seed=self._seed)
         properties = {
             "verdict": result.verdict.status,
@@ -233,8 +242,10 @@ class ScenarioItem(pytest.Item):
             **{name: value for name, value in result.metrics.items() if value is not None},
         }
         self.user_properties += properties.items()
-        if result.verdict.status != "pass":
-            pytest.fail(_report(result, self._replay), pytrace=False)
+        result.replay = self._replay
+        _record_findings(self, result.summary._answer(), result.verdict.ok)
+        if not result.verdict.ok:
+            pytest.fail(self._reporter.failure(result), pytrace=False)
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
         """Return the report of a failed run, or the traceback of an unexpected exception."""
@@ -255,13 +266,12 @@ class SweepItem(pytest.Item):
         self._seeds = seeds
 
     def runtest(self) -> None:
-        """Run the sweep. Any verdict but `pass` fails the test, with its summary."""
-        from leadersim._cli.output.console import harmless
-
-        summary = leadersim.sweep(replay_command.shortest(self.path), seeds=self._seeds, jobs=1).summary
-        if summary.status != "pass":
-            replays = "".join(f"\nreplay: {run['replay']}" for run in summary.not_passed[:1])
-            pytest.fail(harmless(f"{summary}{replays}"), pytrace=False)
+        """Run the sweep. The test fails, with its summary, unless that is `ok`."""
+        sweep = leadersim.sweep(replay_command.shortest(self.path), seeds=self._seeds, jobs=1)
+        answer = sweep._answer()
+        _record_findings(self, answer, sweep.summary.ok)
+        if not sweep.summary.ok:
+            pytest.fail(_rendered(answer), pytrace=False)
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
         """Return the summary or the mistake, or the traceback of an unexpected exception."""
@@ -272,15 +282,42 @@ class SweepItem(pytest.Item):
         return self.path, 0, f"{self.path.stem} {self.name}"
 
 
-def _report(result: leadersim.Result, command: str) -> str:
-    """Return what `leadersim run` would print."""
-    from leadersim._cli.output.console import Look, harmless
-    from leadersim._cli.output.run_summary import report
+# Reports --------------------------------------------------------------------------------------------
+
+
+class _Reporter:
+    """Words the failures of one scenario: the first in full, and each further one in a line."""
+
+    def __init__(self) -> None:
+        self._has_reported = False
+
+    def failure(self, result: leadersim.Result) -> str:
+        """Return what `leadersim run` would print, or after the first time only its verdict."""
+        from analysis.answers import LABELS, say
+        from leadersim._cli.output.console import harmless
+
+        if self._has_reported:
+            label, finding = LABELS[result.verdict.status], result.summary.deciding
+            return harmless(say("further-failure", label=label, seed=result.seed, finding=finding))
+        self._has_reported = True
+        return _rendered(result._answer())
+
+
+def _record_findings(item: pytest.Item, answer: Answer, passes: bool) -> None:
+    """Keep the findings for JUnit and, since a test that passes has no report, for `pytest -rP`."""
+    item.user_properties.append(("findings", " ".join(finding.code for finding in answer.findings)))
+    if passes:
+        item.add_report_section("call", "leadersim", _rendered(answer))
+
+
+def _rendered(answer: Answer) -> str:
+    from analysis.answers.terminal import Look, render
+    from leadersim._cli.output.console import harmless
 
     # pytest escapes a whole report, line ends too, if its output cannot encode one character of it.
     # `sys.stdout` is pytest's capture here, which takes everything.
     unicode = (getattr(sys.__stdout__, "encoding", None) or "").lower().startswith("utf")
-    return harmless(report(result, Look(width=100, unicode=unicode, watched=True), command))
+    return harmless(render(answer, Look(width=100, unicode=unicode, watched=True))).rstrip("\n")
 
 
 # The fixture ----------------------------------------------------------------------------------------
@@ -303,13 +340,22 @@ def leadersim_seed() -> int | None:
     return None
 
 
+@pytest.fixture(scope="session")
+def _leadersim_reporters() -> defaultdict[object, _Reporter]:
+    """Return a reporter for each test function and scenario, which the seeds of that test share."""
+    return defaultdict(_Reporter)
+
+
 @pytest.fixture
-def simulate(leadersim_seed: int | None, request: pytest.FixtureRequest) -> Callable[..., leadersim.Result]:
+def simulate(
+    leadersim_seed: int | None,
+    request: pytest.FixtureRequest,
+    _leadersim_reporters: defaultdict[object, _Reporter],
+) -> Callable[..., leadersim.Result]:
     """Return `simulate(scenario, seed=..., protocol=..., trace=..., check=True, overrides=...) -> Result`.
 
-    The test fails unless the verdict of the run is "pass". With `check=False` the result is returned whatever
-    its verdict, for tests that expect a violation. `trace="off"` checks no invariants, so it requires
-    `check=False`.
+    The test fails unless the run passes, or is unsafe as its scenario expects. With `check=False` the result
+    is returned whatever its verdict. `trace="off"` checks no invariants, so it requires `check=False`.
 
     `scenario` is a file in the test's directory, or anything that `leadersim.run` accepts. `seed` defaults to
     that of the `seeds` marker, or else to the scenario's own. The other arguments are those of
@@ -333,8 +379,9 @@ def simulate(leadersim_seed: int | None, request: pytest.FixtureRequest) -> Call
         result = leadersim.run(source, seed=seed, protocol=protocol, trace=trace, **arguments)
         outcome = f"{result.name} {result.protocol}, seed {result.seed}: {result.verdict.status}"
         request.node.add_report_section("call", "leadersim", f"{outcome}\nreplay: {result.replay}\n")
-        if check and result.verdict.status != "pass":
-            pytest.fail(f"{outcome} (if that is expected: check=False)\n{_report(result, result.replay)}")
+        if check and not result.verdict.ok:
+            report = _leadersim_reporters[request.function, result.name, result.protocol].failure(result)
+            pytest.fail(f"{outcome} (if that is expected: check=False)\n{report}")
         return result
 
     return simulate

@@ -700,4 +700,6 @@ phrases:
 
   # Baselines, pytest and the command line ---------------------------------------------------------------
 
+  further-failure: "{label} with seed {seed}: {finding}"
+
   # The playground ---------------------------------------------------------------------------------------

@@ -201,7 +201,8 @@ def report_exception(replay: str = "") -> Exit:
     """
     import traceback
 
-    from leadersim._replay_command import explaining, shortest
+    from analysis.summary.summary import explaining
+    from leadersim._replay_command import shortest
     from leadersim._runner.user_traceback import user_traceback
 
     error = sys.exception()

@@ -73,17 +73,37 @@ def test_ini_gives_seeds_and_the_option_wins(folder: Path) -> None:
     assert pytest_in(folder, "--seeds", "0..1").stdout.splitlines()[-1].strip("= ").startswith("2 passed")
 
 
-def test_failure_shows_evidence_lanes_and_replay(folder: Path) -> None:
-    """What a CI log needs: which expectation, what was measured, who led when, and one command."""
+def test_failure_shows_evidence_lanes_and_replay_once(folder: Path) -> None:
+    """What a CI log needs: which expectation, who led when, and one command. Other seeds get a line."""
     (folder / "slow.yaml").write_text(SLOW)
-    done = pytest_in(folder, "--seeds", "7..7")
+    done = pytest_in(folder, "--seeds", "7..9", "-rN")
     lines = done.stdout.splitlines()
 
-    assert done.returncode == 1
-    assert re.search(r"election_time is \d+ms, expected < 1ms", done.stdout)
-    assert [line for line in lines if line.startswith("n1 ")] != []
+    assert (done.returncode, "3 failed" in lines[-1]) == (1, True)
+    assert "[expectation-failed]" in done.stdout
+    assert len([line for line in lines if line.startswith("n1 ")]) == 1
     assert "replay: leadersim run slow.yaml --seed 7" in lines
+    for seed in (8, 9):
+        (heading,) = (number for number, line in enumerate(lines) if f" toy seed {seed} " in line)
+        assert "election_time" in lines[heading + 1]
+        assert lines[heading + 2].startswith(("_", "="))
     assert "Traceback" not in done.stdout
+
+
+def test_harm_that_the_scenario_expects_passes(folder: Path) -> None:
+    """As a file, as a file with a percentile, and through the fixture."""
+    unsafe = (
+        "schema: 2\nduration: 60s\nprotocol: kubernetes\nworkload: {name: database-primary, rate: 2/s}\n"
+        "faults: [{at: 5s, pause: leader, for: 30s}]\nexpect:\n"
+        "  split_brain_incidents: '>= 1'\n  stale_writes: '>= 0'\n  lost_writes: '>= 0'\n"
+    )
+    (folder / "one.yaml").write_text(unsafe)
+    (folder / "many.yaml").write_text(unsafe + "  failover_time.p50: < 30s\n")
+    (folder / "test_it.py").write_text("def test_it(simulate):\n    simulate('one.yaml')\n")
+    done = pytest_in(folder, "--seeds", "2", "-rP")
+
+    assert (done.returncode, "4 passed" in done.stdout) == (0, True), done.stdout
+    assert done.stdout.count("UNSAFE, as expected") == 3
 
 
 def test_run_that_compared_nothing_is_not_green(folder: Path) -> None:
@@ -91,7 +111,7 @@ def test_run_that_compared_nothing_is_not_green(folder: Path) -> None:
     (folder / "unreached.yaml").write_text(UNREACHED)
     done = pytest_in(folder)
 
-    assert (done.returncode, "precondition not met: leader_changes" in done.stdout) == (1, True)
+    assert (done.returncode, "[precondition-failed]" in done.stdout) == (1, True)
 
 
 def test_mistake_in_a_file_has_its_place(folder: Path) -> None:
@@ -218,7 +238,7 @@ def test_simulate_fails_the_test_unless_the_run_passes(folder: Path) -> None:
 
     assert "3 failed, 1 passed" in done.stdout
     assert "test_expected PASSED" in done.stdout
-    assert "expected < 1ms" in done.stdout
+    assert "[expectation-failed]" in done.stdout
 
 
 def test_junit_has_the_metrics(folder: Path) -> None:
@@ -299,7 +319,7 @@ def test_percentiles_are_checked_over_all_seeds(folder: Path) -> None:
     output = pytest_in(folder, "-q", "--seeds", "10").stdout
 
     assert "FAILED slow.yaml::seeds0..9" in output
-    assert "failover_time.p50 is " in output
+    assert "[expectation-failed]" in output
     assert "1 failed, 1 passed" in output
 
 
