@@ -74,9 +74,9 @@ findings:
   split-brain:
     severity: unsafe
     title: unfenced split brain
-    one: Two nodes acted as leader at once for {duration:seconds}, without fencing.
+    one: More than one node acted as leader for {duration:seconds}, without fencing.
     many: >-
-      Two nodes acted as leader at once, without fencing, in {runs:,} of {total:,} runs, for up to
+      More than one node acted as leader, without fencing, in {runs:,} of {total:,} runs, for up to
       {duration:seconds} in a run.
     about: >-
       Two running nodes considered themselves leader, the older one could act without anyone's consent, and no
@@ -242,10 +242,10 @@ findings:
     severity: warning
     title: fenced split brain
     one: >-
-      Two nodes acted as leader at once for {duration:seconds}. The store checks fencing tokens, and rejected
+      More than one node acted as leader for {duration:seconds}. The store checks fencing tokens, and rejected
       {rejected:write|writes}.
     many: >-
-      Two nodes acted as leader at once in {runs:,} of {total:,} runs, for up to {duration:seconds} in a run. The
+      More than one node acted as leader in {runs:,} of {total:,} runs, for up to {duration:seconds} in a run. The
       store checks fencing tokens, and rejected {rejected:write|writes} in all.
     about: >-
       An old leader went on acting after it had been replaced, and the store rejected its writes once it had
@@ -291,8 +291,8 @@ findings:
   missed-job:
     severity: warning
     title: missed jobs
-    one: The scheduler never ran {count:job|jobs}.
-    many: Jobs were never run in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    one: The scheduler skipped {count:job|jobs}.
+    many: Jobs were skipped in {runs:,} of {total:,} runs, up to {count:,} in a run.
     about: A job was due while there was no leader, or its leader failed, and nobody made up for it.
   configuration-number-reused:
     severity: warning
@@ -428,7 +428,7 @@ findings:
     one: Clients stay with a primary as long as it confirms their writes (workload.health_check).
     about: Without a health check, clients go on writing to an old primary that they can still reach.
   no-workload:
-    severity: note
+    severity: detail
     title: no writes
     one: Only leadership was measured. Nothing in this scenario checks for stale or lost writes.
     about: Add a `workload:` that writes to a store or to the replicated log, such as `database-primary`.
@@ -522,7 +522,6 @@ phrases:
   # What was simulated -----------------------------------------------------------------------------------
 
   system: "{system}; {seeds}"
-  system-of: "Simulated for {name}: {system}"
   configurations: "{count:configuration|configurations}, each with {seeds}"
   scenarios: "{count:scenario|scenarios}"
 
@@ -545,16 +544,17 @@ phrases:
   split-brain-unfenced: "{duration}, unfenced"
   split-brain-fenced: "{duration}, fenced; the store rejected {rejected:write|writes}"
   stale-without-quorum: none; a stale leader for {duration:seconds} could not commit
-  stale-and-paused: none; a replaced leader was paused for a further {duration:seconds}
+  stale-and-paused: none; a leader was stale for {duration:seconds}, but two never ran at once
 
   downtime: "{downtime:seconds} of {period:seconds} (availability {availability:percent})"
   downtime-no-quorum: of which {duration:seconds} without a quorum
   downtime-no-election: of which {duration:seconds} while no election was possible
   downtime-leader-unreachable: of which {duration:seconds} with a leader that clients could not reach
   downtime-store-unreachable: of which {duration:seconds} with a leader that could not reach the store
-  downtime-leader-stalled: of which {duration:seconds} with a leader whose writes took over {timeout:seconds}
+  downtime-leader-stalled: of which {duration:seconds} with a leader whose writes stalled
   downtime-ongoing: the last outage had not ended when the run did
-  downtime-longest-outage: the longest outage lasted {duration:seconds}, of which only a part counts
+  downtime-some-clients: this is the mean of all clients; some waited for {duration:seconds}
+  downtime-beyond-duration: one outage went on after that, and lasted {duration:seconds} in all
   downtime-without-split-brain: the time of split brain counts as available
 
   none-stale-or-lost: none stale or lost
@@ -566,6 +566,8 @@ phrases:
   lost-write-period: the lost ones were confirmed within {duration:seconds} (RPO)
   writes-rejected: fencing rejected {rejected:write|writes} of replaced leaders
   writes-failed: "{share:share} of the requests failed or took over {timeout:seconds}"
+  writes-failed-or-lost: "{share:share} of the requests failed, were lost or took over {timeout:seconds}"
+  writes-not-checked: not checked, since nothing in this scenario writes
   write-latency: "latency: median {median:seconds}, p99 {p99:seconds}"
 
   # The figures of many runs -----------------------------------------------------------------------------
@@ -589,10 +591,11 @@ phrases:
   failed-writes-label: failed requests
   latency-label: write latency, p99 of a run
 
-  legend-runs: Each row covers those of the {total:,} runs that had what it names.
+  legend-runs: The percentiles of a row are over those of the {total:,} runs in which it occurred.
   legend-blocked: Election times leave out the time in which no election was possible.
   legend-censored: '">" marks a time that had not ended when its run did.'
   legend-split-brain: The time of split brain counts as available.
+  legend-no-writes: Stale and lost writes were not checked, since nothing in this scenario writes.
   legend-p99: A p99 needs {needed} runs.
 
   # Comparisons ------------------------------------------------------------------------------------------
@@ -630,8 +633,8 @@ phrases:
   passed: Nothing unsafe happened.
   passed-many: Nothing unsafe happened in {total:,} runs.
   passed-with-warning: Nothing unsafe happened, but there is a warning.
-  passed-with-allowed-error: Nothing unsafe happened, and the scenario allows for the following.
-  safe-but-not-passed: Nothing unsafe happened.
+  passed-but-untested: Nothing unsafe happened, but the scenario may not have tested what it was meant to.
+  passed-with-allowed-error: Nothing unsafe happened, and the scenario allows for the error.
   not-finished: Only {count:,} of {planned:,} planned runs have finished.
   more-seeds: This is one run. For typical and worst times, add --seeds 100.
   fence-it: "Let the store check fencing tokens: --set workload.fenced=true"
@@ -641,17 +644,21 @@ phrases:
   # Events -----------------------------------------------------------------------------------------------
 
   event-described: "{description}: {event}"
-  event-lasting: "{event} ({duration:seconds})"
+  event-lasting: "{event} for {duration:seconds}"
+  event-down: "{event}, down for {duration:seconds}"
+  event-leader-replaced: "{old} was replaced"
   event-leader-lost: "{old} lost its role"
   event-elected: "{new} elected after {duration:seconds}"
   event-elected-again: "{new} elected again after {duration:seconds}"
-  event-elected-untimed: "{new} elected; downtime {downtime:seconds}"
+  event-elected-untimed: "{new} elected"
+  event-downtime: downtime {duration:seconds}
   event-blocked: no election was possible for {duration:seconds} of that
   event-no-successor: no new leader until the run ended
   event-outage-began: an outage began
   event-outage: no service for {duration:seconds}
   event-endless-outage: no service until the run ended
-  event-some-clients: this affected {share:share} of the clients
+  event-partial-outage: some clients were not served for {duration:seconds}
+  event-endless-partial-outage: some clients were not served until the run ended
   event-no-quorum: there was no quorum
   event-no-election: no election was possible
   event-leader-unreachable: the leader was not reachable
@@ -663,7 +670,7 @@ phrases:
   event-logged: "{program} on {node} logged"
   event-split-brain: split brain began
   event-led-together: "{nodes:and} led for {duration:seconds}"
-  event-losing-writes: "{node} began to lose writes"
+  event-losing-writes: "{node} confirmed the first write that was later lost"
   event-lost-writes: "{count:write|writes}, {detail}"
   event-violated: "{property} was violated"
   event-wrote-late: "{node} wrote as a stale leader"
@@ -674,6 +681,7 @@ phrases:
   # Headings and pages -----------------------------------------------------------------------------------
 
   and-more: and {count:,} more
+  heading-simulated: what was simulated
   heading-events: What happened
   heading-lanes: Who led when
   heading-worst-run: "The worst run: seed {seed}"

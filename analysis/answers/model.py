@@ -27,8 +27,8 @@ class Conclusion:
     Attributes:
         status: A key of `LABELS`, which decides the colour.
         label: The verdict in a word or two, usually that of `LABELS`.
-        text: Whole sentences that follow the label, or "".
-        finding: The finding that decided it, if any. It follows `text`, and is not listed a second time.
+        text: Whole sentences, or "".
+        finding: The finding that decided it, if any. It precedes `text`, and is not listed a second time.
     """
 
     status: str
@@ -38,8 +38,8 @@ class Conclusion:
 
     @property
     def sentences(self) -> str:
-        """The text and the finding."""
-        return " ".join(str(part) for part in (self.text, self.finding) if part)
+        """The finding and the text."""
+        return " ".join(str(part) for part in (self.finding, self.text) if part)
 
 
 @dataclass(frozen=True, slots=True)

@@ -31,7 +31,7 @@ _PROSE_MAX = 100
 """Longer lines of prose are hard to read, however wide the terminal."""
 _TIE = "\ue000"
 """Stands for a space at which a line must not be broken. rich breaks lines even at U+00A0."""
-_BEFORE_UNIT = re.compile(r"(?<=\d) (?=m?s\b)|(?<=[<>]) (?=\d)")
+_UNBREAKABLE = re.compile(r"(?<=\d) (?=m?s\b)|(?<=[<>]) (?=\d)|(?<=seed) (?=\d)|(?<=seeds) (?=\d)")
 _SHELL_WORD = re.compile(r"""(?:--?[\w-]+ (?!-))?(?:[^\s'"]|'[^']*'|"[^"]*")+""")
 """An argument of a command, together with the option whose value it is."""
 _ASCII_BARS = str.maketrans("▁▂▃▄▅▆▇█", "..::||##")
@@ -163,9 +163,9 @@ class _Writer:
     def conclusion(self, conclusion: Conclusion | None) -> str:
         if conclusion is None:
             return ""
-        text = conclusion.sentences
+        text = conclusion.text
         if conclusion.finding is not None:
-            text += f" [{conclusion.finding.code}]"
+            text = f"{conclusion.finding} {text} [{conclusion.finding.code}]"
         style = _STATUS_STYLES.get(conclusion.status, "bold red")
         return self._prose(text, "", conclusion.label + " " * _GAP, style)
 
@@ -199,8 +199,8 @@ def _width(text: str) -> int:
 
 
 def _tied(text: str) -> str:
-    """Keep each number on one line with its unit."""
-    return _BEFORE_UNIT.sub(_TIE, text)
+    """Keep each number on one line with its unit or its name."""
+    return _UNBREAKABLE.sub(_TIE, text)
 
 
 def _wrapped(text: str, width: int) -> list[str]:

@@ -11,12 +11,14 @@ from analysis.answers import (
     LABELS,
     Answer,
     Block,
+    Column,
     Conclusion,
     Displayed,
     Finding,
     Paragraph,
     Section,
     Step,
+    Table,
     say,
 )
 from analysis.confidence import FEWEST_FOR_A_MEAN
@@ -250,24 +252,22 @@ class Comparison(Displayed):
         subject.append(Paragraph(say("configurations", count=len(names), seeds=first.seeds), minor=True))
         goals = {"sweep": [], "compare": [self._goal], "tune": [self._goal, _LEADERS_LOST]}[self.purpose]
         figures = side_by_side.table(names, goals, self._marks())
-        blocks: list[Block] = [Paragraph(line, minor=True) for line in self._systems()]
+        blocks: list[Block] = self._systems()
         if verbose:
             blocks = [_section(name, summary._answer(verbose)) for summary, name in names.items()]
         return Answer(
             title, subject, figures, blocks, self.findings, self._conclusion(), self._steps(), verbose
         )
 
-    def _systems(self) -> Iterator[str]:
-        """Yield what was simulated: with one protocol, for the best configuration, and otherwise for each."""
-        systems = {summary.protocol: summary for summary in reversed(self.summaries)}
-        systems |= {summary.protocol: summary for summary in reversed(self.best)}
+    def _systems(self) -> list[Block]:
+        """Return what was simulated: for each protocol, its best configuration or else its first."""
         if len({summary.scenario for summary in self.summaries}) > 1:
-            return
-        for summary in reversed(systems.values()):
-            if summary.varied:
-                yield say("system-of", name=self.name(summary), system=summary.system)
-            else:
-                yield summary.system
+            return []
+        by_protocol: dict[str, Summary] = {}
+        for summary in (*self.best, *self.summaries):
+            by_protocol.setdefault(summary.protocol, summary)
+        rows = [[self.name(s), s.system] for s in self.summaries if s in by_protocol.values()]
+        return [Table([Column(), Column(say("heading-simulated"))], rows)]
 
     def _marks(self) -> dict[Summary, str]:
         if self.purpose == "sweep":

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from math import inf
+from math import inf, isclose
 
 from analysis.answers import Block, Column, Paragraph, Table, say
 from analysis.formatting import format_instant
@@ -79,7 +79,8 @@ def events(facts: Facts) -> list[Event]:
 def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
     fault, what = span.start, span.start.event
     if not (fault.at_once or fault.missed) and fault.at_ns < span.to_ns < facts.duration_ns:
-        what = say("event-lasting", event=what, duration=(span.to_ns - fault.at_ns) / SECOND)
+        key = "event-down" if fault.category in ("crash", "stop") else "event-lasting"
+        what = say(key, event=what, duration=(span.to_ns - fault.at_ns) / SECOND)
     if fault.description:
         what = say("event-described", description=fault.description, event=what)
     effects = tuple(effect for event in caused for effect in event.effects)
@@ -90,25 +91,32 @@ def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
 
 def _leader_change(change: LeaderChange) -> Event:
     old, new, onset = change.old.node, change.new, change.onset
+    downtime = say("event-downtime", duration=change.downtime_ns / SECOND)
     if new is None:
         effects = [say("event-no-successor")]
     elif onset is None:
-        effects = [say("event-elected-untimed", new=new.node, downtime=change.downtime_ns / SECOND)]
+        effects = [say("event-elected-untimed", new=new.node), downtime]
     else:
+        elapsed_ns = new.since_ns - onset.at_ns
         key = "event-elected-again" if new.node == old else "event-elected"
-        effects = [say(key, new=new.node, duration=(new.since_ns - onset.at_ns) / SECOND)]
+        effects = [say(key, new=new.node, duration=elapsed_ns / SECOND)]
         if change.blocked_ns:
             effects.append(say("event-blocked", duration=change.blocked_ns / SECOND))
+        if not isclose(change.downtime_ns, elapsed_ns, rel_tol=0.2):
+            effects.append(downtime)
     weight = change.to_ns - change.from_ns if change.recovered else inf
     at_ns = onset.at_ns if onset else change.from_ns
-    return Event(at_ns, say("event-leader-lost", old=old), tuple(effects), weight)
+    key = "event-leader-replaced" if new and new.node != old else "event-leader-lost"
+    return Event(at_ns, say(key, old=old), tuple(effects), weight)
 
 
 def _outage(outage: Outage) -> Event:
     duration = outage.duration_ns / SECOND
-    effects = [say("event-outage" if outage.recovered else "event-endless-outage", duration=duration)]
     if outage.unserved < 1:
-        effects.append(say("event-some-clients", share=outage.unserved))
+        key = "event-partial-outage" if outage.recovered else "event-endless-partial-outage"
+    else:
+        key = "event-outage" if outage.recovered else "event-endless-outage"
+    effects = [say(key, duration=duration)]
     if outage.hindrance and 2 * outage.hindered_ns > outage.downtime_ns:
         effects.append(say(_OUTAGES[outage.hindrance]))
     weight = outage.duration_ns if outage.recovered else inf

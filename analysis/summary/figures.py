@@ -39,11 +39,7 @@ def has_slow_failover(runs: Runs) -> bool:
     """Return whether a failover took notably longer than its election, so that both times must be shown."""
     for election, failover in zip(runs.times("election_time"), runs.times("failover_time"), strict=True):
         elected, served = election.percentile("p50"), failover.percentile("p50")
-        if (
-            elected
-            and served
-            and (served.value > _NOTABLE * elected.value or served.censored > elected.censored)
-        ):
+        if elected is not None and served is not None and served.value > _NOTABLE * elected.value:
             return True
     return False
 
@@ -95,14 +91,12 @@ def _listed(changes: Sequence[Row], metric: str) -> Iterator[str]:
 def _elections(run: Row, changes: Sequence[Row], runs: Runs) -> Iterator[str]:
     elected = [row for row in changes if row["new_leader"] is not None]
     hindrances = {row["hindrance"] for row in runs.rows("outages")}
-    for times in _listed(elected, "election_time"):
-        blocked = sum(row["blocked_s"] or 0 for row in elected if not row["planned"])
-        if not blocked:
-            yield times
-        elif Hindrance.NO_QUORUM in hindrances and Hindrance.NO_ELECTION not in hindrances:
-            yield say("election-after-no-quorum", times=times, blocked=blocked)
-        else:
-            yield say("election-after-blocked", times=times, blocked=blocked)
+    yield from _listed([row for row in elected if not row["blocked_s"]], "election_time")
+    delayed = [row for row in elected if row["blocked_s"] and not row["planned"]]
+    lacked_quorum = Hindrance.NO_QUORUM in hindrances and Hindrance.NO_ELECTION not in hindrances
+    for times in _listed(delayed, "election_time"):
+        key = "election-after-no-quorum" if lacked_quorum else "election-after-blocked"
+        yield say(key, times=times, blocked=sum(row["blocked_s"] for row in delayed))
     for times in _listed(elected, "handover_time"):
         yield say("handovers", times=times)
     if untimed := sum(row["onset_s"] is None for row in elected):
@@ -138,11 +132,15 @@ def _downtime(run: Row, runs: Runs) -> Iterator[str]:
         return
     yield say("downtime", downtime=run["downtime"], period=run["period_s"], availability=run["availability"])
     for key, hindered in _hindered(runs).items():
-        yield say(f"downtime-{key}", duration=hindered.observations[0].value, timeout=run["timeout_s"])
-    if not all(row["recovered"] for row in runs.rows("outages")):
+        yield say(f"downtime-{key}", duration=hindered.observations[0].value)
+    outages = runs.rows("outages")
+    longest = max(outages, key=lambda row: row["duration_s"], default=None)
+    # A run that `stop_when` ends at an election is not known to have had a lasting outage.
+    if outages and not outages[-1]["recovered"] and (run["not_recovered"] or outages[-1]["unserved"] < 1):
         yield say("downtime-ongoing")
-    elif (run["longest_outage"] or 0) > _NOTABLE * run["downtime"] > 0:
-        yield say("downtime-longest-outage", duration=run["longest_outage"])
+    elif longest is not None and longest["duration_s"] > _NOTABLE * longest["downtime_s"]:
+        key = "downtime-some-clients" if longest["unserved"] < 1 else "downtime-beyond-duration"
+        yield say(key, duration=longest["duration_s"])
     if run["split_brain_time"] and run["fencing"] != "fenced":
         yield say("downtime-without-split-brain")
 
@@ -155,12 +153,15 @@ def _writes(run: Row) -> Iterator[str]:
         yield say("some-stale" if stale else "none-stale", stale=stale)
     elif lost is not None:
         yield say("some-lost" if lost else "none-lost", lost=lost)
+    else:
+        yield say("writes-not-checked")
     if run["lost_write_period"]:
         yield say("lost-write-period", duration=run["lost_write_period"])
     if run["detail.writes.refused"] and not run["split_brain_time"]:
         yield say("writes-rejected", rejected=run["detail.writes.refused"])
     if run["failed_writes"]:
-        yield say("writes-failed", share=run["failed_writes"], timeout=run["timeout_s"])
+        key = "writes-failed-or-lost" if lost else "writes-failed"
+        yield say(key, share=run["failed_writes"], timeout=run["timeout_s"])
     if run["detail.latency.p50"] is not None:
         yield say("write-latency", median=run["detail.latency.p50"], p99=run["detail.latency.p99"])
 
@@ -203,6 +204,8 @@ def _legend(runs: Runs) -> Iterator[str]:
         yield say("legend-censored")
     if runs.runs_with("split_brain_time") and runs.setting("fencing") != "fenced":
         yield say("legend-split-brain")
+    if not runs.checks_writes:
+        yield say("legend-no-writes")
     if runs.runs < PERCENTILES["p99"][1]:
         yield say("legend-p99", needed=PERCENTILES["p99"][1])
 

@@ -306,7 +306,7 @@ class _Finder:
 
     def measurement(self) -> Iterator[Finding]:
         runs = self._runs
-        if not runs.values("stale_writes") and not runs.values("lost_writes"):
+        if not runs.checks_writes:
             yield Finding("no-workload")
         else:
             yield Finding("client-timeout", {"timeout": runs.setting("timeout_s")})

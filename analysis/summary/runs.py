@@ -111,6 +111,11 @@ class Runs:
         """
         return next(iter(self.values(column).values()), None)
 
+    @property
+    def checks_writes(self) -> bool:
+        """Whether the runs had a workload with which stale or lost writes could be measured."""
+        return bool(self.values("stale_writes") or self.values("lost_writes"))
+
     def runs_with(self, metric: str) -> int | None:
         """Return the number of runs in which a metric is above zero, or None if no run measured it.
 

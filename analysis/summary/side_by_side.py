@@ -53,6 +53,8 @@ def _legend(summaries: Sequence[Summary]) -> Iterator[str]:
         yield say("legend-blocked")
     if any(s.runs_with("split_brain_time") and s.setting("fencing") != "fenced" for s in summaries):
         yield say("legend-split-brain")
+    if not any(summary.checks_writes for summary in summaries):
+        yield say("legend-no-writes")
 
 
 def _columns(summaries: Sequence[Summary], goals: Sequence[Goal]) -> Iterator[tuple[str, _Cell]]:

@@ -227,19 +227,19 @@ class Summary(Runs, Displayed):
 
     def _conclusion(self) -> Conclusion:
         status, deciding = self.status, self.deciding
-        is_unsafe = any(finding.severity is Severity.UNSAFE for finding in self.findings)
-        text = ""
-        if status == "pass" and deciding is not None and deciding.severity is Severity.ERROR:
-            text = say("passed-with-allowed-error")
-        elif status == "pass" and deciding is not None:
-            text = say("passed-with-warning")
-        elif status == "pass" and self.runs > 1:
-            text = say("passed-many", total=self.runs)
-        elif status == "pass":
-            text = say("passed")
-        elif self.runs and not is_unsafe and not any(run["error"] for run in self._runs):
-            text = say("safe-but-not-passed")
-        return Conclusion(status, LABELS[status], text, deciding)
+        if status != "pass":
+            is_unsafe = any(finding.severity is Severity.UNSAFE for finding in self.findings)
+            is_safe = self.runs and not is_unsafe and not any(run["error"] for run in self._runs)
+            return Conclusion(status, LABELS[status], say("passed") if is_safe else "", deciding)
+        if deciding is None:
+            key = "passed-many" if self.runs > 1 else "passed"
+        elif deciding.severity is Severity.ERROR:
+            key = "passed-with-allowed-error"
+        elif deciding.severity is Severity.INCONCLUSIVE:
+            key = "passed-but-untested"
+        else:
+            key = "passed-with-warning"
+        return Conclusion(status, LABELS[status], say(key, total=self.runs))
 
     def _steps(self) -> Iterator[Step]:
         deciding, replay = self.deciding, self.replay(self.worst_seed)
