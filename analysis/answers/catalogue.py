@@ -63,7 +63,7 @@ class Catalogue:
 def catalogue() -> Catalogue:
     """Return the contents of `catalogue.yaml`."""
     text = Path(__file__).with_suffix(".yaml").read_text("utf-8")
-    loaded = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))  # noqa: S506
+    loaded = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
     findings = {
         code: Entry(
             Severity(entry["severity"]), entry["title"], entry["one"], entry.get("many", ""), entry["about"]

@@ -34,7 +34,7 @@ if (frameElement) {
 
 
 def card(answer: Answer) -> str:
-    """Return an answer as a fragment of HTML that brings its own styles, and takes its colours from the page."""
+    """Return an answer as a fragment of HTML with its own styles, which takes the colours of the page."""
     body = _body(answer, 3, lambda lanes: framed(lanes.metrics, lanes.close_up))
     return f"<style>{_style('answer.css')}</style>\n{body}"
 

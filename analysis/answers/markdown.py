@@ -28,7 +28,7 @@ def render(answer: Answer) -> str:
 
 
 def _escaped(text: str) -> str:
-    """Return text on one line, so that names and descriptions from a scenario cannot become links or mentions."""
+    """Return text on one line, so that the words of a scenario cannot become links or mentions."""
     return _MARKUP.sub(r"\\\g<0>", " ".join(text.split()))
 
 

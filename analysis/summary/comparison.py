@@ -222,7 +222,7 @@ class Comparison(Displayed):
             yield Finding("outage-outlasts-duration")
 
     def _on_the_advice(self, best: Summary) -> Iterator[Finding]:
-        """Yield what a short timeout costs, or that the scenario cannot show it, and the limits of the runs."""
+        """Yield what a short timeout costs, or that the scenario cannot show it, and what was not tried."""
         ranked = [summary for summary in self.summaries if self.is_ranked(summary)]
         most_stable = min(ranked, key=lambda summary: _LEADERS_LOST.value(summary) or 0)
         varies_timer = any(_TIMER.fullmatch(f"{path}={value}") for path, value in best.varied.items())

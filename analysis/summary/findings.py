@@ -1,4 +1,4 @@
-"""Derive the findings of one run, or of many, from their rows. `analysis/answers/catalogue.yaml` words them."""
+"""Derive the findings of one run, or of many, from their rows. The catalogue puts them into words."""
 
 from __future__ import annotations
 
@@ -161,9 +161,9 @@ class _Finder:
         runs = self._runs
         found = [each for m, code in ANOMALY_CODES.items() for each in self._largest(code, m, "count")]
         yield from found or self._largest("anomaly", "detail.anomalies", "count")
-        if runs.setting("health_check_s") is not None and runs.rows("leader_changes"):
-            if not runs.runs_with("lost_writes"):
-                yield Finding("asynchronous-replication")
+        has_replicas = runs.setting("health_check_s") is not None
+        if has_replicas and runs.rows("leader_changes") and not runs.runs_with("lost_writes"):
+            yield Finding("asynchronous-replication")
 
     def split_brain(self) -> Iterator[Finding]:
         runs = self._runs

@@ -81,7 +81,7 @@ class Goal:
         return min(paired) > 0 or is_mostly_positive(paired)
 
     def _interval(self, runs: Runs) -> Estimate:
-        """Return the percentile with its 95 % confidence interval, after the fault for which it is largest."""
+        """Return the percentile with its confidence interval, after the fault for which it is largest."""
         rows = runs.times(self.metric) if self.metric in TIMES else [runs.distribution(self.metric)]
         probability, _ = PERCENTILES[self.percentile]
         estimates = [

@@ -137,7 +137,7 @@ class Summary(Runs, Displayed):
 
     @property
     def not_passed(self) -> list[dict[str, Any]]:
-        """The `seed`, `verdict`, `reason` (a code) and `replay` command of up to ten runs that are not `ok`."""
+        """Up to ten runs that are not `ok`: their `seed`, `verdict`, `reason` code and `replay` command."""
         worst = sorted(self._runs, key=lambda run: list(LABELS).index(run["verdict"]))[:10]
         return [
             {
@@ -160,7 +160,7 @@ class Summary(Runs, Displayed):
 
     @property
     def worst_seed(self) -> int:
-        """The seed of the run that best shows the deciding finding, or else of that with the most downtime."""
+        """The seed of the run that best shows the deciding finding, or else has the most downtime."""
         deciding = self.deciding
         if deciding is not None and deciding.seed is not None:
             return deciding.seed
@@ -245,9 +245,10 @@ class Summary(Runs, Displayed):
         deciding, replay = self.deciding, self.replay(self.worst_seed)
         if replay and (not self.ok or (deciding is not None and self.runs > 1)):
             yield Step("replay", command=replay)
-        if replay and deciding is not None and (deciding.metric or deciding.code == "expectation-failed"):
-            if deciding.seed is not None:
-                yield Step("why", command=explaining(replay))
+        if not replay or deciding is None or deciding.seed is None:
+            return
+        if deciding.metric or deciding.code == "expectation-failed":
+            yield Step("why", command=explaining(replay))
 
 
 def explaining(replay: str) -> str:
