@@ -573,6 +573,7 @@ phrases:
   # The figures of many runs -----------------------------------------------------------------------------
 
   untimed: not timed
+  only-planned-changes: only planned handovers
   unfenced-label: split brain, unfenced
   fenced-label: split brain, fenced
   downtime-label: downtime in {period:seconds}
@@ -614,8 +615,8 @@ phrases:
   not-ranked: not ranked
 
   ranked-best: "{name} has the lowest {goal}: {value}."
-  ranked-tie: "{names:and} tie, with no significant difference in the {goal} (about {value})."
-  ranked-alone: Only {name} can be ranked. Its {goal} is {value}.
+  ranked-tie: "{names:and} tie, with no significant difference in the {goal} over these runs."
+  ranked-alone: The findings rule out all but {name}. Its {goal} is {value}.
   ranked-by-warnings: "{name} ties for the lowest {goal} ({value}), and has no {avoided}."
   ranked-by-longest-outage: "{name} ties for the lowest {goal} ({value}), and recovers soonest."
   ranked-without: That leaves out {names:and}; see the findings.

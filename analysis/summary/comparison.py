@@ -272,7 +272,7 @@ class Comparison(Displayed):
     def _marks(self) -> dict[Summary, str]:
         if self.purpose == "sweep":
             return {}
-        marks = {s: say("not-ranked") for s in self.summaries if not self.is_ranked(s)}
+        marks = {s: say("not-ranked") for s in self.summaries if s.status == "pass" and not self.is_ranked(s)}
         for group in self._groups:
             best = [summary for summary in group if summary in self.best]
             marks |= dict.fromkeys(best, say("tie") if len(best) > 1 else say("best"))

@@ -193,11 +193,13 @@ def _of_many_runs(runs: Runs) -> list[Block]:
         else:
             rows.append([label, row, *("" for _ in shown), ""])
     columns = [Column(), *(Column(title, "number") for title in ("runs", *shown)), Column(kind="bars")]
-    return [Table(columns, rows), Paragraph(" ".join(_legend(runs)), minor=True)]
+    legend = " ".join(_legend(runs, counts))
+    return [Table(columns, rows), Paragraph(legend, minor=True)] if legend else [Table(columns, rows)]
 
 
-def _legend(runs: Runs) -> Iterator[str]:
-    yield say("legend-runs", total=runs.runs)
+def _legend(runs: Runs, counts: Sequence[int]) -> Iterator[str]:
+    if any(count < runs.runs for count in counts):
+        yield say("legend-runs", total=runs.runs)
     if any(row["blocked_s"] for row in runs.rows("leader_changes")):
         yield say("legend-blocked")
     if any(observed.censored for row in runs.distributions for observed in row.observations):
@@ -225,7 +227,9 @@ def _election_lines(runs: Runs) -> Iterator[_Line]:
     elif any(row["onset_s"] is None for row in runs.rows("leader_changes")):
         yield "election time", say("untimed")
     else:
-        yield "election time", say("none")
+        yield "election time", ""
+        key = "only-planned-changes" if runs.rows("leader_changes") else "no-leader-change"
+        yield f"  {say(key)}", ""
     yield from _by_cause(runs.times("handover_time"))
 
 

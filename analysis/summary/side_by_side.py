@@ -36,10 +36,10 @@ def table(names: Names, goals: Sequence[Goal], marks: Mapping[Summary, str]) -> 
     summaries = list(names)
     cells = dict(_columns(summaries, goals))
     columns = [Column(), *(Column(title, "number") for title in cells), Column("verdict")]
-    rows = [[name, *(cell(s) for cell in cells.values()), _verdict(s)] for s, name in names.items()]
-    if marks:
-        columns.append(Column("rank"))
-        rows = [[*row, marks.get(summary, "")] for row, summary in zip(rows, summaries, strict=True)]
+    rows = [
+        [name, *(cell(summary) for cell in cells.values()), _verdict(summary, marks.get(summary, ""))]
+        for summary, name in names.items()
+    ]
     return [Table(columns, rows), Paragraph(" ".join(_legend(summaries)), minor=True)]
 
 
@@ -113,8 +113,8 @@ def _latency(summary: Summary) -> str:
     return format_duration(median(medians) * SECOND) if medians else "-"
 
 
-def _verdict(summary: Summary) -> str:
-    return LABELS[summary.status]
+def _verdict(summary: Summary, mark: str) -> str:
+    return ", ".join(filter(None, (LABELS[summary.status], mark)))
 
 
 def merged(names: Names) -> list[Finding]:
