@@ -137,7 +137,7 @@ class Summary(Runs, Displayed):
 
     @property
     def not_passed(self) -> list[dict[str, Any]]:
-        """The `seed`, `verdict`, `reason` (a code) and `replay` command of up to ten runs that are not `ok`."""
+        """Up to ten runs that are not `ok`: their `seed`, `verdict`, `reason` code and `replay` command."""
         worst = sorted(self._runs, key=lambda run: list(LABELS).index(run["verdict"]))[:10]
         return [
             {
@@ -160,7 +160,7 @@ class Summary(Runs, Displayed):
 
     @property
     def worst_seed(self) -> int:
-        """The seed of the run that best shows the deciding finding, or else of that with the most downtime."""
+        """The seed of the run that best shows the deciding finding, or else has the most downtime."""
         deciding = self.deciding
         if deciding is not None and deciding.seed is not None:
             return deciding.seed
@@ -227,27 +227,28 @@ class Summary(Runs, Displayed):
 
     def _conclusion(self) -> Conclusion:
         status, deciding = self.status, self.deciding
-        is_unsafe = any(finding.severity is Severity.UNSAFE for finding in self.findings)
-        text = ""
-        if status == "pass" and deciding is not None and deciding.severity is Severity.ERROR:
-            text = say("passed-with-allowed-error")
-        elif status == "pass" and deciding is not None:
-            text = say("passed-with-warning")
-        elif status == "pass" and self.runs > 1:
-            text = say("passed-many", total=self.runs)
-        elif status == "pass":
-            text = say("passed")
-        elif self.runs and not is_unsafe and not any(run["error"] for run in self._runs):
-            text = say("safe-but-not-passed")
-        return Conclusion(status, LABELS[status], text, deciding)
+        if status != "pass":
+            is_unsafe = any(finding.severity is Severity.UNSAFE for finding in self.findings)
+            is_safe = self.runs and not is_unsafe and not any(run["error"] for run in self._runs)
+            return Conclusion(status, LABELS[status], say("passed") if is_safe else "", deciding)
+        if deciding is None:
+            key = "passed-many" if self.runs > 1 else "passed"
+        elif deciding.severity is Severity.ERROR:
+            key = "passed-with-allowed-error"
+        elif deciding.severity is Severity.INCONCLUSIVE:
+            key = "passed-but-untested"
+        else:
+            key = "passed-with-warning"
+        return Conclusion(status, LABELS[status], say(key, total=self.runs))
 
     def _steps(self) -> Iterator[Step]:
         deciding, replay = self.deciding, self.replay(self.worst_seed)
         if replay and (not self.ok or (deciding is not None and self.runs > 1)):
             yield Step("replay", command=replay)
-        if replay and deciding is not None and (deciding.metric or deciding.code == "expectation-failed"):
-            if deciding.seed is not None:
-                yield Step("why", command=explaining(replay))
+        if not replay or deciding is None or deciding.seed is None:
+            return
+        if deciding.metric or deciding.code == "expectation-failed":
+            yield Step("why", command=explaining(replay))
 
 
 def explaining(replay: str) -> str:
