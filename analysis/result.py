@@ -12,7 +12,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.answers import Answer, Block, Lanes, Step, html, markdown, say, terminal
+from analysis.answers import Answer, Block, Finding, Lanes, Step, html, markdown, say, terminal
 from analysis.answers.lanes.element import Excerpt, close_up
 from analysis.measures.columns import frame, rows_of, with_columns
 from analysis.measures.metrics import Metrics
@@ -63,6 +63,7 @@ class Result(Run):
         scenario: The scenario, or None if the result was read from files.
         excerpt: A function that repeats the run and returns all trace events between two times in
             nanoseconds, or None if the run cannot be repeated.
+        notices: The findings that follow from the scenario's settings. `summary.findings` includes them.
 
     Example:
         >>> import leadersim
@@ -76,6 +77,7 @@ class Result(Run):
     replay: str = ""
     scenario: Scenario | None = None
     excerpt: Excerpt | None = None
+    notices: Sequence[Finding] = ()
 
     @property
     def name(self) -> str:
@@ -112,7 +114,12 @@ class Result(Run):
         """The findings of the run in order of severity, which every output renders."""
         start, replay = started(self.records), partial(_constant, self.replay)
         summary = Summary(
-            self.name, self.protocol, replay=replay, title=start.title, description=start.description
+            self.name,
+            self.protocol,
+            replay=replay,
+            title=start.title,
+            description=start.description,
+            notices=self.notices,
         )
         return summary.add(rows_of(self.metrics, self.verdict, SUMMARY_METRICS, TABLES))
 
@@ -331,6 +338,7 @@ class Result(Run):
             "drawn": self.drawn,
             "preconditions": [asdict(condition) for condition in self.preconditions],
             "expect": None if self.expect is None else [asdict(condition) for condition in self.expect],
+            "notices": [finding.as_dict() for finding in self.notices],
             "sums": {
                 "tally": self.tally.as_dict(),
                 "costs": asdict(self.costs),
@@ -412,8 +420,9 @@ def _with_sums(path: Path, records: list[Record], details: list[Record]) -> Resu
             **{name: saved[name] for name in ("digest", "level", "drawn", "replay")},
             preconditions=_conditions(saved.get("preconditions")) or (),
             expect=_conditions(saved.get("expect")),
+            notices=[*map(Finding.from_dict, saved.get("notices", ()))],
         )
-    except (KeyError, TypeError, ValueError) as error:
+    except (LookupError, TypeError, ValueError) as error:
         raise TraceError(f"{path}: not the result of a run: {error!r}") from error
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
 from analysis import sweep_files
-from analysis.answers import Answer, Conclusion, Displayed, say
+from analysis.answers import Answer, Conclusion, Displayed, Finding, say
 from analysis.measures.columns import KEY, TABLES, rows_of, series, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.measures.verdict import judge
@@ -38,13 +38,6 @@ STORED = (
 """The tables that a sweep keeps. `runs` is last, because its file marks the others as complete."""
 
 
-def summarise(summaries: Sequence[Summary], purpose: Purpose, goal: str) -> Summary | Comparison:
-    """Return the only summary of a plain sweep, or the comparison of several."""
-    return (
-        summaries[0] if len(summaries) == 1 and purpose == "sweep" else Comparison(summaries, purpose, goal)
-    )
-
-
 @dataclass(frozen=True, eq=False, repr=False)
 class Sweep(Displayed):
     """The result of `leadersim.sweep`, `compare`, `tune` or `read`. Every table and plot function accepts it.
@@ -59,6 +52,7 @@ class Sweep(Displayed):
         scenarios: For each summary, the keys and values of its scenario, if they are known.
         results: For each summary, its runs, if the sweep was gathered from single results.
         rerun: A function like `leadersim.run`, with which `result` repeats a run.
+        notices: Findings on what was left out, such as settings that `tune` refused.
 
     Example:
         >>> import leadersim
@@ -74,11 +68,16 @@ class Sweep(Displayed):
     scenarios: Mapping[Summary, Mapping[str, Any]] = field(default_factory=dict)
     results: Mapping[Summary, Sequence[Result]] = field(default_factory=dict)
     rerun: Callable[..., Result] | None = None
+    notices: Sequence[Finding] = ()
 
     @cached_property
     def summary(self) -> Summary | Comparison:
         """What the command prints: a `Summary` for one configuration, and otherwise a `Comparison`."""
-        return summarise(self.summaries, "sweep" if self.unfinished else self.purpose, self.goal)
+        # The configurations of an unfinished sweep have different seeds, so they are not ranked.
+        purpose = "sweep" if self.unfinished else self.purpose
+        if len(self.summaries) == 1 and purpose == "sweep":
+            return self.summaries[0]
+        return Comparison(self.summaries, purpose, self.goal, self.notices)
 
     @property
     def unfinished(self) -> bool:
@@ -196,8 +195,12 @@ class Sweep(Displayed):
         answer = self.summary._answer(verbose)
         if not self.unfinished:
             return answer
-        text = say("not-finished", count=self.summary.runs, planned=self.planned)
-        return replace(answer, conclusion=Conclusion("inconclusive", "NOT FINISHED", text))
+        return replace(answer, conclusion=not_finished(self.summary.runs, self.planned))
+
+
+def not_finished(runs: int, planned: int) -> Conclusion:
+    """Return the conclusion of a command that was interrupted."""
+    return Conclusion("inconclusive", "NOT FINISHED", say("not-finished", count=runs, planned=planned))
 
 
 # Reading -----------------------------------------------------------------------------------------
@@ -227,7 +230,9 @@ def gather(results: Sequence[Result]) -> Sweep:
         first, varied = runs[0], {"variant": str(number)} if is_ambiguous else {}
         replay = partial(_with_seed, first.replay)
         words = {"title": first.summary.title, "description": first.description}
-        summary = Summary(first.name, first.protocol, varied, first.expect or (), replay, **words)
+        summary = Summary(
+            first.name, first.protocol, varied, first.expect or (), replay, notices=first.notices, **words
+        )
         for run in runs:
             # As in a sweep, expectations on percentiles apply to all runs together.
             each = run.expect and [condition for condition in run.expect if not condition.percentile]
@@ -262,6 +267,7 @@ def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
         scenarios = {_summary(each): dict(each["values"]) for each in description["configurations"]}
         summaries, purpose, goal = list(scenarios), description["purpose"], description["goal"]
         owners, planned = [summaries[part.configuration] for part in parts], int(description["planned"])
+        notices = [*map(Finding.from_dict, description["notices"])]
         if purpose not in get_args(Purpose) or split_percentile(goal)[0] not in METRICS or not summaries:
             raise ValueError(purpose, goal)
     except (LookupError, TypeError, ValueError, AttributeError) as error:
@@ -272,7 +278,9 @@ def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
             name: sweep_files.read(folder, name, part, {"seed": "seed"} | TABLES[name]) for name in tables
         }
         owner.add({"runs": [], **rows})
-    return Sweep(list(dict.fromkeys(owners)) or summaries[:1], purpose, goal, planned, scenarios)
+    return Sweep(
+        list(dict.fromkeys(owners)) or summaries[:1], purpose, goal, planned, scenarios, notices=notices
+    )
 
 
 def _summary(described: Mapping[str, Any]) -> Summary:
@@ -282,4 +290,6 @@ def _summary(described: Mapping[str, Any]) -> Summary:
     varied = {path: str(value) for path, value in described["vary"].items()}
     replay = partial(_with_seed, str(described["replay"]))
     words = {key: str(described["values"].get(key) or "") for key in ("title", "description")}
-    return Summary(str(described["scenario"]), str(described["protocol"]), varied, expect, replay, **words)
+    scenario, protocol = str(described["scenario"]), str(described["protocol"])
+    notices = map(Finding.from_dict, described["notices"])
+    return Summary(scenario, protocol, varied, expect, replay, notices=notices, **words)

@@ -19,6 +19,7 @@ from typing import Any, NoReturn, ParamSpec, TypeVar
 from analysis.measures.metrics import METRICS
 from sim.engine.recorder import LEVELS
 from sim.errors import UserError
+from sim.scenario.expectations import figure
 from sim.scenario.model import SEED_MAX, Scenario
 from sim.schema.base import keys_of, nearest
 from sim.schema.quantities import describe, is_duration, positive_duration
@@ -123,9 +124,11 @@ def _trace(value: Any) -> str:
     )
 
 
-def _metric(value: Any) -> str:
-    if _instance(str, "the name of a metric", value) not in METRICS:
-        raise UserError(f"unknown metric '{value}'{nearest(value, METRICS)}")
+def _goal(value: Any) -> str:
+    try:
+        figure(_instance(str, "the name of a metric", value), METRICS)
+    except ValueError as error:
+        raise UserError(str(error)) from None
     return str(value)
 
 
@@ -235,7 +238,7 @@ CHECKS: dict[str, Callable[[Any], Any]] = {
     "jobs": partial(_integer, 1, 1000),
     "scheduler": lambda value: str(_path("the address or the file of a Dask scheduler", value)),
     "resume": partial(_instance, bool, "True or False"),
-    "minimise": _metric,
+    "minimise": _goal,
     "cases": _count,
     "seconds": partial(_positive, _COUNT_MAX, "a positive number of seconds, such as 60"),
     "corpus": partial(_path, "the path of a directory"),

@@ -5,23 +5,22 @@ The scenario format belongs to a lower layer than the metrics, so this module is
 
 from __future__ import annotations
 
-import logging
 import os
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from analysis.answers import Finding
 from analysis.measures.metrics import METRICS
 from leadersim._arguments import Overrides, Source, checked, settings
 from leadersim._replay_command import shortest
 from leadersim.config import Scenario
+from protocols.api import Remark
 from sim.errors import Problem, ScenarioError
 from sim.scenario import model
 from sim.scenario.loading import build, find, read_document
 from sim.schema import yaml_document
 from sim.schema.trust import Trust, Trusted
-
-_log = logging.getLogger("leadersim.notices")
 
 
 @checked
@@ -29,8 +28,6 @@ def load(
     scenario: Source, overrides: Overrides = (), protocol: str | None = None, *, trusted: Trusted = True
 ) -> Scenario:
     """Read and validate a scenario, or make a changed copy of one.
-
-    The `notices` of a file are logged at level INFO, which is how the command line prints them.
 
     Args:
         scenario: A `Scenario`, the path of a YAML file, the name of a shipped scenario such as
@@ -70,11 +67,19 @@ def load(
     trust = Trust(Path(path).parent, trusted)
     loaded = build(Scenario, read_document(path, trust), trust, changes, protocol, METRICS)
     loaded._file = model.File(str(scenario), protocol, tuple(changes))
-    for notice in loaded.notices:
-        _log.info("%s: %s", loaded.name, notice)
-    if loaded.dropped:
-        _log.info("the scenario's %s cannot be applied to %s; left out", ", ".join(loaded.dropped), protocol)
     return loaded
+
+
+def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:
+    """Return the findings that follow from a scenario's settings, whatever happens in its runs."""
+    found = [
+        Finding("model-remark" if isinstance(notice, Remark) else "notice", {"notice": str(notice)})
+        for notice in scenario.notices
+    ]
+    if scenario.dropped:
+        fields = {"parameters": list(scenario.dropped), "protocol": scenario.protocol.name}
+        found.append(Finding("parameters-left-out", fields))
+    return tuple(found)
 
 
 def _only_file(name: str | Path) -> Path:

@@ -190,16 +190,15 @@ class ScenarioFile(pytest.File):
     def collect(self) -> Iterator[ScenarioItem | SweepItem]:
         """Yield an item for each seed, or one for all of them if `expect:` names a percentile."""
         from sim.errors import UserError
-        from sim.trace.expectation import PERCENTILES
+        from sim.trace.expectation import default_runs
 
         try:
             scenario = leadersim.load(replay_command.shortest(self.path))
         except UserError as error:
             raise self.CollectError(str(error)) from None
         seeds = _requested_seeds(self.config)
-        if needed := [PERCENTILES[c.percentile][1] for c in scenario.expect if c.percentile]:
-            # A fault need not cause a failover in every run, so the default has some to spare.
-            seeds = seeds or range(max(100, 2 * max(needed)))
+        if percentiles := [condition.percentile for condition in scenario.expect if condition.percentile]:
+            seeds = seeds or range(default_runs(percentiles))
             yield SweepItem.from_parent(self, name=f"seeds{seeds[0]}..{seeds[-1]}", seeds=seeds)
             return
         reporter = _Reporter()

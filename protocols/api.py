@@ -664,6 +664,20 @@ RELEASED = ("released", "resigned")
 """The reasons for `Host.follow` that mean that a leader gave up its leadership on purpose."""
 
 
+class Remark(str):
+    """A notice that only gives background, such as a derived default or a general trait of a client library.
+
+    It is shown with --verbose. Any other notice is shown with every result of its scenario.
+
+    Example:
+        >>> from leadersim.protocol import Remark
+        >>> Remark("request_timeout is 5 s")
+        'request_timeout is 5 s'
+    """
+
+    __slots__ = ()
+
+
 @dataclass(frozen=True, slots=True)
 class ProtocolSpec:
     """The description of a protocol, from which scenarios are validated and clusters are built.
@@ -723,7 +737,8 @@ class ProtocolSpec:
             scenario's workload, and its parameters are None.
         hosting: Executes the runs of a hosted program; `service` sets it. None for a state machine.
         notices: A function from the parameters to what the user should know about them: one line for each
-            value that the real program derives, rounds or caps, and for each default that is unsafe.
+            value that the real program derives, rounds or caps, and for each default that is unsafe. A line
+            that holds for the defaults too should be a `Remark`.
         loss_notice: A function from the parameters to what the user should know if the scenario has packet
             loss, such as a limit of the model, or to an empty string.
         not_modelled: The keys of settings that users expect and the model lacks, each with an explanation.

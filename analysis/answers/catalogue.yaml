@@ -512,6 +512,81 @@ findings:
 
   # Baselines, pytest and the command line ---------------------------------------------------------------
 
+  regression:
+    severity: error
+    title: regressions
+    one: The mean {metric} has risen from {before} to {after}. The baseline allows {allowed:percent} more.
+    about: >-
+      A metric is worse than in the baseline by more than `--allow`, even at the most favourable ends of the two
+      95 % confidence intervals. If that is intended, save the baseline again.
+  new-since-baseline:
+    severity: error
+    title: new findings
+    one: "No run of the baseline had this finding: {title}."
+    about: >-
+      Harm that is new fails the check of a baseline, even if it is only a warning or the scenario expects it.
+      If it is acceptable, save the baseline again.
+  regression-undecided:
+    severity: inconclusive
+    title: undecided regressions
+    one: These {count:,} runs cannot rule out that the mean {metric} has risen by more than {allowed:percent}.
+    about: >-
+      The confidence intervals are too wide, or there are none, as with fewer than 100 runs. Save the baseline
+      of the old version with more seeds.
+  no-longer-measured:
+    severity: inconclusive
+    title: metrics that are no longer measured
+    one: The baseline has a mean {metric}, but now it is not measured, or a run ended before it could be.
+    about: >-
+      A missing time is no improvement, because the cluster may never have recovered. If the change is
+      intended, save the baseline again.
+  not-compared:
+    severity: note
+    title: metrics that are not compared
+    one: The baseline leaves out {metrics:and}, because some of its runs ended before the measured interval did.
+    about: The mean of the other runs would be too low. Lengthen the scenario's duration.
+  scenario-changed:
+    severity: note
+    title: a changed scenario
+    one: The scenario has changed since the baseline was saved. If that is intended, save it again.
+    about: The check compares the scenario as it is now with the results of the scenario as it was.
+  fixed-fault-times:
+    severity: note
+    title: faults at fixed times
+    one: "A fault strikes at the same time in every run. For typical figures, give it a range: at: {window}"
+    about: >-
+      A fault at a fixed time may meet the protocol's timers in the same phase in every run, so that the runs
+      differ less than real incidents do.
+  setting-refused:
+    severity: note
+    title: refused settings
+    one: "This was not tried, because it is not valid: {reason}."
+    about: "`tune` leaves out the combinations of values that the protocol refuses, and tries the others."
+  conditions-left-out:
+    severity: note
+    title: conditions that were left out
+    one: The comparison leaves out the conditions in {keys:and}, which were written for one protocol.
+    about: >-
+      `compare` judges every protocol by the verdict alone. To check a condition for all of them, pass it with
+      `--set`, as in `--set "expect.downtime=< 5s"`.
+  parameters-left-out:
+    severity: note
+    title: parameters that were left out
+    one: The scenario's {parameters:and} cannot be applied to {protocol}, which uses its own defaults instead.
+    about: With `--protocol`, the parameters that the new protocol does not have are left out.
+  notice:
+    severity: note
+    title: notices on the settings
+    one: "{notice}."
+    about: >-
+      A setting or a fault does something else than its name suggests, a setting is unsafe, or the model is known
+      to deviate from the real system under this scenario's faults.
+  model-remark:
+    severity: detail
+    title: remarks on the model
+    one: "{notice}."
+    about: This is background, such as a default that is derived from others, or a trait of a client library.
+
   # Years ------------------------------------------------------------------------------------------------
 
   # Explanations and the fuzzer --------------------------------------------------------------------------
@@ -710,5 +785,23 @@ phrases:
   # Baselines, pytest and the command line ---------------------------------------------------------------
 
   further-failure: "{label} with seed {seed}: {finding}"
+  each-run-once: Each ran once.
+  legend-longest-election: The election time is the longest of the run.
+  brain-unfenced: unfenced
+  brain-fenced: fenced
+  scenarios-all: This is the verdict of all {total:,} scenarios.
+  scenarios-some: This is the verdict of {count:,} of the {total:,} scenarios.
+  scenarios-passed: Nothing unsafe happened in {total:,} scenarios.
+  simulate-a-year: "To see what these faults cost, simulate a year of them:"
+  heading-baseline: Means, compared with the baseline
+  baseline-identical: The runs are identical to those of the baseline.
+  baseline-within: No mean is more than {allowed:percent} above that of the baseline.
+  baseline-all-seeds: Leave out --seeds to use all {count:,} seeds of the baseline.
+  baseline-more-seeds: Save the baseline of the old version with --seeds {count}.
+  change-interval: "{low:+.0%} to {high:+.0%}"
+  change-within: allowed
+  change-better: better
+  change-worse: worse
+  change-open: undecided
 
   # The playground ---------------------------------------------------------------------------------------

@@ -61,6 +61,20 @@ class Finding:
     def __str__(self) -> str:
         return f"{self.place}: {self.text}" if self.place else self.text
 
+    @classmethod
+    def from_dict(cls, saved: Mapping[str, Any]) -> Finding:
+        """Return the finding that `as_dict` has saved, with its code, fields and place.
+
+        Args:
+            saved: The result of `as_dict`.
+
+        Raises:
+            LookupError: The code is unknown, or a field is missing.
+        """
+        finding = cls(saved["code"], dict(saved["fields"]), place=str(saved["place"]))
+        str(finding)  # a damaged file must be refused when it is read, and not when it is shown
+        return finding
+
     def as_dict(self) -> dict[str, Any]:
         """Return the attributes, the `severity` and the `text` as JSON values."""
         return {

@@ -54,6 +54,7 @@ class Comparison(Displayed):
             varied settings. "tune" ranks all configurations, and recommends one given at least 100 runs.
         goal: The metric whose mean is minimised, or a percentile such as "failover_time.p99". "downtime" is
             replaced by "failed_writes" if clients were not served although there was a leader.
+        notices: Findings on what was left out of the comparison, such as settings that were refused.
 
     Example:
         >>> import leadersim
@@ -63,8 +64,13 @@ class Comparison(Displayed):
     """
 
     def __init__(
-        self, summaries: Sequence[Summary], purpose: Purpose = "sweep", goal: str = "downtime"
+        self,
+        summaries: Sequence[Summary],
+        purpose: Purpose = "sweep",
+        goal: str = "downtime",
+        notices: Sequence[Finding] = (),
     ) -> None:
+        self._notices = notices
         self.summaries, self.purpose, self.goal = list(summaries), purpose, goal
         if goal == "downtime" and any("requests-failed" in _serious(summary) for summary in summaries):
             self.goal = "failed_writes"
@@ -202,7 +208,7 @@ class Comparison(Displayed):
     @cached_property
     def findings(self) -> list[Finding]:
         """The findings of all configurations, merged by code, and those on the ranking itself."""
-        found = side_by_side.merged(self._names)
+        found = [*side_by_side.merged(self._names), *self._notices]
         if self.purpose != "sweep":
             found += self._on_the_ranking()
         if self.purpose == "tune" and self.best:

@@ -122,10 +122,12 @@ def merged(names: Names) -> list[Finding]:
 
     No code is lost. A finding whose figures differ is repeated, or else shown for the first configuration.
     """
-    by_code: dict[str, list[tuple[Summary, Finding]]] = {}
+    by_code: dict[tuple[str, str], list[tuple[Summary, Finding]]] = {}
     for summary in names:
         for finding in summary.findings:
-            by_code.setdefault(finding.code, []).append((summary, finding))
+            # Notices share a code, but each is about something else.
+            key = finding.code, finding.fields.get("notice", "")
+            by_code.setdefault(key, []).append((summary, finding))
     found = [finding for alike in by_code.values() for finding in _merged(alike, names)]
     return sorted(found, key=lambda finding: finding.severity.rank)
 

@@ -58,6 +58,7 @@ class Summary(Runs, Displayed):
         replay: A function from a seed to the command that repeats its run.
         title: The title of the scenario. The default is its name.
         description: The description of the scenario.
+        notices: The findings that follow from the scenario's settings, whatever happens in its runs.
 
     Example:
         >>> import leadersim
@@ -76,17 +77,20 @@ class Summary(Runs, Displayed):
         *,
         title: str = "",
         description: str = "",
+        notices: Iterable[Finding] = (),
     ) -> None:
         super().__init__()
         self.scenario, self.protocol, self.varied = scenario, protocol, dict(varied or {})
         self.title, self.description = title or scenario, description
         self._expect = [condition for condition in expect if condition.percentile]
         self._replay = replay
+        self._notices = tuple(notices)
 
     @cached_property
     def findings(self) -> list[Finding]:
         """What was found in the runs, the most severe first. It may be empty."""
-        return findings(self, self.protocol, [expectation_row("expect", each) for each in self.expectations])
+        found = findings(self, self.protocol, [expectation_row("expect", each) for each in self.expectations])
+        return sorted([*found, *self._notices], key=lambda finding: finding.severity.rank)
 
     @property
     def verdicts(self) -> Counter[str]:

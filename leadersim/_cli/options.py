@@ -17,6 +17,7 @@ from leadersim._cli.output.console import (
     read_seeds_or_count,
     warn,
 )
+from leadersim._cli.output.documents import is_document
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +72,16 @@ class Request:
         return cls(seeds=seeds, trusted=trust or named, **flags)
 
     @property
+    def document(self) -> Path | None:
+        """The page or the Markdown file that --out names, if it does."""
+        return self.out if self.out is not None and is_document(self.out) else None
+
+    @property
+    def folder(self) -> Path | None:
+        """The directory that --out names, if it does."""
+        return None if self.document else self.out
+
+    @property
     def is_many(self) -> bool:
         """Whether this is a sweep rather than one run per scenario."""
         several = max(len(self.seeds or ()), len(self.protocols)) > 1
@@ -104,11 +115,12 @@ _OPTIONS = (
         help="Use another protocol, or several. mine:SPEC loads SPEC from mine.py.",
     ),
     click.option(
-        "--out", "-o", metavar="DIR", type=click.Path(path_type=Path), help="Directory for the results."
+        "--out", "-o", metavar="PATH", type=click.Path(path_type=Path),
+        help="Write a page (.html), Markdown (.md), or else a directory with all results.",
     ),
     click.option("--json", "as_json", is_flag=True, help="Print JSON."),
     click.option("--verbose", "-v", is_flag=True, help="Print every metric; in a sweep, a line per run."),
-    click.option("--quiet", "-q", is_flag=True, help="Print only the runs that did not pass."),
+    click.option("--quiet", "-q", is_flag=True, help="Print only the verdicts that do not pass."),
     click.option(
         "--jobs", type=click.IntRange(1, 1000), metavar="N",
         help="Number of processes. Default: one per core."

@@ -18,7 +18,7 @@ from typing import NoReturn
 
 import click
 
-from leadersim._cli.output.console import Exit, color_option, discard, guard, say, warn
+from leadersim._cli.output.console import Exit, color_option, discard, guard, say, say_answer, warn
 from leadersim._cli.output.notices import printing_notices
 from leadersim._cli.suggestions import command_hint, unknown_option_message
 from sim.errors import OUT_OF_MEMORY, BusyLoop, SweepLost, UserError
@@ -56,7 +56,7 @@ Common options (all of them: leadersim help COMMAND)
   --seed N                  Replay the run with seed N.
   --set KEY=VALUE           Override a value of the scenario.
   --protocol NAME           Use another protocol.
-  -o, --out PATH            Save the results.
+  -o, --out PATH            Save a page (.html), Markdown (.md) or a directory.
   --json    -v, --verbose    -q, --quiet    --jobs N
 
 Exit codes: 0 passed, 1 failed, 2 invalid input, 3 inconclusive, 4 not finished,
@@ -201,6 +201,7 @@ def report_exception(replay: str = "") -> Exit:
     """
     import traceback
 
+    from analysis.answers import Answer, Step
     from analysis.summary.summary import explaining
     from leadersim._replay_command import shortest
     from leadersim._runner.user_traceback import user_traceback
@@ -221,9 +222,10 @@ def report_exception(replay: str = "") -> Exit:
         traceback.print_exc()
         warn("this is a bug in leadersim; please report it, with the lines above and the scenario")
     if replay:
-        say(f"replay: {replay}")
+        steps = [Step("replay", command=replay)]
         if code is Exit.FAIL:
-            say(f"why:    {explaining(replay)}")
+            steps.append(Step("why", command=explaining(replay)))
+        say_answer(Answer(steps=steps))
     return code
 
 

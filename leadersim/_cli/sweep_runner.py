@@ -3,68 +3,38 @@
 from __future__ import annotations
 
 import sys
-from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import closing
+from dataclasses import replace
 from typing import Any
 
+from analysis.answers import Answer
+from analysis.measures.verdict import ACCEPTED
 from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.summary import Summary
-from analysis.sweep import summarise
+from analysis.sweep import Sweep
 from leadersim._cli.options import Request, is_several, say_skipped
-from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, warn, worst
+from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, say_answer, warn, worst
+from leadersim._cli.output.documents import check_out, write_document
 from leadersim._cli.output.progress import Progress
+from leadersim._cli.output.screens import verdict_of, year_steps
 from leadersim._sweeps import SweepPlan, plan, run_sweep
-from leadersim._sweeps.grid import Configuration, Refused, settings, split_vary
-from leadersim._sweeps.store import Rows
+from leadersim._sweeps.grid import split_vary
 from leadersim.errors import SweepLost
 from sim.errors import UserError
 
 
-def measure(
-    request: Request, purpose: Purpose = "sweep", goal: str = "downtime", refused: list[Refused] | None = None
-) -> Exit:
-    """Run the sweep, print its summary, and return the exit code."""
-    sweep = Sweep(request, refused, purpose, goal)
-    summaries = {c.key: c.summary() for c in sweep.plan.configurations}
-    if purpose == "tune":
-        sweep.plan.check_tunable(goal)
-    sweep.run(sweep.plan.metrics(goal), lambda configuration, rows: summaries[configuration.key].add(rows))
-    finished = [summary for summary in summaries.values() if summary.runs]
-    # An unfinished sweep has different seeds for each configuration, so it is not ranked.
-    summary = summarise(finished, "sweep" if sweep.stopped else purpose, goal) if finished else None
-    if request.as_json:
-        sys.stdout.write(json_of(_as_dict(sweep, summary, refused)))
-    elif summary is not None and not request.quiet:
-        sys.stdout.write(rendered(summary._answer(request.verbose)))
-        sys.stdout.writelines(f"Refused: {', '.join(settings(v))}: {why}\n" for _, v, why in refused or ())
-    sys.stdout.flush()
-    _print_follow_up(finished, sweep, purpose)
-    codes = [sweep.code] if sweep.stopped else []
-    return worst(codes + ([OF_VERDICT[summary.status]] if summary else []))
-
-
-def _as_dict(
-    sweep: Sweep, summary: Summary | Comparison | None, refused: list[Refused] | None
-) -> dict[str, Any]:
-    """Return the object that --json prints. It has a list of `configurations` even if there is only one."""
-    listed = Comparison([summary]) if isinstance(summary, Summary) else summary
-    return {
-        **sweep.plan.arguments,
-        "leadersim": sweep.plan.identity["leadersim"],
-        "planned": sweep.plan.planned,
-        "runs": summary.runs if summary else 0,
-        "stopped": sweep.stopped or None,
-        "out": None if sweep.out is None else str(sweep.out),
-        **(listed.as_dict() if listed else {"configurations": []}),
-        "refused": [{"protocol": name, "vary": varied, "reason": why} for name, varied, why in refused or ()],
-    }
+def measure(request: Request, purpose: Purpose = "sweep", goal: str = "downtime") -> Exit:
+    """Run the sweep, print its answer, and return the exit code."""
+    runner = Runner(request, purpose, goal)
+    runner.run(["digest"] if request.document else [])  # a page repeats the worst run, and verifies it
+    return runner.report()
 
 
 def plan_sweep(
-    request: Request, refused: list[Refused] | None = None, skipped: list[str] | None = None
+    request: Request, purpose: Purpose = "sweep", goal: str = "downtime", skipped: list[str] | None = None
 ) -> SweepPlan:
-    """Return the plan of the requested sweep. The default is 100 seeds."""
+    """Return the plan of the requested sweep."""
     values: dict[str, tuple[str, ...]] = {}
     for path, listed in map(split_vary, request.vary):
         if path in values:
@@ -72,58 +42,51 @@ def plan_sweep(
         values[path] = listed
     return plan(
         request.paths,
-        seeds=request.seeds or range(100),
+        seeds=request.seeds,
         vary=values,
         protocols=request.protocols,
         overrides=request.overrides,
-        refused=refused,
+        purpose=purpose,
+        goal=goal,
         skipped=skipped,
         trusted=request.trusted,
     )
 
 
-class Sweep:
+class Runner:
     """A planned sweep and its state.
 
     Attributes:
+        summaries: The runs so far, by the key of their configuration.
         code: The worst exit code so far.
         stopped: Why the sweep ended early, or "" if it did not.
-        skipped: The scenarios that are invalid with one of the protocols, each with the reason.
     """
 
-    def __init__(
-        self,
-        request: Request,
-        refused: list[Refused] | None = None,
-        purpose: Purpose = "sweep",
-        goal: str = "downtime",
-    ) -> None:
-        """Plan the sweep, so that invalid input is reported before anything runs.
-
-        If `refused` is a list, invalid combinations of varied values are appended to it instead of raising.
-        """
-        self.skipped: list[str] = []
-        self.plan = plan_sweep(request, refused, self.skipped if is_several(request.paths) else None)
-        if request.resume and request.out is None:
+    def __init__(self, request: Request, purpose: Purpose = "sweep", goal: str = "downtime") -> None:
+        """Plan the sweep, so that invalid input is reported before anything runs."""
+        self._request = request
+        self._skipped: list[str] = []
+        self.plan = plan_sweep(request, purpose, goal, self._skipped if is_several(request.paths) else None)
+        check_out(request.out)
+        if request.resume and request.folder is None:
             raise UserError("--resume needs the directory of the interrupted sweep: --out DIR")
-        self.out = request.out
-        self._store = None if self.out is None else self.plan.store(self.out, request.resume, purpose, goal)
-        self._where = request.jobs, request.scheduler
-        self.quiet = request.quiet
+        self._store = None if request.folder is None else self.plan.store(request.folder, request.resume)
+        self.summaries = self.plan.summaries()
         self.code, self.stopped = Exit.PASS, ""
 
-    def run(self, metrics: Sequence[str], take: Callable[[Configuration, Rows], object]) -> None:
-        """Run the sweep and pass each configuration's rows, which have these metrics, to `take`."""
+    def run(self, further_metrics: Sequence[str]) -> None:
+        """Run the plan, and add its rows to `summaries`."""
+        request, metrics = self._request, list(dict.fromkeys((*self.plan.metrics, *further_metrics)))
         done = 0 if self._store is None else sum(span.length for span in self._store.spans())
-        batches = run_sweep(self.plan, self._store, *self._where, metrics)
-        with Progress(self.plan.planned - done, self.quiet, show_rate=True) as progress, closing(batches):
+        batches = run_sweep(self.plan, self._store, request.jobs, request.scheduler, metrics)
+        with Progress(self.plan.planned - done, request.quiet, show_rate=True) as progress, closing(batches):
             try:
                 for batch in batches:
-                    verdicts = Counter(row["verdict"] for row in batch.rows["runs"])
+                    verdicts = [row["verdict"] for row in batch.rows["runs"]]
                     self.code = worst((self.code, *(OF_VERDICT[verdict] for verdict in verdicts)))
                     if batch.fresh:
-                        progress.advance(verdicts.total(), verdicts.total() - verdicts["pass"])
-                    take(batch.configuration, batch.rows)
+                        progress.advance(len(verdicts), sum(verdict not in ACCEPTED for verdict in verdicts))
+                    self.summaries[batch.configuration.key].add(batch.rows)
             except KeyboardInterrupt:
                 self._stop(Exit.INTERRUPTED, "interrupted")
             except SweepLost as lost:
@@ -134,22 +97,62 @@ class Sweep:
     def _stop(self, code: Exit, why: str) -> None:
         self.code, self.stopped = worst((self.code, code)), why
 
+    def report(self) -> Exit:
+        """Print the answer, write the document that --out names, and return the exit code."""
+        request, codes = self._request, [self.code] if self.stopped else []
+        has_runs = any(summary.runs for summary in self.summaries.values())
+        sweep = self.plan.result(self.summaries) if has_runs else None
+        if request.as_json:
+            sys.stdout.write(json_of(self._as_dict(sweep)))
+        if sweep is not None:
+            self._print(sweep)
+            codes.append(OF_VERDICT[sweep.summary.status])
+        sys.stdout.flush()
+        say_skipped(self._skipped)
+        if self.stopped:
+            warn(self.stopped)
+            if request.folder is not None:
+                say("finished runs are saved; add --resume to the same command to continue")
+        if request.document is not None and sweep is not None:
+            write_document(request.document, [sweep])
+            if not request.quiet:
+                say(f"wrote {request.document}")
+        if request.folder is not None:
+            say(f"rows: {request.folder}/runs/ outages/ split_brain/ leader_changes/ ... (Parquet)")
+        return worst(codes)
 
-def _print_follow_up(summaries: Sequence[Summary], sweep: Sweep, purpose: Purpose) -> None:
-    """Print on stderr how to replay failed runs, what was not run, and where the results are."""
-    for summary in summaries:
-        for run in summary.not_passed[: 1 if len(summaries) > 1 or not sweep.quiet else 3]:
-            label = " ".join([summary.scenario, summary.protocol, *settings(summary.varied)])
-            if purpose == "sweep" or sweep.quiet or run["verdict"] == "crashed":
-                say(f"{run['verdict']}: {label}, seed {run['seed']}: {run['reason'].rpartition(chr(10))[2]}")
-            say(f"replay: {run['replay']}")
-        if sweep.quiet:
-            for outcome in (outcome for outcome in summary.expectations if not outcome.ok):
-                say(f"{summary.scenario}: {outcome}")
-    say_skipped(sweep.skipped)
-    if sweep.stopped:
-        warn(sweep.stopped)
-        if sweep.out is not None:
-            say("finished runs are saved; add --resume to the same command to continue")
-    if sweep.out is not None:
-        say(f"rows: {sweep.out}/runs/ outages/ split_brain/ leader_changes/ ... (Parquet)")
+    def _print(self, sweep: Sweep) -> None:
+        if self._request.as_json:
+            for verdict in _verdicts(sweep):
+                say_answer(verdict)
+        elif self._request.quiet:
+            sys.stdout.writelines(map(rendered, _verdicts(sweep)))
+        else:
+            answer = sweep._answer(self._request.verbose)
+            if isinstance(sweep.summary, Summary):
+                steps = year_steps(sweep.summary, self.plan.configurations[0].load())
+                answer = replace(answer, steps=[*answer.steps, *steps])
+            sys.stdout.write(rendered(answer))
+
+    def _as_dict(self, sweep: Sweep | None) -> dict[str, Any]:
+        """Return the object that --json prints. It lists `configurations` even if there is only one."""
+        found: dict[str, Any] = {"runs": 0, "configurations": []}
+        if sweep is not None:
+            listed = Comparison([sweep.summary]) if isinstance(sweep.summary, Summary) else sweep.summary
+            found = {"runs": listed.runs, **listed.as_dict(), **sweep._answer().as_dict()}
+        return {
+            **self.plan.arguments,
+            "leadersim": self.plan.identity["leadersim"],
+            "planned": self.plan.planned,
+            "stopped": self.stopped or None,
+            "out": None if self._request.out is None else str(self._request.out),
+            **found,
+        }
+
+
+def _verdicts(sweep: Sweep) -> list[Answer]:
+    """Return the verdict of each configuration that does not pass, and why the whole has no result, if so."""
+    verdicts = [verdict_of(summary) for summary in sweep.summaries if not summary.ok]
+    if sweep.unfinished or (sweep.purpose != "sweep" and not sweep.summary.ok):
+        verdicts.append(Answer(conclusion=sweep._answer().conclusion))
+    return verdicts

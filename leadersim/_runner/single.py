@@ -11,7 +11,7 @@ from analysis import linearizability
 from analysis.result import Result
 from leadersim import _replay_command as replay_command
 from leadersim._arguments import Overrides, Source, checked
-from leadersim._loading import load
+from leadersim._loading import load, notices_of
 from leadersim._runner.notebook_progress import progress
 from sim import run as simulation
 from sim.engine.recorder import Level
@@ -64,6 +64,7 @@ def run(
         replay=replay_command.command(source, run_seed, flags),
         scenario=resolved,
         excerpt=partial(simulation.excerpt, resolved, run_seed),
+        notices=notices_of(resolved),
     )
 
 

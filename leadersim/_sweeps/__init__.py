@@ -6,7 +6,7 @@
 compares them with earlier ones.
 """
 
-from leadersim._sweeps.api import WITHOUT_CONDITIONS, compare, sweep, tune
+from leadersim._sweeps.api import compare, sweep, tune
 from leadersim._sweeps.planning import SweepPlan, plan, run_sweep
 
-__all__ = ["WITHOUT_CONDITIONS", "SweepPlan", "compare", "plan", "run_sweep", "sweep", "tune"]
+__all__ = ["SweepPlan", "compare", "plan", "run_sweep", "sweep", "tune"]

@@ -2,22 +2,15 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from analysis.summary.comparison import Purpose
 from analysis.sweep import Sweep
-from leadersim._arguments import Overrides, Seeds, Source, checked, settings
+from leadersim._arguments import Overrides, Seeds, Source, checked
 from leadersim._runner.notebook_progress import progress
-from leadersim._runner.single import run
-from leadersim._sweeps.grid import Refused
 from leadersim._sweeps.planning import SweepPlan, plan, run_sweep
 from sim.errors import UserError
-
-WITHOUT_CONDITIONS = ("preconditions=[]", "expect={}")
-"""With these overrides `compare` drops the conditions, which were written for the scenario's protocol."""
 
 
 @checked
@@ -111,9 +104,10 @@ def compare(
     """
     if len(protocols) < 2:
         raise UserError("compare(): expected two or more protocols")
-    overrides = (*WITHOUT_CONDITIONS, *overrides)
-    planned = plan(scenarios, seeds=seeds, vary=vary, protocols=protocols, overrides=overrides)
-    return _run(planned, out, jobs, scheduler, resume, "compare")
+    planned = plan(
+        scenarios, seeds=seeds, vary=vary, protocols=protocols, overrides=overrides, purpose="compare"
+    )
+    return _run(planned, out, jobs, scheduler, resume)
 
 
 @checked
@@ -122,7 +116,7 @@ def tune(
     vary: Mapping[str, Sequence[Any]],
     *,
     minimise: str = "downtime",
-    seeds: Seeds = 100,
+    seeds: Seeds | None = None,
     protocols: Sequence[str] = (),
     overrides: Overrides = (),
     out: Path | str | None = None,
@@ -133,13 +127,14 @@ def tune(
     """Search a grid of settings for the best one that passes and recovers in every run, like `tune`.
 
     State constraints under `expect:` in the scenario. A recommendation needs at least 100 seeds. Combinations
-    of values that the protocol refuses are left out, with a notice.
+    of values that the protocol refuses are left out, each with a finding.
 
     Args:
         scenario: One scenario, as for `sweep`.
         vary: The values to try for each setting, such as `{"protocol.lease_duration": ["15s", "30s"]}`.
-        minimise: The metric whose mean is minimised.
-        seeds: As for `sweep`.
+        minimise: The metric whose mean is minimised, or a percentile as `expect:` spells it, such as
+            "failover_time.p99".
+        seeds: As for `sweep`. The default is 100, or 600 if a p99 is minimised or expected.
         protocols: As for `sweep`.
         overrides: As for `sweep`.
         out: As for `sweep`.
@@ -159,39 +154,34 @@ def tune(
     Example:
         >>> import leadersim
         >>> result = leadersim.tune("leader-crash-stop", {"protocol.nodes": [3, 5]}, seeds=2)
-        >>> result.summary.headline
-        'No recommendation from 2 runs; it needs 100 (--seeds).'
+        >>> result.summary.status, result.summary.best
+        ('inconclusive', [])
     """
     if not vary:
         raise UserError("tune(): expected values to try, such as vary={'protocol.nodes': [3, 5]}")
-    refused: list[Refused] = []
     planned = plan(
-        scenario, seeds=seeds, vary=vary, protocols=protocols, overrides=overrides, refused=refused
+        scenario,
+        seeds=seeds,
+        vary=vary,
+        protocols=protocols,
+        overrides=overrides,
+        purpose="tune",
+        goal=minimise,
     )
-    planned.check_tunable(minimise)
-    for _, values, reason in refused:
-        logging.getLogger("leadersim").warning("refused %s: %s", ", ".join(settings(values)), reason)
-    return _run(planned, out, jobs, scheduler, resume, "tune", minimise)
+    return _run(planned, out, jobs, scheduler, resume)
 
 
 def _run(
-    planned: SweepPlan,
-    out: Path | str | None,
-    jobs: int | None,
-    scheduler: str | None,
-    resume: bool,
-    purpose: Purpose = "sweep",
-    goal: str = "downtime",
+    planned: SweepPlan, out: Path | str | None, jobs: int | None, scheduler: str | None, resume: bool
 ) -> Sweep:
     """Run a sweep, and keep the rows of all tables."""
     if resume and out is None:
         raise UserError("resume needs out, the directory of the sweep to continue")
-    store = None if out is None else planned.store(Path(out), resume, purpose, goal)
-    summaries = {configuration.key: configuration.summary() for configuration in planned.configurations}
+    store = None if out is None else planned.store(Path(out), resume)
+    summaries = planned.summaries()
     with progress(
         f"{planned.planned} runs", lambda: sum(s.runs for s in summaries.values()) / planned.planned
     ):
         for batch in run_sweep(planned, store, jobs, scheduler):
             summaries[batch.configuration.key].add(batch.rows)
-    scenarios = {summaries[each.key]: each.load().as_dict() for each in planned.configurations}
-    return Sweep(list(scenarios), purpose, goal, planned.planned, scenarios, rerun=run)
+    return planned.result(summaries)

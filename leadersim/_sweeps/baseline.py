@@ -1,53 +1,47 @@
-"""Baselines: save the results of some scenarios in a small file, and check later runs against it.
+"""Baselines: save the summaries of some scenarios in a small file, and check later runs against them.
 
-A check reruns the same seeds and evaluates them at interim looks, each after twice as many seeds as the last.
-It stops as soon as a scenario is decided: the digests are identical, or the change of every mean is certainly
-within the tolerance or certainly beyond it. "Certainly" means for the least favourable ends of the two 95 %
-confidence intervals, which is conservative enough that repeated looks do not cause false alarms. A metric
-that is undecided at the last look makes the check inconclusive.
+A check reruns the same seeds. It has the verdict that `leadersim run` gives these runs, unless the comparison
+makes it worse: a mean has risen too much, or there is harm that no run of the baseline had.
 
-A duration that is censored in any run has no mean, because that of the other runs would be too low. One of
-`PROBLEMS` that no run of the baseline had fails the check even if the scenario expects it.
+The runs are evaluated at interim looks, each after twice as many seeds as the last. The check stops as soon
+as a scenario is decided: the digests are identical, or the change of every mean is certainly within the
+tolerance or certainly beyond it. "Certainly" means for the least favourable ends of the two 95 % confidence
+intervals, which is conservative enough that repeated looks do not cause false alarms. A metric that is
+undecided at the last look makes the check inconclusive.
+
+A duration that is censored in any run has no mean, because that of the other runs would be too low.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Sequence
-from dataclasses import asdict, dataclass
+from collections.abc import Iterable, Iterator
+from dataclasses import asdict, dataclass, replace
+from functools import cached_property
 from hashlib import blake2b
 from math import inf, isfinite
 from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
-from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate, mean
+from analysis.answers import LABELS, Answer, Column, Conclusion, Finding, Section, Severity, Step, Table, say
+from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
 from analysis.measures.columns import AT_LEAST
-from analysis.measures.metrics import METRICS
-from leadersim._sweeps.grid import Configuration
-from leadersim._sweeps.store import Rows
+from analysis.measures.metrics import METRICS, format_metric
+from analysis.measures.verdict import ACCEPTED
+from analysis.summary.summary import Summary
+from leadersim._sweeps.grid import Configuration, settings
 from leadersim._sweeps.worker import CODE
 from sim.errors import UserError
 from sim.files import read_file, write_text
 
 FORMAT = "leadersim-baseline"
-VERSION = 5
+VERSION = 6
 SIZE_MAX = 1 << 26
 FIRST_LOOK = 50
+SEEDS = 400
 SEEDS_MAX = 1_000_000
-DEFAULT_METRICS = (
-    "downtime",
-    "failover_time",
-    "split_brain_time",
-    "failed_writes",
-    "messages_per_second",
-)
-PROBLEMS = {
-    "lost_writes": "lost writes",
-    "stale_writes": "stale writes",
-    "split_brain_incidents": "split brain",
-    "not_recovered": "no leader at the end",
-}
-"""The metrics that must stay zero if they were, and their names in a sentence."""
+COMPARED = ("downtime", "failover_time", "split_brain_time", "failed_writes", "messages_per_second")
+_HARM = (Severity.UNSAFE, Severity.ERROR, Severity.WARNING)
 Decision = Literal["within", "better", "worse", "open"]
 
 
@@ -65,53 +59,30 @@ def looks(seeds: int) -> list[int]:
     return counts
 
 
-# Collecting and saving ------------------------------------------------------------------------------
+# Saving ---------------------------------------------------------------------------------------------
 
 
-class Collected:
-    """The runs of one configuration so far. A combined digest is kept after each count of runs in `marks`."""
+def _digests(summary: Summary) -> dict[str, str]:
+    """Return the digest of the runs' digests at each look, by the number of runs."""
+    digests, combined, marks = {}, blake2b(digest_size=8), looks(summary.runs)
+    for count, run in enumerate(summary.rows("runs"), 1):
+        combined.update(run["digest"].encode())
+        if count in marks:
+            digests[str(count)] = combined.hexdigest()
+    return digests
 
-    def __init__(self, configuration: Configuration, metrics: Iterable[str], marks: Sequence[int]) -> None:
-        self.configuration = configuration
-        self.values: dict[str, list[float]] = {name: [] for name in metrics}
-        self.runs = 0
-        self.not_passed: dict[int, str] = {}  # seed -> reason
-        self.problems: dict[str, int] = {}  # metric of `PROBLEMS` -> the first seed with it
-        self.censored: set[str] = set()
-        self.digests: dict[str, str] = {}  # number of runs -> digest of their digests
-        self._marks = marks
-        self._digest = blake2b(digest_size=8)
 
-    def add(self, rows: Rows) -> None:
-        """Add more rows, which must arrive in the order of seeds."""
-        for row in rows["runs"]:
-            self.runs += 1
-            self._digest.update(row["digest"].encode())
-            if row["verdict"] != "pass":
-                self.not_passed[row["seed"]] = row["error"].strip() or row["reason"]
-            if self.runs in self._marks:
-                self.digests[str(self.runs)] = self._digest.hexdigest()
-            for name in filter(row.get, PROBLEMS):
-                self.problems.setdefault(name, row["seed"])
-            for name, values in self.values.items():
-                if row.get(name) is not None:
-                    values.append(row[name])
-                elif row.get(name + AT_LEAST) is not None:
-                    self.censored.add(name)
-
-    def mean(self, name: str) -> Estimate | None:
-        """Return the mean of a metric, or None if it is censored or not measured. Equal values are exact."""
-        values = self.values[name]
-        if not values or name in self.censored:
-            return None
-        estimate = mean(values)
-        is_exact = estimate.low is None and len(values) >= FEWEST_FOR_A_MEAN
-        return Estimate(estimate.value, estimate.value, estimate.value) if is_exact else estimate
+def _mean(summary: Summary, name: str) -> Estimate | None:
+    """Return the mean of a metric, or None if it is censored or not measured. Equal values are exact."""
+    estimate = summary.mean(name)
+    if estimate is not None and estimate.low is None and len(summary.values(name)) >= FEWEST_FOR_A_MEAN:
+        return Estimate(estimate.value, estimate.value, estimate.value)
+    return estimate
 
 
 @dataclass(frozen=True, slots=True)
 class Recorded:
-    """One configuration in a baseline file: how to run it, and its results at the time."""
+    """One configuration in a baseline file: how to run it, and its summary at the time."""
 
     scenario: str
     protocol: str
@@ -119,36 +90,28 @@ class Recorded:
     overrides: tuple[str, ...]
     text_digest: str  # of the scenario file
     seeds: int
-    not_passed: tuple[int, ...]
+    status: str
+    findings: tuple[str, ...]  # their codes
     digests: dict[str, str]
     metrics: dict[str, tuple[float, float | None, float | None]]  # name -> mean and its interval
     censored: tuple[str, ...]  # the metrics that are left out for that reason
-    problems: tuple[str, ...]  # those of `PROBLEMS` that some run had
 
     @classmethod
-    def of(cls, collected: Collected, overrides: tuple[str, ...]) -> Recorded:
+    def of(cls, configuration: Configuration, summary: Summary, overrides: Iterable[str]) -> Recorded:
         """Return the baseline entry for these runs. Metrics without a mean are left out."""
-        configuration, means = (
-            collected.configuration,
-            {name: collected.mean(name) for name in collected.values},
-        )
-        metrics = {
-            name: (estimate.value, estimate.low, estimate.high)
-            for name, estimate in means.items()
-            if estimate
-        }
+        means = {name: _mean(summary, name) for name in COMPARED}
         return cls(
             configuration.scenario,
             configuration.protocol,
             configuration.source,
-            overrides,
+            (*overrides, *settings(configuration.varied)),
             text_digest(configuration.text),
-            collected.runs,
-            tuple(sorted(collected.not_passed)),
-            collected.digests,
-            metrics,
-            tuple(sorted(collected.censored)),
-            tuple(sorted(collected.problems)),
+            summary.runs,
+            summary.status,
+            tuple(sorted({finding.code for finding in summary.findings})),
+            _digests(summary),
+            {name: (mean.value, mean.low, mean.high) for name, mean in means.items() if mean},
+            tuple(name for name in COMPARED if summary.values(name + AT_LEAST)),
         )
 
 
@@ -195,7 +158,13 @@ def read(path: Path) -> list[Recorded]:
         where = ".".join(map(str, ("configurations", *wrong["loc"])))
         raise UserError(f"{path}: damaged: {where}: {wrong['msg']}") from None
     for index, recorded in enumerate(configurations):
-        texts = (recorded.scenario, recorded.protocol, recorded.source, *recorded.overrides)
+        texts = (
+            recorded.scenario,
+            recorded.protocol,
+            recorded.source,
+            *recorded.overrides,
+            *recorded.censored,
+        )
         if not all(text.isprintable() for text in texts):
             raise UserError(f"{path}: damaged: configurations.{index}: found a control character")
         if not recorded.metrics or recorded.seeds < 1:
@@ -225,16 +194,6 @@ class Change:
     high: float
     decision: Decision
 
-    def __str__(self) -> str:
-        if not isfinite(self.change):
-            return f"{self.metric} {_number(self.before)} before, {_number(self.after)} now"
-        limits = f" ({self.low:+.0%} to {self.high:+.0%})" if isfinite(self.high - self.low) else ""
-        return f"{self.metric} {self.change:+.0%}{limits} against baseline"
-
-
-def _number(value: float | None) -> str:
-    return "censored or not measured" if value is None else f"{value:.4g}"
-
 
 def change(name: str, before: Estimate, after: Estimate | None, allowed: float) -> Change:
     """Compare two means of a metric. The decision stays open if the metric is no longer measured."""
@@ -260,53 +219,141 @@ def _ratio(now: float | None, before: float | None, unknown: float) -> float:
     return now / before
 
 
-@dataclass(frozen=True, slots=True)
-class Outcome:
-    """The state of the check of one configuration after `seeds` runs."""
+@dataclass(frozen=True)
+class Check:
+    """The check of one configuration against its baseline, with the runs so far.
+
+    Attributes:
+        before: The entry of the baseline.
+        summary: The runs of the same seeds as they are now. Make a new check after adding more.
+        allowed: The tolerated relative change of a mean.
+        is_edited: Whether the scenario's file has changed.
+    """
 
     before: Recorded
-    configuration: Configuration
-    seeds: int
-    same: bool  # the digests are identical, although the expectations may have changed
-    changes: tuple[Change, ...]
-    regressed_seeds: dict[int, str]  # seeds that no longer pass or have a new problem, with the reason
+    summary: Summary
+    allowed: float
+    is_edited: bool = False
+
+    @cached_property
+    def is_identical(self) -> bool:
+        """Whether the digests are those of the baseline. The expectations may still have changed."""
+        count = str(self.summary.runs)
+        return self.before.digests.get(count) == _digests(self.summary)[count]
+
+    @cached_property
+    def changes(self) -> list[Change]:
+        """The change of each mean. Identical runs have none."""
+        if self.is_identical:
+            return []
+        return [
+            change(name, Estimate(*saved), _mean(self.summary, name), self.allowed)
+            for name, saved in self.before.metrics.items()
+        ]
+
+    @cached_property
+    def _of_comparison(self) -> list[Finding]:
+        found = [*self._new_harm(), *self._of_changes()]
+        if self.before.censored:
+            found.append(Finding("not-compared", {"metrics": list(self.before.censored)}))
+        if self.is_edited:
+            found.append(Finding("scenario-changed"))
+        return sorted(found, key=lambda finding: finding.severity.rank)
+
+    def _new_harm(self) -> Iterator[Finding]:
+        if self.summary.status in ("fail", "crashed"):
+            return  # its own findings already say why
+        for finding in self.summary.findings:
+            if finding.severity in _HARM and finding.code not in self.before.findings:
+                yield Finding(
+                    "new-since-baseline", {"code": finding.code, "title": finding.title}, finding.seed
+                )
+
+    def _of_changes(self) -> Iterator[Finding]:
+        for each in self.changes:
+            fields = {"metric": each.metric, "allowed": self.allowed}
+            if each.after is None:
+                yield Finding("no-longer-measured", fields)
+            elif each.decision == "open":
+                yield Finding("regression-undecided", fields | {"count": self.summary.runs})
+            elif each.decision == "worse":
+                before, after = (format_metric(each.metric, mean) for mean in (each.before, each.after))
+                yield Finding("regression", fields | {"before": before, "after": after})
 
     @property
-    def decided(self) -> bool:
+    def findings(self) -> list[Finding]:
+        """The findings of the runs and of the comparison, the most severe first."""
+        found = [*self.summary.findings, *self._of_comparison]
+        return sorted(found, key=lambda finding: finding.severity.rank)
+
+    @property
+    def status(self) -> str:
+        """The verdict of the runs, or that of the comparison if it is worse."""
+        of_severity = {Severity.ERROR: "fail", Severity.INCONCLUSIVE: "inconclusive"}
+        statuses = [of_severity.get(finding.severity, "pass") for finding in self._of_comparison]
+        return min([self.summary.status, *statuses], key=list(LABELS).index)
+
+    @property
+    def is_decided(self) -> bool:
         """Whether the check can stop without running more seeds."""
-        return (
-            self.same
-            or bool(self.regressed_seeds)
-            or all(change.decision != "open" for change in self.changes)
-        )
+        if self.summary.expectations:  # the percentiles of the first seeds are not those of all
+            return False
+        if self.status not in ACCEPTED:
+            return self.status != "inconclusive"
+        # What the baseline found in later seeds must not pass unseen.
+        codes = {finding.code for finding in self.summary.findings}
+        return self.before.status in ACCEPTED and codes.issuperset(self.before.findings)
 
-    @property
-    def worse(self) -> bool:
-        """Whether the check fails."""
-        return bool(self.regressed_seeds) or any(change.decision == "worse" for change in self.changes)
+    def answer(self, verbose: bool = False) -> Answer:
+        """Return the answer of the runs, with the comparison."""
+        answer, status = self.summary._answer(verbose), self.status
+        conclusion, steps = self.summary._conclusion(), list(answer.steps)
+        if status != self.summary.status:
+            deciding = self._of_comparison[0]
+            conclusion, steps = Conclusion(status, LABELS[status], finding=deciding), self._steps(deciding)
+        elif self.summary.ok:
+            compared = say(
+                "baseline-identical" if self.is_identical else "baseline-within", allowed=self.allowed
+            )
+            conclusion = replace(conclusion, text=f"{compared} {conclusion.text}".rstrip())
+        blocks = list(answer.blocks)
+        if self.changes:
+            blocks.append(Section(say("heading-baseline"), [_table(self.changes)]))
+        return replace(answer, blocks=blocks, findings=self.findings, conclusion=conclusion, steps=steps)
 
-    @property
-    def verdict(self) -> Literal["worse", "inconclusive", "same", "ok"]:
-        """The result of the check. Only "same" and "ok" pass."""
-        if self.worse:
-            return "worse"
-        if not self.decided:
-            return "inconclusive"
-        return "same" if self.same else "ok"
+    def _steps(self, deciding: Finding) -> list[Step]:
+        if deciding.seed is not None:
+            return [Step("replay", command=self.summary.replay(deciding.seed))]
+        if deciding.code != "regression-undecided":
+            return []
+        if self.summary.runs < self.before.seeds:
+            return [Step("next", say("baseline-all-seeds", count=self.before.seeds))]
+        return [Step("next", say("baseline-more-seeds", count=max(SEEDS, 4 * self.summary.runs)))]
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the summary as `Summary.as_dict` does, with the verdict and the findings of the check."""
+        answer = self.answer()
+        deciding = answer.conclusion and answer.conclusion.finding
+        return self.summary.as_dict() | {
+            "status": self.status,
+            "deciding": deciding and deciding.code,
+            "identical": self.is_identical,
+            "changes": [*map(asdict, self.changes)],
+            **answer.as_dict(),
+        }
 
 
-def compare(before: Recorded, collected: Collected, allowed: float) -> Outcome:
-    """Compare the runs so far with the baseline. `allowed` is the tolerated relative change."""
-    same = before.digests.get(str(collected.runs)) == collected.digests.get(str(collected.runs), "")
-    regressed_seeds: dict[int, str] = {}
-    for name, seed in collected.problems.items():
-        if name not in before.problems:
-            regressed_seeds.setdefault(seed, f"{PROBLEMS[name]}, which no run of the baseline had")
-    regressed_seeds |= {
-        seed: why for seed, why in collected.not_passed.items() if seed not in before.not_passed
-    }
-    measured = {} if same else before.metrics
-    changes = tuple(
-        change(name, Estimate(*saved), collected.mean(name), allowed) for name, saved in measured.items()
-    )
-    return Outcome(before, collected.configuration, collected.runs, same, changes, regressed_seeds)
+def _table(changes: Iterable[Change]) -> Table:
+    numbers = [Column(title, "number") for title in ("baseline", "now", "change", "95% interval")]
+    rows = [
+        [
+            each.metric,
+            format_metric(each.metric, each.before),
+            format_metric(each.metric, each.after),
+            f"{each.change:+.0%}" if isfinite(each.change) else "-",
+            say("change-interval", low=each.low, high=each.high) if isfinite(each.high - each.low) else "-",
+            say(f"change-{each.decision}"),
+        ]
+        for each in changes
+    ]
+    return Table([Column(), *numbers, Column()], rows)

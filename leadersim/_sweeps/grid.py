@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import json
 import pickle
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from analysis.answers import Finding
 from analysis.summary.summary import Summary
 from leadersim import _replay_command as replay
 from leadersim._arguments import Source
@@ -39,6 +40,7 @@ class Configuration:
         flags: The command-line flags that reproduce this configuration.
         payload: The pickled scenario.
         text: The contents of the scenario's file.
+        notices: The findings that follow from its settings.
     """
 
     scenario: str
@@ -48,6 +50,7 @@ class Configuration:
     flags: tuple[str, ...]
     payload: bytes
     text: str
+    notices: tuple[Finding, ...] = ()
 
     @property
     def key(self) -> tuple[str, ...]:
@@ -67,8 +70,10 @@ class Configuration:
     def summary(self) -> Summary:
         """Return an empty summary, to which the rows of this configuration can be added."""
         scenario = self.load()
-        words = {"title": scenario.title, "description": scenario.description}
-        return Summary(self.scenario, self.protocol, self.varied, scenario.expect, self.replay, **words)
+        return Summary(
+            self.scenario, self.protocol, self.varied, scenario.expect, self.replay,
+            title=scenario.title, description=scenario.description, notices=self.notices,
+        )  # fmt: skip
 
     def described(self) -> dict[str, Any]:
         """Return what `analysis.sweep` needs to rebuild the summary and to repeat a run, as JSON values."""
@@ -78,6 +83,7 @@ class Configuration:
             "protocol": self.protocol,
             "vary": self.varied,
             "expect": [asdict(condition) for condition in scenario.expect],
+            "notices": [finding.as_dict() for finding in self.notices],
             "replay": self.replay(0),
             "values": scenario.as_dict(),
         }
@@ -148,27 +154,41 @@ def configurations(
         ScenarioError: With the mistakes of all configurations.
         UserError: The cross product is empty, or two configurations would have the same name.
     """
-    from sim.scenario import find
-
     grid: list[Configuration] = []
-    problems: dict[Problem, None] = {}
-    sources = [
-        file for entry in scenarios for file in (find([entry]) if isinstance(entry, str | Path) else [entry])
-    ]
-    for source, protocol, varied in product(sources, protocols or (None,), _combinations(vary or {})):
+    problems: dict[Problem, dict[str, None]] = {}  # each with the protocols that have it
+    for source, protocol, varied in product(
+        each_of(scenarios), protocols or (None,), _combinations(vary or {})
+    ):
         try:
             grid.append(_configuration(source, protocol, varied, overrides, trusted))
         except ScenarioError as error:
             if skipped is not None and protocol and _is_valid(source, varied, overrides, trusted):
                 skipped.append(f"{source} with {protocol}: {error.problems[0].message}")
                 continue
-            problems |= dict.fromkeys(_as_vary(problem, varied) for problem in error.problems)
+            for problem in error.problems:
+                problems.setdefault(_as_vary(problem, varied), {})[protocol or ""] = None
             if refused is not None:
                 refused.append((protocol or "", varied, error.problems[0].message))
     if problems and (refused is None or not grid):
-        raise ScenarioError(list(problems))
+        raise ScenarioError([_naming(problem, having, protocols) for problem, having in problems.items()])
     _check(grid)
     return tuple(grid)
+
+
+def each_of(scenarios: Iterable[Source]) -> list[Source]:
+    """Return the scenarios, with each directory or name of an example replaced by its files."""
+    from sim.scenario import find
+
+    return [
+        file for entry in scenarios for file in (find([entry]) if isinstance(entry, str | Path) else [entry])
+    ]
+
+
+def _naming(problem: Problem, having: Collection[str], protocols: Sequence[str]) -> Problem:
+    """Say which protocols have a problem, unless all of them do."""
+    if len(having) >= len(protocols):
+        return problem
+    return replace(problem, message=f"with {', '.join(having)}: {problem.message}")
 
 
 def _is_valid(source: Source, varied: Varied, overrides: Sequence[str], trusted: Trusted) -> bool:
@@ -195,7 +215,7 @@ def settings(varied: Varied) -> list[str]:
 def _configuration(
     source: Source, protocol: str | None, varied: Varied, overrides: Sequence[str], trusted: Trusted
 ) -> Configuration:
-    from leadersim._loading import load
+    from leadersim._loading import load, notices_of
 
     scenario = load(source, [*overrides, *settings(varied)], protocol, trusted=trusted)
     name, flags = replay.origin(scenario)
@@ -203,9 +223,8 @@ def _configuration(
         text = decode(read_file(Path(source), SIZE_MAX), str(source))
     else:
         text = json.dumps(scenario.written, sort_keys=True)
-    return Configuration(
-        scenario.name, scenario.protocol.name, varied, name, flags, pickle.dumps(scenario), text
-    )
+    payload, notices = pickle.dumps(scenario), notices_of(scenario)
+    return Configuration(scenario.name, scenario.protocol.name, varied, name, flags, payload, text, notices)
 
 
 def _as_vary(problem: Problem, varied: Varied) -> Problem:

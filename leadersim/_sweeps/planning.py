@@ -9,58 +9,127 @@ from heapq import merge
 from pathlib import Path
 from typing import Any
 
+from analysis.answers import Finding
 from analysis.summary.comparison import Purpose
-from analysis.summary.summary import SUMMARY_METRICS
+from analysis.summary.summary import SUMMARY_METRICS, Summary
+from analysis.sweep import Sweep
 from leadersim._arguments import Overrides, Seeds, Source, seed_list, settings, sources, varied
+from leadersim._runner.single import run
 from leadersim._sweeps.dispatch import TARGET_S, Dispatch, Finished
-from leadersim._sweeps.grid import Configuration, Refused, Span, configurations
+from leadersim._sweeps.grid import Configuration, Refused, Span, configurations, each_of
 from leadersim._sweeps.pools import pool_for
 from leadersim._sweeps.store import Rows, Store, gaps
 from leadersim._sweeps.user_code import UserCode
 from leadersim._sweeps.worker import ALL_METRICS, CODE, Done, Work, run_chunk
+from protocols.api import SECOND
 from sim.errors import UserError
-from sim.schema.trust import Trusted
-from sim.trace.expectation import split_percentile
+from sim.scenario.loading import read_document
+from sim.schema.quantities import written_duration
+from sim.schema.trust import Trust, Trusted
+from sim.trace.expectation import default_runs, split_percentile
 
+Summaries = dict[tuple[str, ...], Summary]
+"""The summary of each configuration, by its `key`."""
 PROBE_S = 0.25
 """The CPU seconds for which the first seeds run in this process, to measure the cost of a run."""
+_WITHOUT_CONDITIONS = ("preconditions=[]", "expect={}")
+"""With these overrides `compare` drops the conditions, which were written for the scenario's protocol."""
 
 
 def plan(
     scenarios: Source | Sequence[Source],
     *,
-    seeds: Seeds,
+    seeds: Seeds | None,
     vary: Mapping[str, Sequence[Any]] | None = None,
     protocols: Sequence[str] = (),
     overrides: Overrides = (),
-    refused: list[Refused] | None = None,
+    purpose: Purpose = "sweep",
+    goal: str = "downtime",
     skipped: list[str] | None = None,
     trusted: Trusted = True,
 ) -> SweepPlan:
     """Return the plan of a sweep without running it.
 
-    `sweep` describes most arguments, `configurations` describes `refused` and `skipped`, and `leadersim.load`
-    describes `trusted`.
+    `sweep` describes most arguments, `Comparison` describes `purpose` and `goal`, `configurations` describes
+    `skipped`, and `leadersim.load` describes `trusted`. Without `seeds`, there are enough of them for the
+    percentiles that are expected or minimised.
     """
-    seeds, values, overrides = seed_list(seeds), varied(vary or {}), settings(overrides)
-    grid = configurations(sources(scenarios), protocols, values, overrides, refused, skipped, trusted)
+    listed, values, overrides = sources(scenarios), varied(vary or {}), settings(overrides)
+    if purpose == "compare":
+        overrides = [*_WITHOUT_CONDITIONS, *overrides]
+    refused: list[Refused] | None = [] if purpose == "tune" else None
+    grid = configurations(listed, protocols, values, overrides, refused, skipped, trusted)
+    names = list(dict.fromkeys(configuration.scenario for configuration in grid))
+    if purpose == "tune":
+        _check_tunable(names, goal)
+    if seeds is None:
+        expected = (each.percentile for configuration in grid for each in configuration.load().expect)
+        seeds = default_runs([split_percentile(goal)[1], *expected])
+    seeds = seed_list(seeds)
+    if len(seeds) > 1:
+        grid = tuple(replace(each, notices=(*each.notices, *_fixed_times(each))) for each in grid)
+    notices = [*map(_refusal, refused or ())]
+    if purpose == "compare":
+        notices += _conditions_left_out(listed, trusted)
     arguments = {
-        "scenarios": list(dict.fromkeys(configuration.scenario for configuration in grid)),
+        "scenarios": names,
         "protocols": list(protocols),
         "vary": values,
         "set": list(overrides),
         "seeds": f"{seeds[0]}..{seeds[-1]}" if isinstance(seeds, range) and seeds.step == 1 else list(seeds),
     }
-    return SweepPlan(grid, seeds, arguments)
+    return SweepPlan(grid, seeds, arguments, purpose, goal, notices)
+
+
+def _check_tunable(scenarios: Sequence[str], goal: str) -> None:
+    """Raise UserError for a goal that should be high, or for several scenarios."""
+    if split_percentile(goal)[0] == "availability":
+        raise UserError("the lowest availability is the worst; to maximise it, minimise downtime")
+    if len(scenarios) > 1:
+        raise UserError(f"expected one scenario to tune, found {len(scenarios)}")
+
+
+def _fixed_times(configuration: Configuration) -> Iterator[Finding]:
+    """Yield a finding if a fault strikes at the same phase of the protocol's timers in every run."""
+    times = [fault.fixed_at for fault in configuration.load().faults if fault.fixed_at]
+    if times:
+        first = times[0]
+        window = "..".join(map(written_duration, (first, first + min(first, 5 * SECOND))))
+        yield Finding("fixed-fault-times", {"window": window})
+
+
+def _refusal(refused: Refused) -> Finding:
+    protocol, values, reason = refused
+    fields = {"protocol": protocol, "vary": values, "reason": reason.removesuffix(".")}
+    return Finding("setting-refused", fields, place=" ".join([protocol, *settings(values)]).strip())
+
+
+def _conditions_left_out(scenarios: Sequence[Source], trusted: Trusted) -> Iterator[Finding]:
+    """Yield a finding if any scenario has conditions. It need not be valid with its own protocol."""
+    written = [_as_written(scenario, trusted) for scenario in each_of(scenarios)]
+    if keys := [key for key in ("expect", "preconditions") if any(values.get(key) for values in written)]:
+        yield Finding("conditions-left-out", {"keys": keys})
+
+
+def _as_written(scenario: Source, trusted: Trusted) -> Mapping[str, Any]:
+    if isinstance(scenario, str | Path):
+        return read_document(scenario, Trust(Path(scenario).parent, trusted)).values
+    return scenario if isinstance(scenario, Mapping) else scenario.written
 
 
 @dataclass(frozen=True)
 class SweepPlan:
-    """The configurations and seeds of a sweep. `arguments` holds the user's request as JSON values."""
+    """The configurations and seeds of a sweep. `arguments` holds the user's request as JSON values.
+
+    `purpose`, `goal` and `notices` are passed on to the `Sweep`.
+    """
 
     configurations: tuple[Configuration, ...]
     seeds: Sequence[int]
     arguments: dict[str, Any]
+    purpose: Purpose = "sweep"
+    goal: str = "downtime"
+    notices: Sequence[Finding] = ()
 
     @property
     def planned(self) -> int:
@@ -80,24 +149,36 @@ class SweepPlan:
         """The scenarios as mappings, which name the user's code."""
         return [configuration.load().written for configuration in self.configurations]
 
-    def check_tunable(self, goal: str) -> None:
-        """Raise UserError for a goal that should be high, or for several scenarios."""
-        if split_percentile(goal)[0] == "availability":
-            raise UserError("the lowest availability is the worst; to maximise it, minimise downtime")
-        if len(self.arguments["scenarios"]) > 1:
-            raise UserError(f"expected one scenario to tune, found {len(self.arguments['scenarios'])}")
-
-    def metrics(self, goal: str) -> list[str]:
-        """Return the metrics that the summaries need, including `goal` and those in `expect:`."""
+    @property
+    def metrics(self) -> list[str]:
+        """The metrics that the summaries need, including the goal and those in `expect:`."""
         expected = (c.metric for configuration in self.configurations for c in configuration.load().expect)
-        return list(dict.fromkeys((*SUMMARY_METRICS, split_percentile(goal)[0], *expected)))
+        return list(dict.fromkeys((*SUMMARY_METRICS, split_percentile(self.goal)[0], *expected)))
 
-    def store(self, folder: Path, resume: bool, purpose: Purpose = "sweep", goal: str = "downtime") -> Store:
+    def store(self, folder: Path, resume: bool) -> Store:
         """Open and lock the output directory of this sweep."""
         store = Store(folder, self.identity)
-        described = [configuration.described() for configuration in self.configurations]
-        store.open(resume, purpose=purpose, goal=goal, planned=self.planned, configurations=described)
+        store.open(
+            resume,
+            purpose=self.purpose,
+            goal=self.goal,
+            planned=self.planned,
+            notices=[finding.as_dict() for finding in self.notices],
+            configurations=[configuration.described() for configuration in self.configurations],
+        )
         return store
+
+    def summaries(self) -> Summaries:
+        """Return an empty summary for each configuration, to which its rows can be added."""
+        return {configuration.key: configuration.summary() for configuration in self.configurations}
+
+    def result(self, summaries: Summaries) -> Sweep:
+        """Return the sweep of the configurations that have runs. There must be at least one."""
+        begun = (each for each in self.configurations if summaries[each.key].runs)
+        scenarios = {summaries[each.key]: each.load().as_dict() for each in begun}
+        return Sweep(
+            list(scenarios), self.purpose, self.goal, self.planned, scenarios, rerun=run, notices=self.notices
+        )
 
 
 @dataclass(frozen=True, slots=True)

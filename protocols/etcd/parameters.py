@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
-from protocols.api import MS, SECOND, Assumptions, Preset, Setting, parameter
+from protocols.api import MS, SECOND, Assumptions, Preset, Remark, Setting, parameter
 from protocols.etcd.cluster import (
     ETCD_3_4,
     ETCD_3_5,
@@ -282,9 +282,13 @@ def notices(parameters: EtcdParameters) -> Iterator[str]:
             f"{seconds(parameters.ping_interval)}"
         )
     if not parameters.keep_alive_time and parameters.servers > 1:
-        yield "without keep_alive_time, clientv3 sends no pings and keeps using a member that is unreachable"
+        yield Remark(
+            "without keep_alive_time, clientv3 sends no pings and keeps using a member that is unreachable"
+        )
     if parameters.deadline == "reply":
-        yield "clientv3 may end a session later than etcd does, so two clients can lead at the same time"
+        yield Remark(
+            "clientv3 may end a session later than etcd does, so two clients can lead at the same time"
+        )
 
 
 _UNSURE = Setting(False, "etcd 15247, fixed in 3.4.28, after the measured releases")

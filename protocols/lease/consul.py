@@ -24,6 +24,7 @@ from protocols.api import (
     Preset,
     ProtocolSpec,
     Refused,
+    Remark,
     Setting,
     message,
     parameter,
@@ -156,7 +157,7 @@ def check(parameters: ConsulLockParameters) -> Iterator[str]:
 
 def notices(parameters: ConsulLockParameters) -> Iterator[str]:
     """Yield the values that Consul derives or caps."""
-    yield f"Consul ends a session after twice its TTL: {seconds(parameters.session_expires_after)}"
+    yield Remark(f"Consul ends a session after twice its TTL: {seconds(parameters.session_expires_after)}")
     if parameters.lock_delay > LOCK_DELAY_MAX:
         yield f"Consul caps lock_delay at {seconds(LOCK_DELAY_MAX)}"
 

@@ -19,6 +19,7 @@ from protocols.api import (
     NodeId,
     Preset,
     ProtocolSpec,
+    Remark,
     Setting,
     message,
     parameter,
@@ -213,7 +214,7 @@ def notices(parameters: KubernetesParameters) -> Iterator[str]:
             "renew-deadline": "equal to renew_deadline",
             "none": "the API server's limit; this program sets none",
         }
-        yield f"request_timeout is {seconds(timeout)} ({origin.get(parameters.timeout_rule)})"
+        yield Remark(f"request_timeout is {seconds(timeout)} ({origin.get(parameters.timeout_rule)})")
     if lease % SECOND:
         yield f"lease_duration is rounded down to {lease // SECOND} s, because the Lease stores whole seconds"
     takeover = f"a standby may take over after {seconds(parameters.waiting)}"

@@ -21,6 +21,7 @@ from protocols.api import (
     Host,
     NodeId,
     ProtocolSpec,
+    Remark,
     Stop,
     message,
     parameter,
@@ -199,7 +200,7 @@ def check(parameters: RedlockParameters) -> Iterator[str]:
 def notices(parameters: RedlockParameters) -> Iterator[str]:
     """Yield a warning if the Redis nodes are set up as they are by default."""
     if parameters.forgets:
-        yield (
+        yield Remark(
             "a Redis node that crashes forgets its locks and grants them again at once, as stock Redis does, "
             "which allows split brain; restart_wait: true or persistence: always prevents this"
         )

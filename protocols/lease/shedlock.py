@@ -24,6 +24,7 @@ from protocols.api import (
     NodeId,
     Preset,
     ProtocolSpec,
+    Remark,
     Setting,
     message,
     parameter,
@@ -120,7 +121,7 @@ def notices(parameters: ShedLockParameters) -> Iterator[str]:
     """Yield a line if the job has no duration, or if the settings alone let runs overlap, skip or repeat."""
     held = max(parameters.job_duration, parameters.lock_at_least_for)
     if not parameters.job_duration:
-        yield "without job_duration, the job runs until just before the next run is due"
+        yield Remark("without job_duration, the job runs until just before the next run is due")
     if parameters.job_duration > parameters.lock_at_most_for:
         yield (
             f"the lock expires after {seconds(parameters.lock_at_most_for)} and is never renewed, but the "

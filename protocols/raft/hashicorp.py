@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
-from protocols.api import MS, SECOND, ProtocolSpec, parameter
+from protocols.api import MS, SECOND, ProtocolSpec, Remark, parameter
 from protocols.lease.base import seconds
 from protocols.raft import product_spec
 from protocols.raft.parameters import RaftParameters, inherited
@@ -203,7 +203,7 @@ def _check_multiplier(parameters: ConsulParameters | NomadParameters) -> Iterato
 
 def _timeouts(parameters: _Product) -> Iterator[str]:
     raft = parameters.raft
-    yield (
+    yield Remark(
         f"the multiplier gives heartbeat and election timeouts of {seconds(raft.election_timeout[0])}, "
         f"and a leader lease of {seconds(raft.leader_lease_timeout)}"
     )

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import ClassVar
 
-from protocols.api import MS, SECOND, Assumptions, Preset, Setting, parameter
+from protocols.api import MS, SECOND, Assumptions, Preset, Remark, Setting, parameter
 
 RECIPES = ("sequential", "herd", "curator", "kazoo")
 
@@ -198,7 +198,9 @@ def notices(parameters: ZooKeeperParameters) -> Iterator[str]:
             f"{granted / SECOND:g}s ({name}{origin})"
         )
     if parameters.recipe == "curator" and requested == default.session_timeout:
-        yield "session_timeout is 10s; Curator asks for 60s unless it is configured (preset: curator-5)"
+        yield Remark(
+            "session_timeout is 10s; Curator asks for 60s unless it is configured (preset: curator-5)"
+        )
     if parameters.recipe == "kazoo" and parameters.reconnect_delay != default.reconnect_delay:
         yield "reconnect_delay has no effect, because kazoo has its own exponential back-off"
 

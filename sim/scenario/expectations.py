@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import replace
 from typing import Annotated, Any
 
 from protocols.api import SECOND
@@ -12,7 +11,14 @@ from sim.invariants import PROPERTIES
 from sim.schema import quantities
 from sim.schema.base import Context, collect_errors, nearest
 from sim.schema.quantities import Syntax, describe
-from sim.trace.expectation import DETAIL, PERCENTILES, VIOLATION_PREFIX, Condition, MetricInfo
+from sim.trace.expectation import (
+    DETAIL,
+    PERCENTILES,
+    VIOLATION_PREFIX,
+    Condition,
+    MetricInfo,
+    split_percentile,
+)
 
 _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>)\s*(.*?)\s*")
 _LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*((?:==|!=|<=|>=|<|>).*)")
@@ -69,37 +75,44 @@ def _comparisons(written: Any, unit: str) -> list[tuple[str, float, str]]:
     return [(">=", minimum, f">= {low}"), ("<=", maximum, f"<= {high}")]
 
 
-def _conditions(
-    metric: str, written: Any, line: int, metrics: Mapping[str, MetricInfo]
-) -> Iterator[Condition]:
-    """Yield the conditions on one metric. `detail.violations.` may be followed by any invariant's name."""
-    base, _, percentile = metric.rpartition(".")
-    if metric not in metrics and base in metrics and re.fullmatch(r"p[\d.]+|max|median|mean", percentile):
-        if percentile not in PERCENTILES:
-            raise ValueError(f"unknown percentile '{percentile}'; choose from {', '.join(PERCENTILES)}")
-        for condition in _conditions(base, written, line, metrics):
-            yield replace(condition, percentile=percentile)
-        return
+def figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]:
+    """Return the metric and the percentile, or "", in a name such as "downtime" or "failover_time.p99".
+
+    Raises:
+        ValueError: There is no such metric or percentile. The message suggests one.
+    """
+    metric, percentile = split_percentile(name)
     if metric in metrics:
-        unit: str = metrics[metric].unit
-    elif metric.startswith(VIOLATION_PREFIX):
-        name = metric.removeprefix(VIOLATION_PREFIX)
-        if name not in PROPERTIES:  # nothing could violate it, so the condition would always hold
-            raise ValueError(f"unknown property '{name}'{nearest(name, PROPERTIES)}")
-        unit = "count"
-    elif metric in PROPERTIES:
-        raise ValueError(f"'{metric}' is a property; did you mean '{VIOLATION_PREFIX}{metric}'?")
+        return metric, percentile
+    base, _, suffix = name.rpartition(".")
+    if base in metrics and suffix in PERCENTILES:
+        raise ValueError(f"'{base}' is a detail, and only the main metrics have percentiles")
+    if base in metrics and re.fullmatch(r"p\d+|median|mean", suffix):
+        raise ValueError(f"unknown percentile '{suffix}'; choose from {', '.join(PERCENTILES)}")
+    if name in PROPERTIES:
+        raise ValueError(f"'{name}' is a property; did you mean '{VIOLATION_PREFIX}{name}'?")
+    prefixed = name if name.startswith(DETAIL) else DETAIL + name
+    candidates = sorted(each for each in metrics if each == prefixed or each.startswith(f"{prefixed}."))
+    if 0 < len(candidates) <= 12:
+        raise ValueError(f"unknown metric '{name}'; choose from {', '.join(candidates)}")
+    with_percentile = [
+        f"{each}.{percentile}" for each in metrics if percentile and not each.startswith(DETAIL)
+    ]
+    raise ValueError(f"unknown metric '{name}'{nearest(name, [*metrics, *with_percentile])}")
+
+
+def _conditions(name: str, written: Any, line: int, metrics: Mapping[str, MetricInfo]) -> Iterator[Condition]:
+    """Yield the conditions on one figure. `detail.violations.` may be followed by any invariant's name."""
+    if name.startswith(VIOLATION_PREFIX) and name not in metrics:
+        invariant = name.removeprefix(VIOLATION_PREFIX)
+        if invariant not in PROPERTIES:  # nothing could violate it, so the condition would always hold
+            raise ValueError(f"unknown property '{invariant}'{nearest(invariant, PROPERTIES)}")
+        metric, percentile, unit = name, "", "count"
     else:
-        prefixed = metric if metric.startswith(DETAIL) else DETAIL + metric
-        candidates = sorted(name for name in metrics if name == prefixed or name.startswith(f"{prefixed}."))
-        hint = (
-            f"; choose from {', '.join(candidates)}"
-            if 0 < len(candidates) <= 12
-            else nearest(metric, metrics)
-        )
-        raise ValueError(f"unknown metric '{metric}'{hint}")
+        metric, percentile = figure(name, metrics)
+        unit = metrics[metric].unit
     for operator, value, text in _comparisons(written, unit):
-        yield Condition(metric, operator, value, text, line)
+        yield Condition(metric, operator, value, text, line, percentile)
 
 
 def conditions(text: Any, metrics: Mapping[str, MetricInfo], line: int = 0) -> tuple[Condition, ...]:

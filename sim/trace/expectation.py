@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import operator
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Literal
 
@@ -80,3 +80,14 @@ def split_percentile(name: str) -> tuple[str, str]:
     if suffix in PERCENTILES and metric and not name.startswith(DETAIL):
         return metric, suffix
     return name, ""
+
+
+def default_runs(percentiles: Iterable[str]) -> int:
+    """Return the number of runs of a sweep that must measure these percentiles. Empty names are ignored.
+
+    A fault need not cause a failover in every run, so this is twice the least that they need.
+
+    >>> default_runs([""]), default_runs(["p50", "p99"])
+    (100, 600)
+    """
+    return max([100, *(2 * PERCENTILES[name][1] for name in percentiles if name)])

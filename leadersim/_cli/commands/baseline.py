@@ -7,48 +7,36 @@ import sys
 from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
-from typing import Any
 
+from analysis.answers import Answer
+from analysis.measures.verdict import ACCEPTED
 from leadersim import _replay_command as replay_command
 from leadersim._cli.options import Request
-from leadersim._cli.output.console import Exit, json_of, say, warn, worst
-from leadersim._cli.sweep_runner import Sweep
+from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, warn, worst
+from leadersim._cli.output.documents import check_out, write_answers
+from leadersim._cli.output.screens import brief, verdict_of_all
+from leadersim._cli.sweep_runner import Runner
 from leadersim._sweeps import baseline as baselines
-from leadersim._sweeps.baseline import Collected, Outcome, Recorded
+from leadersim._sweeps.baseline import Check, Recorded
 from sim.errors import UserError
 from sim.files import check_writable
 
-SEEDS = range(400)
-COMPARED = ("digest", *baselines.PROBLEMS)
-CENSORED = "is not compared, because it is censored in runs of the baseline that ended without a leader"
-EXIT_CODES = {"worse": Exit.FAIL, "inconclusive": Exit.INCONCLUSIVE, "same": Exit.PASS, "ok": Exit.PASS}
-LABELS = {"worse": "WORSE", "inconclusive": "INCONCLUSIVE", "same": "ok   ", "ok": "ok   "}
-
 
 def save(request: Request, out: Path) -> Exit:
-    """Run the scenarios under many seeds, and write a baseline file that is short enough to review."""
-    seeds = _from_zero(request.seeds or SEEDS)
+    """Run the scenarios under many seeds as `run` does, and write a baseline, whatever their verdict."""
+    seeds = _from_zero(request.seeds or range(baselines.SEEDS))
     check_writable(out)
-    names = baselines.DEFAULT_METRICS
-    sweep = Sweep(replace(request, seeds=seeds))
-    checkpoints = baselines.looks(len(seeds))
-    collected = {
-        configuration.key: Collected(configuration, names, checkpoints)
-        for configuration in sweep.plan.configurations
-    }
-    sweep.run((*COMPARED, *names), lambda configuration, rows: collected[configuration.key].add(rows))
-    if sweep.stopped:
-        warn(f"{sweep.stopped}; {out} was not written")
-        return sweep.code
-    baselines.write(out, [Recorded.of(entry, request.overrides) for entry in collected.values()])
-    for entry in collected.values():
-        if entry.not_passed:
-            warn(f"{entry.configuration.label}: {len(entry.not_passed)} of {entry.runs} seeds do not pass")
-        for name in sorted(entry.censored):
-            warn(f"{entry.configuration.label}: {name} {CENSORED}")
-    scenarios = "1 scenario" if len(collected) == 1 else f"{len(collected)} scenarios"
-    say(f"wrote {out}: {scenarios}, {len(seeds)} seeds each")
-    return Exit.PASS
+    runner = Runner(replace(request, seeds=seeds))
+    runner.run(("digest", *baselines.COMPARED))
+    if runner.stopped:
+        warn(f"{runner.stopped}; {out} was not written")
+        return runner.code
+    configurations = runner.plan.configurations
+    baselines.write(out, [Recorded.of(c, runner.summaries[c.key], request.overrides) for c in configurations])
+    code = runner.report()
+    if not request.quiet:
+        say(f"wrote {out}")
+    return code
 
 
 def _from_zero(seeds: range) -> range:
@@ -61,28 +49,43 @@ def _from_zero(seeds: range) -> range:
 
 
 def check(request: Request, file: Path, allow: float) -> Exit:
-    """Rerun the scenarios of a baseline under the same seeds. Fail if a metric or a verdict has regressed.
+    """Rerun the scenarios of a baseline under the same seeds. Fail as `run` would, or on a regression.
 
     The test is sequential. It can stop after 50 seeds if the runs are identical to the baseline's, or if a
     change is far beyond `allow`.
     """
     if request.protocols or request.overrides or request.vary:
         raise UserError(f"{file} says which protocols and settings to run; leave them out")
+    check_out(request.out)
+    if request.folder is not None:
+        raise UserError(f"--out {request.out}: the check of a baseline can be saved only as .html or .md")
     recorded = _wanted(baselines.read(file), request.paths, file)
     if not request.paths and request.trusted is not True:
         _check_sources(recorded, file)
     max_seeds = len(_from_zero(request.seeds)) if request.seeds else baselines.SEEDS_MAX
-    outcomes: list[Outcome] = []
+    checks: list[Check] = []
     try:
         for before in recorded:
-            outcomes.append(outcome := _outcome(before, min(max_seeds, before.seeds), allow, request))
-            if not request.as_json and not (request.quiet and EXIT_CODES[outcome.verdict] is Exit.PASS):
-                sys.stdout.write(_describe(outcome, allow))
-                sys.stdout.flush()
+            checks.append(_checked(before, min(max_seeds, before.seeds), allow, request))
+            if not request.as_json:
+                _print(checks[-1], request, is_one_of_several=len(recorded) > 1)
     finally:  # an interrupted check still reports the scenarios that it has finished
-        if request.as_json and outcomes:
-            sys.stdout.write(json_of([_as_dict(outcome) for outcome in outcomes]))
-    return worst(EXIT_CODES[outcome.verdict] for outcome in outcomes)
+        if request.as_json and checks:
+            sys.stdout.write(json_of([each.as_dict() for each in checks]))
+    if len(checks) > 1 and not (request.as_json or request.quiet):
+        sys.stdout.write(rendered(Answer(conclusion=verdict_of_all([each.status for each in checks]))))
+    if request.document is not None:
+        write_answers(request.document, [each.answer() for each in checks])
+    return worst(OF_VERDICT[each.status] for each in checks)
+
+
+def _print(checked: Check, request: Request, is_one_of_several: bool) -> None:
+    answer = checked.answer(request.verbose)
+    if not request.quiet:
+        sys.stdout.write(rendered(answer) + ("\n" if is_one_of_several else ""))
+    elif checked.status not in ACCEPTED:
+        sys.stdout.write(rendered(brief(answer, checked.summary)))
+    sys.stdout.flush()
 
 
 def _check_sources(recorded: list[Recorded], file: Path) -> None:
@@ -111,9 +114,8 @@ def _wanted(recorded: list[Recorded], paths: tuple[str, ...], file: Path) -> lis
     return [entry for entry in recorded if entry.source in sources]
 
 
-def _outcome(before: Recorded, seeds: int, allowed: float, original: Request) -> Outcome:
-    """Run one scenario in growing batches of seeds until the comparison is decided."""
-    checkpoints = baselines.looks(seeds)
+def _checked(before: Recorded, seeds: int, allowed: float, original: Request) -> Check:
+    """Run one scenario in growing batches of seeds until the check is decided."""
     request = replace(
         original,
         paths=(before.source,),
@@ -121,75 +123,15 @@ def _outcome(before: Recorded, seeds: int, allowed: float, original: Request) ->
         protocols=(before.protocol,),
         overrides=before.overrides,
     )
-    sweep = Sweep(request)
-    (configuration,) = sweep.plan.configurations
-    if baselines.text_digest(configuration.text) != before.text_digest:
-        warn(f"{before.source} has changed since the baseline was saved; if that is intended, save it again")
-    collected = Collected(configuration, before.metrics, checkpoints)
-    for since, upto in pairwise([0, *checkpoints]):
-        sweep.plan = replace(sweep.plan, seeds=range(since, upto))
-        sweep.run((*COMPARED, *before.metrics), lambda _, rows: collected.add(rows))
-        if sweep.stopped:
-            raise KeyboardInterrupt if sweep.code is Exit.INTERRUPTED else UserError(sweep.stopped)
-        outcome = baselines.compare(before, collected, allowed)
-        if outcome.decided:
+    runner = Runner(request)
+    (configuration,) = runner.plan.configurations
+    is_edited = baselines.text_digest(configuration.text) != before.text_digest
+    for since, upto in pairwise([0, *baselines.looks(seeds)]):
+        runner.plan = replace(runner.plan, seeds=range(since, upto))
+        runner.run(("digest", *before.metrics))
+        if runner.stopped:
+            raise KeyboardInterrupt if runner.code is Exit.INTERRUPTED else UserError(runner.stopped)
+        checked = Check(before, runner.summaries[configuration.key], allowed, is_edited)
+        if checked.is_decided:
             break
-    return outcome
-
-
-def _describe(outcome: Outcome, allowed: float) -> str:
-    before = outcome.before
-    name = f"{before.scenario} {before.protocol}"
-    same = "identical runs, " if outcome.verdict == "same" else ""
-    lines = [f"{LABELS[outcome.verdict]} {name}: {same}{outcome.seeds} seeds"]
-    words = {"worse": f"worse, allowed {allowed:+.0%}", "open": "not decided", "better": "better"}
-    lines += [
-        f"        {change} ({words.get(change.decision, 'within what is allowed')})"
-        for change in outcome.changes
-    ]
-    for seed, why in list(outcome.regressed_seeds.items())[:3]:
-        lines.append(f"        seed {seed} has regressed: {why}")
-        lines.append(f"          replay: {outcome.configuration.replay(seed)}")
-    lines += [f"        note: {name} {CENSORED}" for name in before.censored]
-    if before.not_passed:
-        failing = f"{len(before.not_passed)} of its {before.seeds} seeds did not pass"
-        lines.append(f"        note: when the baseline was saved, {failing}; they may fail here too")
-    if outcome.verdict == "inconclusive":
-        lines.append(f"        {_advice(outcome, allowed)}")
-    return "\n".join(lines) + "\n"
-
-
-def _advice(outcome: Outcome, allowed: float) -> str:
-    """Return why a check is inconclusive, and what would decide it."""
-    if any(change.after is None for change in outcome.changes):
-        return "A metric is censored or no longer measured. If that is intended, save the baseline again."
-    doubt = f"These runs cannot rule out a change beyond {allowed:+.0%}."
-    if outcome.seeds < outcome.before.seeds:
-        return f"{doubt} Leave out --seeds to use all {outcome.before.seeds}."
-    return f"{doubt} Save the baseline of the old version with --seeds {max(len(SEEDS), 4 * outcome.seeds)}."
-
-
-def _as_dict(outcome: Outcome) -> dict[str, Any]:
-    before = outcome.before
-    return {
-        "scenario": before.scenario,
-        "protocol": before.protocol,
-        "seeds": outcome.seeds,
-        "verdict": outcome.verdict,
-        "not_compared": before.censored,
-        "changes": [
-            {
-                "metric": change.metric,
-                "before": change.before,
-                "after": change.after,
-                "change": change.change,
-                "interval": [change.low, change.high],
-                "decision": change.decision,
-            }
-            for change in outcome.changes
-        ],
-        "regressed_seeds": [
-            {"seed": seed, "reason": why, "replay": outcome.configuration.replay(seed)}
-            for seed, why in outcome.regressed_seeds.items()
-        ],
-    }
+    return checked

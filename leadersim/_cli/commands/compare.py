@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 
 import click
@@ -10,7 +9,6 @@ import click
 from leadersim._cli.options import Request, need_paths, request_options
 from leadersim._cli.output.console import Exit
 from leadersim._cli.sweep_runner import measure
-from leadersim._sweeps import WITHOUT_CONDITIONS
 
 
 @click.command()
@@ -30,4 +28,4 @@ def compare(**flags: Any) -> Exit:
     need_paths(request)
     if len(request.protocols) < 2:
         raise click.UsageError("expected --protocol with two or more names", click.get_current_context())
-    return measure(replace(request, overrides=(*WITHOUT_CONDITIONS, *request.overrides)), "compare")
+    return measure(request, "compare")

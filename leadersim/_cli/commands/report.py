@@ -1,4 +1,4 @@
-"""`leadersim report`: export saved results as an HTML page, a plot, a CSV table or a Perfetto trace."""
+"""`leadersim report`: export saved results as a page, Markdown, a plot, a CSV table or a Perfetto trace."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from leadersim._cli.output.console import (
     read_duration,
     say,
 )
+from leadersim._cli.output.documents import DOCUMENTS, write_document
 from sim.errors import LeadersimError, UserError, one_line
 from sim.files import write_atomically, write_text
 
@@ -35,7 +36,7 @@ PLOT_FORMATS = (".png", ".svg", ".pdf")
 @click.argument("results", metavar="RESULT...", nargs=-1, required=True, type=click.Path(path_type=Path))
 @click.option(
     "--out", "-o", metavar="FILE", default="report.html", show_default=True, type=click.Path(path_type=Path),
-    help="Output file: .html, .png, .svg, .pdf, .csv, or .json for ui.perfetto.dev.",
+    help="Output file: .html, .md, .png, .svg, .pdf, .csv, or .json for ui.perfetto.dev.",
 )  # fmt: skip
 @click.option(
     "--kind", metavar="NAME",
@@ -58,36 +59,27 @@ def report(
     trust: bool,
     **draw: Any,
 ) -> Exit:
-    """Export saved results as an HTML page, a plot, a CSV table or a Perfetto trace.
+    """Export saved results as a page, Markdown, a plot, a CSV table or a Perfetto trace.
 
     RESULT is a directory written by --out, or a trace file. The extension of -o selects the format.
 
     \b
     leadersim run leader-crash --trace full --out out
     leadersim report out -o report.html   everything, in a self-contained page
+    leadersim report out -o report.md     the summary, for a ticket
     leadersim report out -o lanes.png     who led when; for many runs, a CDF
     leadersim report out -o runs.csv      a row per run
     leadersim report out -o trace.json    for ui.perfetto.dev (messages need
                                           --trace full)
     """
     suffix = out.suffix.lower()
-    given = {"--kind": kind, "--from": from_ns, "--to": to_ns}
-    given |= {f"--{name}": value for name, value in draw.items()}
-    plot_options = {"--kind", *(f"--{name}" for name in draw)}
-    accepted: dict[str, set[str]] = dict.fromkeys(PLOT_FORMATS, plot_options)
-    accepted |= {".csv": {"--kind"}, ".json": {"--from", "--to"}, ".html": set()}
-    if suffix not in accepted:
-        raise UserError(f"-o {out}: expected a name that ends in {', '.join(sorted(accepted))}")
-    for name, value in given.items():
-        if value is not None and name not in accepted[suffix]:
-            raise UserError(f"{name} has no effect on a {suffix} file")
+    _refuse_unused_options(out, {"kind": kind, "from": from_ns, "to": to_ns, **draw})
+    for path in results:
+        _refuse_scenario(path, out)
     try:
-        sources = _read(results, ("noted",) if suffix == ".html" else (), trust)
-        if suffix == ".html":
-            import_matplotlib()
-            from analysis.report import report as page
-
-            write_text(out, page(sources))
+        sources = _read(results, ("noted",) if suffix in DOCUMENTS else (), trust)
+        if suffix in DOCUMENTS:
+            write_document(out, sources)
         elif suffix == ".csv":
             _write_table(sources, out, kind or "runs")
         elif suffix == ".json":
@@ -105,6 +97,36 @@ def report(
         ) from error
     say(f"wrote {out}")
     return Exit.PASS
+
+
+def _refuse_unused_options(out: Path, options: Mapping[str, Any]) -> None:
+    """Raise UserError for an unknown format, or for an option that has no effect on it."""
+    accepted: dict[str, Collection[str]] = dict.fromkeys(PLOT_FORMATS, options.keys() - {"from", "to"})
+    accepted |= {".csv": ["kind"], ".json": ["from", "to"], **dict.fromkeys(DOCUMENTS, ())}
+    suffix = out.suffix.lower()
+    if suffix not in accepted:
+        raise UserError(f"-o {out}: expected a name that ends in {', '.join(sorted(accepted))}")
+    for name, value in options.items():
+        if value is not None and name not in accepted[suffix]:
+            raise UserError(f"--{name} has no effect on a {suffix} file")
+
+
+def _refuse_scenario(path: Path, out: Path) -> None:
+    """Raise UserError, with the command that runs it, for a scenario file or the name of an example."""
+    from leadersim._replay_command import quoted
+    from sim.scenario import find
+
+    if path.exists() and (path.is_dir() or path.suffix.lower() not in (".yaml", ".yml")):
+        return
+    try:
+        find([path])
+    except UserError:
+        return  # reading it will say that it is missing
+    commands = [["run", str(path), "-o", str(out)]]
+    if out.suffix.lower() not in DOCUMENTS:
+        commands = [["run", str(path), "-o", "results"], ["report", "results", "-o", str(out)]]
+    lines = [f"  {quoted(['leadersim', *command])}" for command in commands]
+    raise UserError("\n".join([f"{path} is a scenario, not a saved result; use", *lines]))
 
 
 def _write_table(sources: Sequence[Any], out: Path, name: str) -> None:

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import sys
 import tempfile
-from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -14,28 +13,28 @@ import click
 from click.core import ParameterSource
 
 import leadersim
-from analysis import answers
-from analysis.answers import Step
-from analysis.measures.metrics import format_metric
 from leadersim import _replay_command as replay
 from leadersim._cli.options import Request, need_paths, request_options, say_skipped
 from leadersim._cli.output.console import (
     OF_VERDICT,
     Exit,
-    current_look,
     discard,
     json_of,
     read_percentage,
     rendered,
     say,
+    say_answer,
     warn,
     worst,
 )
-from leadersim._cli.output.progress import Progress
+from leadersim._cli.output.documents import check_out, write_document
 from leadersim._cli.program import report_exception
 from sim.errors import OUT_OF_MEMORY, Problem, ScenarioError, UserError
 
 if TYPE_CHECKING:
+    from analysis.answers import Finding
+    from analysis.summary.summary import Summary
+    from leadersim._cli.output.progress import Progress
     from sim.engine.recorder import Level
 
 TRACE_LEVELS = ("off", "digest", "summary", "full")
@@ -49,9 +48,6 @@ class Job:
     seed: int
     replay: str
     folder: Path | None = None
-
-
-Formatter = Callable[["leadersim.Result", Job], str]
 
 
 @click.command()
@@ -86,18 +82,19 @@ def run(
     allow: float,
     **flags: Any,
 ) -> Exit:
-    """Run scenarios, and report failover time, split brain and invariant violations.
+    """Run scenarios, and report election time, split brain and downtime.
 
     SCENARIO is a YAML file, a directory, or the name of an example.
 
     \b
     leadersim run leader-crash
+    leadersim run my.yaml -o report.html
     leadersim run my.yaml --seeds 100 --vary protocol.nodes=3,5
     leadersim run scenarios/ --save-baseline baseline.json
     leadersim run --baseline baseline.json --allow 10%
 
     Several seeds, protocols or values make a sweep. It prints the distributions over the runs, and
-    --out saves Parquet tables.
+    --out DIR saves Parquet tables.
     """
     _refuse_unused_options()
     request = Request.of(**flags, allow_code=not dry_run)
@@ -136,6 +133,8 @@ def _refuse_unused_options() -> None:
         raise click.UsageError("--allow has no effect without --baseline")
     mode = sorted(given & {"--baseline", "--save-baseline", "--dry-run"})
     others = mode[1:] + sorted(given & {"--trace", "--verify-determinism"})
+    if mode == ["--dry-run"] and "--out" in given:
+        others.append("--out")
     if mode and others:
         raise click.UsageError(f"{mode[0]} cannot be combined with {others[0]}")
 
@@ -148,7 +147,8 @@ def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
     files = find(request.paths)
     skipped: list[str] = []
     files, scenarios = _load_all(files, request, protocol, skipped)
-    out = request.out
+    check_out(request.out)
+    out = request.folder
     if out is not None:
         _check_folder(out, scenarios)
 
@@ -160,73 +160,66 @@ def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
             changes = replay.flags(protocol, request.overrides, scenario.needs_trust)
             yield Job(scenario, seed, replay.command(file, seed, changes), folder)
 
-    runs = Runs(len(scenarios), _formatter(request, scenarios), trace, request.quiet, verify)
+    runs = Runs(request, len(scenarios), trace, verify)
     runs.run_all(jobs())
-    _print_totals(runs, out, request.as_json)
+    runs.finish()
     say_skipped(skipped)
     return runs.code
 
 
-def _formatter(request: Request, scenarios: Sequence[leadersim.Scenario]) -> Formatter:
-    if request.as_json:
-        return _as_json
-    if len(scenarios) == 1 and not request.quiet:
-        return _as_report(request.verbose)
-    seeds = [request.seeds[0]] if request.seeds else [scenario.seed for scenario in scenarios]
-    return _as_line(scenarios, seeds, request.quiet)
-
-
 def _check_only(request: Request) -> Exit:
-    """Validate scenarios without running them. Print `FILE: ok`, or each problem with its location."""
-    from leadersim._cli.sweep_runner import plan_sweep
-    from leadersim._loading import load
-    from sim.run import build, topology_of
+    """Validate scenarios without running them. Print `FILE: ok` and the notices, or each problem."""
+    from analysis.answers import Answer
     from sim.scenario import find
 
-    by_file: dict[Path, list[Problem]] = {}
+    problems: dict[Path, list[Problem]] = {}
+    notices: dict[Path, list[Finding]] = {}
     for path in find(request.paths):
+        problems[path], notices[path] = [], []
         try:
-            if request.is_many:
-                configurations = plan_sweep(replace(request, paths=(str(path),))).configurations
-                scenarios = [configuration.load() for configuration in configurations]
-            else:
-                protocol = next(iter(request.protocols), None)
-                scenarios = [load(path, request.overrides, protocol, trusted=request.trusted)]
-            for scenario in scenarios:
-                build(topology_of(scenario), scenario.seed)  # some errors appear only on assembly
-            by_file[path] = []
+            notices[path] = _validated(path, request)
         except ScenarioError as error:
-            by_file[path] = error.problems
+            problems[path] = error.problems
         except UserError as error:
-            by_file[path] = [Problem(str(path), 1, 1, "", str(error))]
+            problems[path] = [Problem(str(path), 1, 1, "", str(error))]
     if request.as_json:
         listed = [
-            {"file": str(path), "ok": not problems, "problems": [*map(asdict, problems)]}
-            for path, problems in by_file.items()
+            {
+                "file": str(path),
+                "ok": not found,
+                "problems": [*map(asdict, found)],
+                "findings": [finding.as_dict() for finding in notices[path]],
+            }
+            for path, found in problems.items()
         ]
         sys.stdout.write(json_of(listed))
     else:
-        if not request.quiet:
-            sys.stdout.writelines(f"{path}: ok\n" for path, problems in by_file.items() if not problems)
-            sys.stdout.flush()
-        distinct = dict.fromkeys(problem for problems in by_file.values() for problem in problems)
-        sys.stderr.writelines(f"{problem}\n" for problem in distinct)
-    return Exit.BAD_INPUT if any(by_file.values()) else Exit.PASS
+        for path, found in problems.items():
+            if not found and not request.quiet:
+                sys.stdout.write(f"{path}: ok\n" + rendered(Answer(findings=notices[path], verbose=True)))
+        sys.stdout.flush()
+        for problem in dict.fromkeys(problem for found in problems.values() for problem in found):
+            say(str(problem))
+    return Exit.BAD_INPUT if any(problems.values()) else Exit.PASS
 
 
-def _print_totals(runs: Runs, out: Path | None, as_json: bool) -> None:
-    """Print why the runs stopped, where their files are, and the count of each verdict."""
-    if runs.stopped:
-        warn(runs.stopped)
-    if runs.saved and not runs.quiet:
-        folders = f"{out}/*/" if runs.planned > 1 else f"{out}/"
-        say(f"wrote result.json, trace.jsonl, trace.parquet: {folders}")
-    if runs.planned > 1 and not (as_json or runs.quiet):
-        ended = [f"{runs.counts[status]} {status}" for status in OF_VERDICT if runs.counts[status]]
-        left = runs.planned - runs.counts.total()
-        if left > 0:
-            ended.append(f"{left} not run")
-        sys.stdout.write(f"{runs.planned} runs: {', '.join(ended)}\n")
+def _validated(path: Path, request: Request) -> list[Finding]:
+    """Return the distinct notices of the configurations of a file, or raise UserError if one is invalid."""
+    from leadersim._cli.sweep_runner import plan_sweep
+    from leadersim._loading import load, notices_of
+    from sim.run import build, topology_of
+
+    if request.is_many:
+        configurations = plan_sweep(replace(request, paths=(str(path),))).configurations
+        scenarios = [configuration.load() for configuration in configurations]
+    else:
+        protocol = next(iter(request.protocols), None)
+        scenarios = [load(path, request.overrides, protocol, trusted=request.trusted)]
+    notices: list[Finding] = []
+    for scenario in scenarios:
+        build(topology_of(scenario), scenario.seed)  # some errors appear only on assembly
+        notices += [finding for finding in notices_of(scenario) if finding not in notices]
+    return sorted(notices, key=lambda finding: finding.severity.rank)
 
 
 def _load_all(
@@ -283,24 +276,26 @@ def _check_folder(out: Path, scenarios: Sequence[leadersim.Scenario]) -> None:
 class Runs:
     """A sequence of single runs: its options, which do not affect the simulation, and its results so far."""
 
+    request: Request
     planned: int
-    show: Formatter
     trace: Level = "digest"
-    quiet: bool = False
     verify: bool = False
-    counts: Counter[str] = field(default_factory=Counter)  # by status
+    summaries: list[Summary] = field(default_factory=list)
+    kept: list[leadersim.Result] = field(default_factory=list)  # for a page or Markdown
     saved: int = 0  # runs whose files were written
     code: Exit = Exit.PASS
     stopped: str = ""  # why the runs ended early, if they did
 
     def run_all(self, jobs: Iterable[Job]) -> None:
-        """Run the jobs in order and print each result with `show`. An interruption skips the rest."""
-        with Progress(self.planned, self.quiet) as progress:
+        """Run the jobs in order, and print what is due after each. An interruption skips the rest."""
+        from leadersim._cli.output.progress import Progress
+
+        with Progress(self.planned, self.request.quiet) as progress:
             try:
                 for job in jobs:
                     self._run(job, progress)
             except KeyboardInterrupt:
-                self.stopped = f"interrupted: {self.counts.total()} of {self.planned} runs finished"
+                self.stopped = f"interrupted: {len(self.summaries)} of {self.planned} runs finished"
                 self._record_exit(Exit.INTERRUPTED)
             except BrokenPipeError:
                 discard(sys.stdout)  # as with `| head`, which is not a failure
@@ -308,39 +303,96 @@ class Runs:
                 self.stopped = str(error)
                 self._record_exit(Exit.BAD_INPUT)
 
+    def finish(self) -> None:
+        """Print the overview of several scenarios, why the runs stopped, and where their files are."""
+        from leadersim._cli.output.screens import overview
+
+        request = self.request
+        if self.planned > 1 and self.summaries and not (request.as_json or request.quiet):
+            try:
+                print(rendered(overview(self.summaries, self.planned)), end="", flush=True)
+            except BrokenPipeError:
+                discard(sys.stdout)
+        if self.stopped:
+            warn(self.stopped)
+        if request.document is not None and self.kept and not self.stopped:
+            write_document(request.document, self.kept)
+            self._say_written(str(request.document))
+        if self.saved:
+            folders = f"{request.out}/*/" if self.planned > 1 else f"{request.out}/"
+            self._say_written(f"result.json, trace.jsonl, trace.parquet: {folders}")
+
+    def _say_written(self, files: str) -> None:
+        if not self.request.quiet:
+            say(f"wrote {files}")
+
     def _record_exit(self, code: Exit) -> None:
         self.code = worst((self.code, code))
 
     def _run(self, job: Job, progress: Progress) -> None:
-        text, status, ended = "", "crashed", False
         try:
             result = leadersim.run(job.scenario, seed=job.seed, trace=self.trace)
             result.replay = job.replay
-            text, status, ended = self.show(result, job), result.verdict.status, True
+            text = self._text(result)
         except UserError:
             raise
         except MemoryError:
             raise UserError(OUT_OF_MEMORY) from None
         except Exception:
-            with progress.hidden():
-                if report_exception(job.replay) is Exit.FAIL:
-                    status = "fail"
-        self.counts[status] += 1
-        self._record_exit(OF_VERDICT[status])
-        progress.advance(failed=status != "pass")
+            self._report_exception(job, progress)
+            return
+        self._count(result.summary, progress)
+        if self.request.document is not None:
+            self.kept.append(result)
         try:
-            if job.folder is not None and ended:
+            if job.folder is not None:
                 result.write(job.folder)
                 self.saved += 1
         finally:  # print the result even if the disk is full
             with progress.hidden():
-                sys.stdout.write(text)
-                sys.stdout.flush()
-        if self.verify and ended:
+                self._print(text, result.summary)
+        if self.verify:
             self._verify(job, progress)
+
+    def _count(self, summary: Summary, progress: Progress) -> None:
+        self.summaries.append(summary)
+        self._record_exit(OF_VERDICT[summary.status])
+        progress.advance(failed=not summary.ok)
+
+    def _report_exception(self, job: Job, progress: Progress) -> None:
+        """Print the current exception, and count its run as a sweep would."""
+        from analysis.summary.summary import Summary
+        from leadersim._sweeps.store import crashed
+
+        with progress.hidden():
+            verdict = "fail" if report_exception(job.replay) is Exit.FAIL else "crashed"
+        summary = Summary(job.scenario.name, job.scenario.protocol.name, replay=lambda seed: job.replay)
+        self._count(summary.add(crashed(job.seed, repr(sys.exception()), verdict)), progress)
+
+    def _text(self, result: leadersim.Result) -> str:
+        """Return what stdout gets as soon as a run has finished."""
+        from leadersim._cli.output.screens import of_only_run, verdict_of
+
+        if self.request.as_json:
+            return json_of(result.as_dict(), indent=None)
+        if self.request.quiet:
+            return "" if result.verdict.ok else rendered(verdict_of(result.summary))
+        if self.planned == 1:
+            return rendered(of_only_run(result, self.request.verbose))
+        return rendered(result._answer(verbose=True)) + "\n" if self.request.verbose else ""
+
+    def _print(self, text: str, summary: Summary) -> None:
+        from leadersim._cli.output.screens import verdict_of
+
+        sys.stdout.write(text)
+        sys.stdout.flush()
+        if self.request.as_json and not summary.ok:
+            say_answer(verdict_of(summary))
 
     def _verify(self, job: Job, progress: Progress) -> None:
         """Run the job twice more, and report whether the two traces are identical."""
+        from analysis.answers import Answer, Step
+
         divergence = leadersim.verify_determinism(job.scenario, job.seed)
         runs = f"two runs of {job.scenario.name}, seed {job.seed}"
         with progress.hidden():
@@ -349,65 +401,6 @@ class Runs:
                 say(f"NOT DETERMINISTIC: {runs} diverge at record {divergence.index}")
                 say(f"  first:  {divergence.first or 'had ended'}")
                 say(f"  second: {divergence.second or 'had ended'}")
-                say(f"replay: {job.replay} --verify-determinism")
-            elif not self.quiet:
+                say_answer(Answer(steps=[Step("replay", command=f"{job.replay} --verify-determinism")]))
+            elif not self.request.quiet:
                 say(f"deterministic: {runs} left the same trace")
-
-
-# Formatters -----------------------------------------------------------------------------------------
-
-KEY_METRICS = {
-    # Label in the line of a run -> metric.
-    "failover": "failover_time",
-    "available": "availability",
-    "failed writes": "failed_writes",
-}
-_COLORS = {"pass": "green", "fail": "red", "inconclusive": "yellow"}
-
-
-def _as_json(result: leadersim.Result, job: Job) -> str:
-    if result.verdict.status != "pass":
-        say(f"replay: {job.replay}")
-    return json_of(result.as_dict(), indent=None)
-
-
-def _as_report(verbose: bool) -> Formatter:
-    def show(result: leadersim.Result, job: Job) -> str:
-        answer = result._answer(verbose)
-        if result.verdict.status == "pass":
-            answer = replace(answer, steps=[*answer.steps, Step("next", answers.say("more-seeds"))])
-        return rendered(answer)
-
-    return show
-
-
-def _as_line(scenarios: Sequence[leadersim.Scenario], seeds: Sequence[int], quiet: bool) -> Formatter:
-    """Return a formatter that prints a line per run, with the reason and replay command for a failure."""
-    color = current_look().color
-    names = max(len(scenario.name) for scenario in scenarios)
-    protocols = max(len(scenario.protocol.name) for scenario in scenarios)
-    digits = len(str(max(seeds)))
-
-    def show(result: leadersim.Result, job: Job) -> str:
-        verdict = result.verdict
-        if quiet and verdict.status == "pass":
-            return ""
-        status = f"{verdict.status:<12}"
-        if color:
-            status = click.style(status, _COLORS[verdict.status], bold=verdict.status == "fail")
-        run = f"{result.name:<{names}}  {result.protocol:<{protocols}}  seed {result.seed:<{digits}}"
-        figures = "  ".join(f"{label} {_metric_cell(result, name)}" for label, name in KEY_METRICS.items())
-        line = f"{status}  {run}  {figures}".rstrip() + "\n"
-        if verdict.status == "pass":
-            return line
-        return line + "".join(f"  {reason}\n" for reason in verdict.reasons[:1]) + f"  replay: {job.replay}\n"
-
-    return show
-
-
-def _metric_cell(result: leadersim.Result, name: str) -> str:
-    at_least = result.metrics.at_least(name)
-    text = (
-        format_metric(name, result.metrics[name]) if at_least is None else ">" + format_metric(name, at_least)
-    )
-    return f"{text:<7}"

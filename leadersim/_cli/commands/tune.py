@@ -14,7 +14,7 @@ from leadersim._cli.sweep_runner import measure
 @click.command()
 @click.option(
     "--minimise", "--minimize", "goal", metavar="METRIC", type=known_metric, default="downtime",
-    show_default=True, help="The metric whose mean is minimised.",
+    show_default=True, help="The metric whose mean is minimised, or a percentile: failover_time.p99.",
 )  # fmt: skip
 @request_options
 def tune(goal: str, **flags: Any) -> Exit:
@@ -24,10 +24,11 @@ def tune(goal: str, **flags: Any) -> Exit:
     leadersim tune leader-crash --vary "protocol.election_timeout=[100ms,200ms],[150ms,300ms]"
 
     By default the best setting is the one with the least downtime per run. State constraints under `expect:`
-    in the scenario, or with --set "expect.stale_writes=0". A recommendation needs at least 100 seeds.
+    in the scenario, or with --set "expect.stale_writes=0". A recommendation needs 100 seeds, which
+    is the default. A p99 needs 300, and gets 600 by default.
     """
     request = Request.of(**flags)
     need_paths(request)
     if not request.vary:
         raise click.UsageError("expected the values to try: --vary KEY=V,V", click.get_current_context())
-    return measure(request, "tune", goal, refused=[])
+    return measure(request, "tune", goal)

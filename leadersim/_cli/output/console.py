@@ -11,7 +11,6 @@ import shutil
 import sys
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import chdir
-from difflib import get_close_matches
 from enum import IntEnum
 from functools import partial
 from importlib.machinery import PathFinder
@@ -121,14 +120,14 @@ def import_matplotlib() -> None:
 
 
 def known_metric(name: str) -> str:
-    """Return `name` if it is a metric or a percentile of one; otherwise raise a usage error with a suggestion."""
+    """Return `name` if it is a metric or a percentile of one; otherwise raise a usage error."""
     from analysis.measures.metrics import METRICS
-    from sim.trace.expectation import split_percentile
+    from sim.scenario.expectations import figure
 
-    if split_percentile(name)[0] not in METRICS:
-        near = get_close_matches(name, METRICS, 1)
-        hint = f"did you mean {near[0]}?" if near else "see leadersim show metrics"
-        raise click.BadParameter(f"unknown metric {name!r}; {hint}")
+    try:
+        figure(name, METRICS)
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
     return name
 
 
@@ -153,9 +152,31 @@ def read_duration(text: str) -> int:
 
 
 def say(message: str) -> None:
-    """Print a message on stderr. A closed stderr is ignored, so that the exit code is not lost."""
+    """Print a message on stderr. On a terminal, lines that are too long are wrapped at their spaces."""
+    if _is_too_long(message):
+        from analysis.answers import Answer, Code
+
+        say_answer(Answer(blocks=[Code(message)]))
+    else:
+        _to_stderr(f"{message}\n")
+
+
+def _is_too_long(message: str) -> bool:
+    is_watched = sys.stderr is not None and sys.stderr.isatty()
+    return is_watched and any(len(line) > _columns(sys.stderr) for line in message.splitlines())
+
+
+def say_answer(answer: Answer) -> None:
+    """Print an answer on stderr, for example because stdout has JSON."""
+    from analysis.answers.terminal import render
+
+    _to_stderr(render(answer, current_look(sys.stderr)))
+
+
+def _to_stderr(text: str) -> None:
+    """Write to stderr. If it is closed, ignore that, so that the exit code is not lost."""
     try:
-        print(message, file=sys.stderr, flush=True)
+        print(text, end="", file=sys.stderr, flush=True)
     except OSError:
         discard(sys.stderr)
 
@@ -228,9 +249,18 @@ def look(stream: TextIO, wanted: bool | None, environment: Mapping[str, str]) ->
     from analysis.answers.terminal import Look  # imported late, so that --help starts quickly
 
     watched = stream.isatty()
-    width = shutil.get_terminal_size((80, 24)).columns if watched else 80
+    width = _columns(stream) if watched else 80
     unicode = (stream.encoding or "").lower().startswith("utf")
     return Look(_colors(watched, environment) if wanted is None else wanted, width, unicode, watched)
+
+
+def _columns(terminal: TextIO) -> int:
+    """Return the width of a terminal. shutil reads COLUMNS and asks stdout, which may be redirected."""
+    try:
+        own = os.get_terminal_size(terminal.fileno()).columns
+    except (OSError, ValueError):
+        own = 0
+    return shutil.get_terminal_size((own or 80, 24)).columns
 
 
 def _colors(watched: bool, environment: Mapping[str, str]) -> bool:
@@ -246,10 +276,10 @@ def _colors(watched: bool, environment: Mapping[str, str]) -> bool:
     return watched and environment.get("TERM") != "dumb"
 
 
-def current_look() -> Look:
-    """Return the capabilities of stdout, taking --color into account."""
+def current_look(stream: TextIO | None = None) -> Look:
+    """Return the capabilities of a stream, by default stdout, taking --color into account."""
     context = click.get_current_context(silent=True)
-    return look(sys.stdout, context.color if context else None, os.environ)
+    return look(stream or sys.stdout, context.color if context else None, os.environ)
 
 
 def rendered(answer: Answer) -> str:

@@ -1,4 +1,4 @@
-"""Notices that the library logs, such as `Scenario.notices`, printed on stderr."""
+"""What the library logs while it works, printed on stderr."""
 
 from __future__ import annotations
 

@@ -1,0 +1,65 @@
+"""The files that `-o` writes for people to read: a page, or Markdown."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from leadersim._cli.output.console import import_matplotlib
+from sim.errors import UserError
+from sim.files import check_writable, write_text
+
+if TYPE_CHECKING:
+    from analysis.answers import Answer
+    from analysis.result import Result
+    from analysis.sweep import Sweep
+
+DOCUMENTS = (".html", ".md")
+_EXPORTS = (".png", ".svg", ".pdf", ".csv", ".json")
+_OTHER_FILES = (
+    ".htm", ".markdown", ".txt", ".log", ".rst", ".xml", ".yaml", ".yml", ".toml", ".jsonl", ".parquet",
+    ".tsv", ".xlsx", ".docx", ".ipynb", ".jpg", ".jpeg", ".gif", ".zip", ".gz",
+)  # fmt: skip
+
+
+def is_document(out: Path) -> bool:
+    """Return whether a path names a page or a Markdown file."""
+    return out.suffix.lower() in DOCUMENTS and not out.is_dir()
+
+
+def check_out(out: Path | None) -> None:
+    """Raise UserError if a document cannot be written, or if the name of a file would become a directory."""
+    if out is None or out.is_dir():
+        return
+    suffix = out.suffix.lower()
+    if suffix in DOCUMENTS:
+        check_writable(out)
+    elif suffix in (*_EXPORTS, *_OTHER_FILES):
+        message = f"--out {out}: expected a directory, or a name that ends in {' or '.join(DOCUMENTS)}"
+        if suffix == ".json":
+            message += "; --json prints JSON"
+        elif suffix in _EXPORTS:
+            message += f"; save a directory, and then: leadersim report DIRECTORY -o {out}"
+        raise UserError(message)
+
+
+def write_document(out: Path, sources: Sequence[Result | Sweep]) -> None:
+    """Write the report on some results as a page, or what the terminal shows of them as Markdown."""
+    if out.suffix.lower() == ".html":
+        import_matplotlib()
+        from analysis.report import report
+
+        write_text(out, report(sources))
+    else:
+        write_answers(out, [source._answer() for source in sources])
+
+
+def write_answers(out: Path, answers: Sequence[Answer]) -> None:
+    """Write answers as a page or as Markdown, depending on the suffix."""
+    from analysis.answers import html, markdown
+
+    if out.suffix.lower() == ".html":
+        write_text(out, html.page(answers))
+    else:
+        write_text(out, "\n".join(map(markdown.render, answers)))

@@ -1,0 +1,115 @@
+"""The answers that only the command line gives: an overview of scenarios, a bare verdict, and next steps."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from analysis.answers import LABELS, Answer, Column, Conclusion, Paragraph, Step, Table, say
+from analysis.measures.distribution import Distribution
+from analysis.summary.goal import Goal
+from analysis.summary.side_by_side import merged
+from analysis.summary.summary import Summary
+from analysis.sweep import not_finished
+from leadersim import _replay_command as replay_command
+from leadersim._sweeps.grid import settings
+
+if TYPE_CHECKING:
+    from analysis.result import Result
+    from sim.scenario import Scenario
+
+
+def of_only_run(result: Result, verbose: bool) -> Answer:
+    """Return the answer of a run, and if it passes, how to learn more than one run can tell."""
+    answer = result._answer(verbose)
+    steps = year_steps(result.summary, result.scenario)
+    if result.verdict.status == "pass" and not steps:
+        steps = [Step("next", say("more-seeds"))]
+    return replace(answer, steps=[*answer.steps, *steps])
+
+
+def year_steps(summary: Summary, scenario: Scenario | None) -> list[Step]:
+    """Return the `leadersim year` command if the scenario has faults with a rate, and no fault struck."""
+    if scenario is None or not any(finding.code == "no-fault-struck" for finding in summary.findings):
+        return []
+    if not any(fault.rate or fault.seen for fault in scenario.faults):
+        return []
+    source, flags = replay_command.origin(scenario)
+    return [
+        Step("next", say("simulate-a-year"), replay_command.quoted(["leadersim", "year", source, *flags]))
+    ]
+
+
+def verdict_of(summary: Summary) -> Answer:
+    """Return only the verdict of some runs, as `brief` does."""
+    return brief(summary._answer(), summary)
+
+
+def brief(answer: Answer, summary: Summary) -> Answer:
+    """Return the verdict of an answer, its deciding finding with the configuration, and how to replay it."""
+    conclusion = answer.conclusion
+    if conclusion is not None and conclusion.finding is not None:
+        place = " ".join([summary.scenario, summary.protocol, *settings(summary.varied)])
+        conclusion = replace(conclusion, text="", finding=replace(conclusion.finding, place=place))
+    return Answer(conclusion=conclusion, steps=[step for step in answer.steps if step.label == "replay"])
+
+
+# Several scenarios ----------------------------------------------------------------------------------
+
+
+def overview(summaries: Sequence[Summary], planned: int) -> Answer:
+    """Return the three results of scenarios that ran once each, grouped by verdict, and their findings."""
+    titles = ("election\ntime", "split\nbrain", "downtime", "availability")
+    table = Table([Column(), *(Column(title, "number") for title in titles)], list(_rows(summaries)))
+    figures: list[Table | Paragraph] = [table]
+    if any(len(summary.rows("leader_changes")) > 1 for summary in summaries):
+        figures.append(Paragraph(say("legend-longest-election"), minor=True))
+    # Unlike the configurations of a comparison, each scenario has a verdict of its own to account for.
+    findings = [replace(f, place=s.scenario) for s in summaries for f in s.findings if f.is_serious]
+    together = merged({summary: summary.scenario for summary in summaries})
+    findings += [finding for finding in together if not finding.is_serious and finding.code != "also-found"]
+    findings.sort(key=lambda finding: finding.severity.rank)
+    conclusion = verdict_of_all([summary.status for summary in summaries])
+    if len(summaries) < planned:
+        conclusion = not_finished(len(summaries), planned)
+    steps = [Step("replay", command=s.replay(s.worst_seed)) for s in summaries if not s.ok]
+    subject = [Paragraph(say("each-run-once"), minor=True)]
+    return Answer(say("scenarios", count=len(summaries)), subject, figures, (), findings, conclusion, steps)
+
+
+def verdict_of_all(statuses: Sequence[str]) -> Conclusion:
+    """Return the worst of the verdicts of several scenarios, and how many have it."""
+    status = min(statuses, key=list(LABELS).index)
+    count, total = statuses.count(status), len(statuses)
+    key = "scenarios-some"
+    if status == "pass":
+        key = "scenarios-passed"
+    elif count == total:
+        key = "scenarios-all"
+    return Conclusion(status, LABELS[status], say(key, count=count, total=total))
+
+
+def _rows(summaries: Sequence[Summary]) -> Iterator[list[str]]:
+    """Yield the rows under a heading for each verdict, since a column for it would not fit a terminal."""
+    for status, label in LABELS.items():
+        group = [summary for summary in summaries if summary.status == status]
+        if group:
+            yield [label, "", "", "", ""]
+        for summary in group:
+            yield [
+                f"  {summary.scenario}",
+                Distribution("", "seconds").format(summary.percentile("election_time", "max")),
+                _split_brain(summary),
+                Goal("downtime").text(summary),
+                Goal("availability").text(summary),
+            ]
+
+
+def _split_brain(summary: Summary) -> str:
+    count = summary.runs_with("split_brain_time")
+    if count is None:
+        return "-"
+    if not count:
+        return say("none")
+    return say("brain-fenced" if summary.setting("fencing") == "fenced" else "brain-unfenced")
