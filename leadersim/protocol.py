@@ -20,6 +20,7 @@ from protocols.api import (
     SECOND,
     Assumptions,
     ChangeMembers,
+    EmptyStorage,
     Entry,
     Group,
     Handler,
@@ -55,7 +56,6 @@ from protocols.api import (
 )
 from protocols.lease.base import (
     Contender,
-    EmptyStorage,
     Image,
     RequestId,
     assume_bounds,

@@ -62,7 +62,7 @@ def message(cls: type[T]) -> type[T]:
     return dataclass(slots=True, frozen=_FROZEN)(cls)
 
 
-@dataclass_transform(frozen_default=True)
+@dataclass_transform(frozen_default=True, field_specifiers=(field,))
 def record(cls: type[T]) -> type[T]:
     """Class decorator for values passed to `Host.save`. Instances must not be mutated.
 
@@ -293,6 +293,26 @@ class Storage(Protocol):
 
     def copy(self) -> Storage:
         """Return an independent copy, which a restarted process may keep and change."""
+
+
+class EmptyStorage:
+    """The storage of a role that persists nothing.
+
+    Example:
+        >>> from leadersim.protocol import EmptyStorage
+        >>> EmptyStorage().apply("a record")
+    """
+
+    def apply(self, record: Any) -> None:
+        """Discard a record.
+
+        Args:
+            record: What the process saved.
+        """
+
+    def copy(self) -> EmptyStorage:
+        """Return this object itself, since it has no state."""
+        return self
 
 
 class VotingStorage(Storage, Protocol):
@@ -569,7 +589,8 @@ class Role:
         count: A function from the protocol's parameters to the number of nodes.
         create: Called at every start as `create(host, group, parameters, image)`, where `image` is a copy of
             the node's `Storage`. It returns the process.
-        storage: A function that returns an empty disk image.
+        storage: A function that returns an empty disk image. Leave it out, or pass None, if the processes
+            keep nothing on disk; whatever they save is then discarded.
         create_lossless: Replaces `create` in scenarios without packet loss and connection resets. Its
             processes may leave out TCP, which more than doubles the cost of a message.
     """
@@ -578,8 +599,13 @@ class Role:
     prefix: str
     count: Callable[[Any], int]
     create: Callable[[Host, Group, Any, Any], Process]
-    storage: Callable[[], Storage]
+    storage: Callable[[], Storage] = EmptyStorage
     create_lossless: Callable[[Host, Group, Any, Any], Process] | None = None
+
+    def __post_init__(self) -> None:
+        storage: object = self.storage  # users may pass None, which readers then need not handle
+        if storage is None:
+            object.__setattr__(self, "storage", EmptyStorage)
 
 
 @dataclass(frozen=True, slots=True)

@@ -55,6 +55,20 @@ AMBIGUOUS = {
 }
 """Products with two protocols: the election among the servers, and the election recipe of their clients."""
 
+OTHER_NAMES = {
+    ("kubernetes",): ("k8s", "k3s", "kube", "openshift", "clientgo", "controllerruntime"),
+    ("zookeeper-ensemble",): ("zab",),
+    AMBIGUOUS["zookeeper"]: ("zk",),
+    ("zookeeper-election",): ("curator", "kazoo"),
+    ("patroni", "database-row"): ("postgres", "postgresql", "pg", "pgsql", "psql"),
+    ("database-row", "shedlock"): ("database", "db", "sql", "jdbc"),
+    ("redis-sentinel", "redlock"): ("redis", "valkey"),
+    ("redis-sentinel",): ("sentinel",),
+    ("vault-cluster",): ("openbao",),
+    ("kubernetes", "lock-server", "database-row"): ("lease", "leases"),
+}
+"""Protocols, and what users call them or the products that they model, without punctuation."""
+
 NOT_MODELLED = {
     "MongoDB": ("mongodb", "mongo", "mongod"),
     "Kafka": ("kafka", "kraft"),
@@ -199,6 +213,23 @@ def no_model(name: str) -> str:
     return ""
 
 
+def _meant(name: str, known: list[str]) -> tuple[str, ...]:
+    """Return the protocols that an unknown name probably means: by another name, or else by spelling."""
+    words = re.findall("[a-z0-9]+", name.lower())
+    if "-".join(words) in known:
+        return ("-".join(words),)
+    joined = "".join(words)
+    if protocols := _called(joined):
+        return protocols
+    if similar := get_close_matches(name.lower(), known, n=1, cutoff=0.8):
+        return tuple(similar)
+    return next(filter(None, map(_called, words)), tuple(get_close_matches(name.lower(), known, n=1)))
+
+
+def _called(word: str) -> tuple[str, ...]:
+    return next((protocols for protocols, words in OTHER_NAMES.items() if word in words), of_product(word))
+
+
 def _unknown(name: str) -> UnknownProtocol:
     if no_model(name):
         return UnknownProtocol(no_model(name))
@@ -210,8 +241,10 @@ def _unknown(name: str) -> UnknownProtocol:
             AMBIGUOUS[name],
         )
     known = names()
-    nearest = tuple(get_close_matches(name, known))
-    hint = f"did you mean {' or '.join(nearest)}?" if nearest else f"known are: {', '.join(known)}"
+    nearest = _meant(name, known)
+    hint = (
+        f"did you mean {' or '.join(map(repr, nearest))}?" if nearest else f"choose from {', '.join(known)}"
+    )
     return UnknownProtocol(f"unknown protocol {name!r}; {hint}", nearest)
 
 

@@ -84,11 +84,12 @@ def check_timers(heartbeat_ns: int, election_ns: int) -> Iterator[str]:
     if election_ns < HEARTBEATS_MIN * heartbeat_ns:
         yield (
             f"etcd requires an election timeout of at least {HEARTBEATS_MIN} heartbeats, but it is "
-            f"{seconds(election_ns)} with a heartbeat every {seconds(heartbeat_ns)}"
+            f"{seconds(election_ns)} with a heartbeat every {seconds(heartbeat_ns)}; raise election_timeout "
+            "or lower heartbeat_interval"
         )
     if election_ns > ELECTION_TIMEOUT_MAX:
         limit = seconds(ELECTION_TIMEOUT_MAX)
-        yield f"etcd requires an election timeout of at most {limit}, but it is {seconds(election_ns)}"
+        yield f"etcd requires an election_timeout of at most {limit}, but it is {seconds(election_ns)}"
     for name, value_ns in (("heartbeat_interval", heartbeat_ns), ("election_timeout", election_ns)):
         if value_ns % MS:
             yield f"{name} is a whole number of milliseconds in etcd, not {value_ns / MS:g}"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from protocols.api import Assumptions, Process, ProtocolSpec, Role
+from protocols.api import Assumptions, EmptyStorage, Process, ProtocolSpec, Role
 from protocols.etcd.election import BlindPut, Contender, KeyPerNode
 from protocols.etcd.parameters import (
     PRESETS,
@@ -17,7 +17,6 @@ from protocols.etcd.parameters import (
 )
 from protocols.etcd.service import EtcdService
 from protocols.etcd.store import EtcdMachine
-from protocols.lease.base import EmptyStorage
 from protocols.raft import WITHOUT_TCP, server_role
 
 

@@ -9,7 +9,19 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, ClassVar, TypeVar
 
-from protocols.api import Assumptions, Group, Handler, Host, NodeId, Process, Refused, Role, Stop, parameter
+from protocols.api import (
+    Assumptions,
+    EmptyStorage,
+    Group,
+    Handler,
+    Host,
+    NodeId,
+    Process,
+    Refused,
+    Role,
+    Stop,
+    parameter,
+)
 from protocols.script import Call, Script, ScriptRunner, Sleep
 
 PPM = 1_000_000
@@ -89,36 +101,16 @@ def check_rate_bound(rate_bound: float) -> Iterator[str]:
         yield f"rate_bound must be a fraction of at least 0 and less than 100%, not {rate_bound:g}"
 
 
-def renewed_in_time(interval_ns: int, validity_ns: int) -> Iterator[str]:
-    """Yield an error message if a lease would expire before its first renewal."""
+def renewed_in_time(setting: str, interval_ns: int, validity_ns: int) -> Iterator[str]:
+    """Yield an error message if a lease would expire before its first renewal, which `setting` times."""
     if interval_ns >= validity_ns:
         yield (
             f"the holder treats its lease as valid for {seconds(validity_ns)}, but renews it only after "
-            f"{seconds(interval_ns)}, so it ends before its first renewal"
+            f"{seconds(interval_ns)}, so it ends before its first renewal; lower {setting} or raise ttl"
         )
 
 
 # Roles --------------------------------------------------------------------------------------------
-
-
-class EmptyStorage:
-    """The storage of a role that persists nothing.
-
-    Example:
-        >>> from leadersim.protocol import EmptyStorage
-        >>> EmptyStorage().apply("a record")
-    """
-
-    def apply(self, record: Any) -> None:
-        """Discard a record.
-
-        Args:
-            record: What the process saved.
-        """
-
-    def copy(self) -> EmptyStorage:
-        """Return this object itself, since it has no state."""
-        return self
 
 
 class Image:

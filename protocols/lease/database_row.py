@@ -169,7 +169,7 @@ def check(parameters: DatabaseRowParameters) -> Iterator[str]:
         yield (f"replicas must be 0 or 1, not {parameters.replicas}")
     if parameters.unsafe:
         return
-    yield from renewed_in_time(parameters.renew_interval, parameters.validity)
+    yield from renewed_in_time("renew_interval", parameters.renew_interval, parameters.validity)
     if parameters.time == "client":
         yield (
             "time: client is unsafe because the clients' clocks differ; use the database's clock (statement)"

@@ -153,7 +153,7 @@ def _check_lease(parameters: LockServerParameters) -> Iterator[str]:
     if parameters.renew_interval < 1:
         yield ("renew_fraction must give a renewal interval greater than 0")
     if not parameters.unsafe:
-        yield from renewed_in_time(parameters.renew_interval, parameters.validity)
+        yield from renewed_in_time("renew_fraction", parameters.renew_interval, parameters.validity)
         yield from clock_must_not_step("client_clock", parameters.client_clock)
         yield from clock_must_not_step("server_clock", parameters.server_clock)
         if parameters.validity_from == "reply":

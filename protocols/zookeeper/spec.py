@@ -6,8 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 
-from protocols.api import Process, ProtocolSpec, Role
-from protocols.lease.base import EmptyStorage
+from protocols.api import EmptyStorage, Process, ProtocolSpec, Role
 from protocols.zookeeper.history import ZooKeeperStorage
 from protocols.zookeeper.parameters import (
     CURATOR,

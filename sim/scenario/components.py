@@ -67,7 +67,7 @@ def specification(kind: str, name: str, trust: Trust | None = None) -> Any:
     try:
         return registry.get(name)
     except KeyError as error:
-        if kind == "protocol" and (name in protocols.AMBIGUOUS or protocols.no_model(name)):
+        if kind == "protocol" and ":" not in name:
             raise ValueError(str(error)) from None
         reason = f": {error}" if ":" in name else nearest(name, registry.names())
         raise ValueError(f"unknown {kind} '{name}'{reason}") from None
@@ -264,7 +264,7 @@ def _protocol(written: Any, context: Context) -> Component:
         {"contenders": contenders, "servers": servers, "clients": (), "resources": ()},
         None if has_regions else (),
     )
-    context.protocol = component.spec
+    context.protocol, context.parameters = component.spec, component.parameters
     return component
 
 

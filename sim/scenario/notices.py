@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from protocols.api import EmptyStorage
 from sim.faults.base import Fault
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.network import Degrade, Isolate
@@ -66,7 +67,6 @@ def _has_database_clients(protocol: Component, workload: Component | None) -> bo
 
 def _idle_disks(protocol: Component, workload: Component | None, fault: DiskFault) -> Iterator[str]:
     """Yield a line if the targets of a fault that delays writes have none, or only those of elections."""
-    from protocols.lease.base import EmptyStorage
     from protocols.testing import group_of
 
     spec = protocol.spec

@@ -72,6 +72,7 @@ class Context:
     metrics: Mapping[str, MetricInfo]
     names: Names | None = None
     protocol: Any = None  # the protocol's ProtocolSpec
+    parameters: Any = None  # those of the protocol
     duration_ns: int | None = None
     heal_at_ns: int | None = None
     start_ns: int | None = None  # since midnight; also None if the scenario has no `start`

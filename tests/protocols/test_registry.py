@@ -94,13 +94,13 @@ def test_an_unknown_name_is_answered_with_the_nearest_ones() -> None:
         get("rafd")
 
     assert caught.value.nearest == ("raft",)
-    assert str(caught.value) == "unknown protocol 'rafd'; did you mean raft?"
+    assert str(caught.value) == "unknown protocol 'rafd'; did you mean 'raft'?"
     assert isinstance(caught.value, KeyError)
 
 
 def test_a_name_like_nothing_else_is_answered_with_the_list() -> None:
     """There is always something to go on with."""
-    with pytest.raises(UnknownProtocol, match=r"unknown protocol 'qqq'; known are: .*raft"):
+    with pytest.raises(UnknownProtocol, match=r"unknown protocol 'qqq'; choose from .*raft"):
         get("qqq")
 
 

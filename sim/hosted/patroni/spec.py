@@ -7,8 +7,7 @@ from importlib.util import find_spec
 from types import SimpleNamespace
 from typing import Any, TypeVar
 
-from protocols.api import SECOND, Daemon, Group, ProtocolSpec, Role, Stop, TransferLeadership
-from protocols.lease.base import EmptyStorage
+from protocols.api import SECOND, Daemon, EmptyStorage, Group, ProtocolSpec, Role, Stop, TransferLeadership
 from sim.errors import UserError, install_command
 from sim.hosted import fork_server, servers
 from sim.hosted.patroni.config import read_config

@@ -11,7 +11,7 @@ import pytest
 from analysis.measures.split_brain import leaderships
 from leadersim import run
 from leadersim._loading import from_dict
-from protocols.api import MS, Group, Handler, Host, ProtocolSpec, Role
+from protocols.api import MS, EmptyStorage, Group, Handler, Host, ProtocolSpec, Role
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.engine.node import AcquisitionOrder
@@ -176,3 +176,10 @@ def test_a_raft_leader_with_every_switch_can_be_asked_whether_it_leads() -> None
     result = run("external-store-unfenced", overrides=[*switches, *short])
 
     assert result.writes_accepted > 0
+
+
+def test_a_role_needs_no_storage() -> None:
+    parts: Any = ("contender", "n", lambda _: 2, lambda host, *_: Idle(host))
+
+    for role in (Role(*parts), Role(*parts, None)):  # type: ignore[call-arg]
+        assert isinstance(role.storage(), EmptyStorage)

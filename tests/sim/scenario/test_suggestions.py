@@ -36,3 +36,41 @@ def test_a_guess_gets_the_right_suggestion(text: str, override: str, suggestion:
     (problem,) = caught.value.problems
 
     assert problem.message.endswith(f"did you mean '{suggestion}'?")
+
+
+@pytest.mark.parametrize(
+    ("name", "suggestion"),
+    [
+        ("k8s", "'kubernetes'"),
+        ("k3s", "'kubernetes'"),
+        ("k8s-lease", "'kubernetes'"),
+        ("Raft", "'raft'"),
+        ("zk", "'zookeeper-ensemble' or 'zookeeper-election'"),
+        ("ZooKeeper", "'zookeeper-ensemble' or 'zookeeper-election'"),
+        ("pg", "'patroni' or 'database-row'"),
+        ("redis", "'redis-sentinel' or 'redlock'"),
+        ("sentinel", "'redis-sentinel'"),
+        ("consul", "'consul-cluster' or 'consul-lock'"),
+        ("vault", "'vault-cluster'"),
+        ("etcd-elction", "'etcd-election'"),
+    ],
+)
+def test_another_name_of_a_product_suggests_its_protocols(name: str, suggestion: str) -> None:
+    with pytest.raises(ScenarioError, match=rf"did you mean {suggestion}\?"):
+        loads(f"duration: 1s\nprotocol: {name}")
+
+
+@pytest.mark.parametrize(
+    ("protocol", "advice"),
+    [
+        ("{name: database-row, ttl: 6s}", "lower renew_interval or raise ttl"),
+        ("{name: lock-server, renew_fraction: 1}", "lower renew_fraction or raise ttl"),
+        (
+            "{name: etcd-cluster, heartbeat_interval: 500ms}",
+            "raise election_timeout or lower heartbeat_interval",
+        ),
+    ],
+)
+def test_a_broken_rule_names_the_settings_to_change(protocol: str, advice: str) -> None:
+    with pytest.raises(ScenarioError, match=advice):
+        loads(f"duration: 1s\nprotocol: {protocol}")
