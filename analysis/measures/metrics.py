@@ -163,6 +163,8 @@ class Metrics(Mapping[str, Value]):
         if not name.startswith(VIOLATION_PREFIX):
             raise KeyError(f"unknown metric '{name}'")
         count = sum(VIOLATION_PREFIX + violation.property == name for violation in self.facts.of(Violated))
+        if self.facts.run.level == "off" and not count:  # no invariant has watched the run
+            return None
         if name == linearizability.METRIC and not count:
             # No invariant watches this property during the run, so the lack of a violation proves nothing.
             if isinstance(self.facts.client_history, linearizability.Undecided):

@@ -60,6 +60,18 @@ CHECKED_ELSEWHERE = {
     ),
 }
 """The properties that `sim.cluster.liveness` and `analysis.linearizability` check."""
+OF_LIVENESS = {
+    **dict.fromkeys(("convergence", "lasting_split", "left_behind", "unfinished_change"), "within"),
+    "step_down": "isolate",
+    "stability": "steady",
+}
+"""The properties of the liveness check, and the key of `liveness:` without which each is not checked."""
+OF_LOGS = (
+    *(cls.name for cls in GENERIC if cls.__module__ == log.__name__),
+    "left_behind",
+    "unfinished_change",
+)
+"""The properties that are about a replicated log, apart from those in `OPT_IN`."""
 PROPERTIES = {
     cls.name: (cls.__doc__ or "").partition("\n")[0] for cls in (*GENERIC, *OPT_IN)
 } | CHECKED_ELSEWHERE

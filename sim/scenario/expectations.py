@@ -8,7 +8,9 @@ from dataclasses import replace
 from typing import Annotated, Any
 
 from protocols.api import SECOND
+from protocols.registry import BUILT_IN
 from sim.invariants import PROPERTIES
+from sim.invariants.registry import OF_LIVENESS, OF_LOGS, OPT_IN
 from sim.schema import quantities
 from sim.schema.base import Context, collect_errors, nearest
 from sim.schema.quantities import Syntax, describe
@@ -114,6 +116,31 @@ def conditions(text: Any, metrics: Mapping[str, MetricInfo], line: int = 0) -> t
     return tuple(_conditions(match[1], match[2].strip(), line, metrics))
 
 
+def _check_watched(condition: Condition, context: Context) -> None:
+    """Reject a condition on a property that the run does not check, since no violation would be counted."""
+    if not condition.metric.startswith(VIOLATION_PREFIX) or condition.allows_any:
+        return
+    name = condition.metric.removeprefix(VIOLATION_PREFIX)
+    if name in PROPERTIES and (reason := _why_unchecked(name, context)):
+        raise ValueError(f"this run does not check {name}, because {reason}")
+
+
+def _why_unchecked(name: str, context: Context) -> str:
+    spec, liveness = context.protocol, context.document.values.get("liveness")
+    if spec is None:
+        return ""
+    needs_guarantee = name == "step_down" or any(cls.name == name for cls in OPT_IN)
+    if needs_guarantee and name not in spec.guarantees_for(context.parameters):
+        return f"{spec.name} does not guarantee it with these settings"
+    # A user's protocol may keep a log that is not on its disk.
+    is_log_known = spec.name in BUILT_IN
+    if name in OF_LOGS and is_log_known and not any(hasattr(role.storage(), "log") for role in spec.roles):
+        return f"{spec.name} has no replicated log"
+    if name in OF_LIVENESS and not (isinstance(liveness, Mapping) and OF_LIVENESS[name] in liveness):
+        return f"it has no `liveness` with `{OF_LIVENESS[name]}`"
+    return ""
+
+
 def _preconditions(written: Any, context: Context) -> tuple[Condition, ...]:
     if not isinstance(written, tuple):
         raise ValueError(f"found {describe(written)}, expected a list such as [leader_changes >= 1]")
@@ -124,6 +151,7 @@ def _preconditions(written: Any, context: Context) -> tuple[Condition, ...]:
                 parsed += conditions(text, context.metrics, context.document.line(("preconditions", index)))
                 if parsed[-1].percentile:
                     raise ValueError("a precondition applies to each run; state a percentile under `expect:`")
+                _check_watched(parsed[-1], context)
     return tuple(parsed)
 
 
@@ -149,9 +177,10 @@ def _expect(written: Any, context: Context) -> tuple[Condition, ...]:
     with collect_errors() as at:
         for metric, condition in written.items():
             with at(metric):
-                parsed += _conditions(
-                    metric, condition, context.document.line(("expect", metric)), context.metrics
-                )
+                line = context.document.line(("expect", metric))
+                for each in _conditions(metric, condition, line, context.metrics):
+                    _check_watched(each, context)
+                    parsed.append(each)
     return tuple(parsed)
 
 
