@@ -228,10 +228,8 @@ def draw_faults(ax: Axes, records: Sequence[Record]) -> None:
         ax.axvspan(since, to, color=FAINT, alpha=0.6, linewidth=0, zorder=0)
         ax.axvline(since, color=QUIET, linewidth=0.8, linestyle=":", zorder=0)
         if since >= free_at:
-            text, above = (
-                truncated(f"{' '.join(band.nodes)} {band.what}".strip(), 40),
-                ax.get_xaxis_transform(),
-            )
+            nodes = f" ({', '.join(band.nodes)})" if band.nodes else ""
+            text, above = truncated(band.what + nodes, 40), ax.get_xaxis_transform()
             ax.text(since, 1.01, text, transform=above, fontsize=7, color=SOFT, va="bottom")
             free_at = since + width * (len(text) + 2) / 110
 

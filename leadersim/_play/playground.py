@@ -167,6 +167,8 @@ class Playground:
             "name": self.own.name,
             "description": self.own.description,
             "duration": self.own.duration_ns / 1e9,
+            "clients": [self.own.names.get(node, node) for node in Topology(self.own).group.clients],
+            "descriptions": [fault.description for fault in self.own.faults],
             "protocols": {key: title for key, (title, _) in self.protocols.items()},
             "timeouts": {key: _timeouts(topology) for key, topology in topologies.items()},
             "notes": {key: _store_note(self.protocols[key][0], each) for key, each in topologies.items()},

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import { type CloseUp, type Countdown, type Drawing, type Excerpt, type Message, type Term, counted, excerptHue, formatDuration } from './drawing';
 import { Patterns, Segment, onActivate } from './Lanes';
-import { type Layout, layout, ticks, useWidth } from './layout';
+import { type Layout, layout, ticks, useWidth, widthOfNames } from './layout';
 
 const WRITES = new Set(['StoreWrite', 'StoreReply']);
 
@@ -68,9 +68,10 @@ interface DiagramProps {
 
 function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, width, focus, chain, shown, hover, pick }: DiagramProps) {
   const [, at, , to, , leadership] = excerpt, narrow = width < 520;
-  const left = narrow ? 28 : 46, step = timers.length ? 64 : narrow && !terms.length ? 36 : 42, top = 34;
+  const step = timers.length ? 64 : narrow && !terms.length ? 36 : 42, top = 34;
   const participants = [...new Set([...drawing.nodes, ...drawing.resources, ...messages.flatMap((m) => [m[0], m[1]])])]
     .filter((name, i) => i < drawing.contenders || messages.some((m) => m[0] === name || m[1] === name));
+  const left = Math.max(narrow ? 28 : 46, widthOfNames(participants));
   const x = (us: number) => left + ((us - from) / (to - from)) * (width - left - 8);
   const y = (name: string) => top + 8 + participants.indexOf(name) * step;
   const height = top + participants.length * step - (timers.length ? 26 : 12);

@@ -12,11 +12,16 @@ export interface Layout {
 }
 
 const HEIGHT = { node: 48, server: 18, store: 30 };
+const CHARACTER_WIDTH = 8; // of the name of a node, in pixels
 const MANY_NODES = 9; // with this many contenders, lanes are low and faults have no labels
 
+/** Return the room that the names of nodes need to the left of their lanes. */
+export const widthOfNames = (names: string[]) => 12 + CHARACTER_WIDTH * Math.max(...names.map((name) => name.length));
+
 export function layout(drawing: Drawing, width: number): Layout {
-  const narrow = width < 560, left = narrow ? 30 : 52, right = narrow ? 4 : 12, top = 32;
+  const narrow = width < 560, right = narrow ? 4 : 12, top = 32;
   const names = [...drawing.nodes, ...drawing.resources.slice(0, 1)];
+  const left = Math.max(narrow ? 30 : 52, widthOfNames(names));
   const rows: Row[] = [];
   let y = top;
   names.forEach((name, i) => {

@@ -7,7 +7,7 @@ import { TOOLS, type RunView, type FaultSetup, type Setup } from './setup';
 import { leaderAt, now, editFault as change, editSelected, remove, set } from './state';
 
 const SHORTEST = 0.5, FIRST = 0.3;
-const isClient = (name: string) => /^c\d+$/.test(name);
+const isClient = (name: string) => now().start.clients.includes(name);
 const clamp = (value: number, low: number, high: number) => Math.min(high, Math.max(low, value));
 
 /** Return the spans of a fault. `view` is the run of the setup `of`; during a drag, `setup` is newer and takes precedence. */
@@ -19,7 +19,8 @@ export function spansOf(view: RunView, of: Setup, setup: Setup, fault: FaultSetu
   const to = fault.for === null ? hits[0]?.to ?? view.end : from + fault.for * 1e6;
   const named = (fault.who ?? ['']).filter((name) => !isClient(name)).map((name) => (name === 'leader' ? leaderAt(view, from / 1e6) : view.nodes.indexOf(name)));
   const lanes = named.length && named.every((lane) => lane >= 0) ? named : hits[0]?.lanes ?? [0];
-  return [{ what: TOOLS[fault.kind]?.past ?? hits[0]?.what ?? fault.kind, lanes, from, to: Math.min(to, view.end) }];
+  const description = fault.of === null ? '' : now().start.descriptions[fault.of];
+  return [{ what: description || (TOOLS[fault.kind]?.past ?? hits[0]?.what ?? fault.kind), lanes, from, to: Math.min(to, view.end) }];
 }
 
 export function EditableFault({ g, all, span, fault, view, selected }: { g: Layout; all: FaultSpan[]; span: FaultSpan; fault: FaultSetup; view: RunView; selected: boolean }) {

@@ -9,6 +9,8 @@ export interface Setup { protocol: string; seed: number; fenced: boolean | null;
 export interface Timeout { name: string; doc: string; seconds: boolean; values: number[] }
 export interface Start {
   name: string; description: string; duration: number; setup: Setup;
+  /** The names of the clients, which have no lanes, and the user's name for each fault of the file, or ''. */
+  clients: string[]; descriptions: string[];
   protocols: Record<string, string>; timeouts: Record<string, Timeout[]>; notes: Record<string, string>;
 }
 export interface RunView extends Drawing { answer: string[]; outcome: Outcome }
