@@ -8,7 +8,7 @@ network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: external-store, rate: 20/s, work: 40ms, fenced: false}
 faults:
-  - {every: 4s, until: 25s, pause: leader, for: 2s, description: between the check that it leads and the write}
+  - {every: 4s, until: 25s, pause: leader, for: 2s, description: pause before a write}
 preconditions: [leader_changes >= 1, stale_leader_time > 0s]
 expect:
   # Raft itself is not at fault.

@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 2s, partition: [[n1], [n3]], for: 20s, description: n2 hears both}
+  - {at: 2s, partition: [[n1], [n3]], for: 20s, description: partition with n2 as a bridge}
 preconditions: [leader_changes >= 1]
 expect:
   # A new leader is elected each time. If n2 wins it stays; if n1 wins it lasts until n3's next campaign. Omni-Paxos

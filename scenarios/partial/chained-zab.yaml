@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   # At the start all histories are empty, so the highest server id wins: n3.
-  - {at: 10s, partition: [[n1], [n3]], for: 15s, description: n2 hears both}
+  - {at: 10s, partition: [[n1], [n3]], for: 15s, description: partition with n2 as a bridge}
 preconditions: [detail.leaderships >= 1]
 expect:
   # n2 keeps following n3, which therefore keeps its quorum. The calibration (partial-connectivity) explains why.
