@@ -90,7 +90,7 @@ class Campaign(_Campaign):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
         """
 
 class Members(_Members):
@@ -111,7 +111,7 @@ class Members(_Members):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
         """
 
 class Transfer(_Transfer):
@@ -132,7 +132,7 @@ class Transfer(_Transfer):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             to: next leader (default: the leader chooses)
         """
 
@@ -154,7 +154,7 @@ class ClockFault(_ClockFault):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
         """
 
@@ -176,7 +176,7 @@ class DiskFault(_DiskFault):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
         """
 
@@ -198,7 +198,7 @@ class Bridge(_Bridge):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
             mode: drop: messages are lost (default); hold: they arrive after healing
         """
@@ -221,7 +221,7 @@ class Cut(_Cut):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
             mode: drop: messages are lost (default); hold: they arrive after healing
         """
@@ -244,7 +244,7 @@ class Degrade(_Degrade):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             for_: the duration
         """
 
@@ -266,7 +266,7 @@ class Flap(_Flap):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             for_: the duration
             mode: drop: messages are lost (default); hold: they arrive after healing
         """
@@ -289,7 +289,7 @@ class Heal(_Heal):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
         """
 
 class Isolate(_Isolate):
@@ -310,7 +310,7 @@ class Isolate(_Isolate):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
             direction: in: they receive nothing; out: nothing that they send arrives
             silent_after: time until the other direction is cut too, as TCP stops sending without acknowledgements
@@ -335,7 +335,7 @@ class Partition(_Partition):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
             mode: drop: messages are lost (default); hold: they arrive after healing
         """
@@ -358,7 +358,7 @@ class ResetConnections(_ResetConnections):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             to: only the connections with these nodes (default: all)
         """
 
@@ -380,7 +380,7 @@ class Ring(_Ring):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
             mode: drop: messages are lost (default); hold: they arrive after healing
         """
@@ -403,7 +403,7 @@ class Crash(_Crash):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             restart_after: time until the process restarts (default: it stays down)
             process: the only program to hit, if a node runs several, such as patroni (default: all)
         """
@@ -426,7 +426,7 @@ class Freeze(_Freeze):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             for_: the duration
         """
 
@@ -448,7 +448,7 @@ class Pause(_Pause):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             for_: the duration
             process: the only program to hit, if a node runs several, such as patroni (default: all)
         """
@@ -471,7 +471,7 @@ class PowerOff(_PowerOff):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             restart_after: time until the process restarts (default: it stays down)
         """
 
@@ -493,7 +493,7 @@ class Restart(_Restart):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
         """
 
 class Slow(_Slow):
@@ -514,7 +514,7 @@ class Slow(_Slow):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             for_: the duration
             factor: the factor on the time per message, such as 10x
         """
@@ -537,7 +537,7 @@ class Stop(_Stop):
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
-            description: a note that is shown in results
+            description: your own name for the fault, which results then use
             restart_after: time until the process restarts (default: it stays down)
             grace_period: time until a process that has not exited is killed
             process: the only program to hit, if a node runs several, such as patroni (default: all)

@@ -174,7 +174,7 @@ def _without_unused_names(case: Case) -> Case:
     """Return the case without the names of the nodes that a shrink pass has removed."""
     if "names" not in case:
         return case
-    cluster = {key: case[key] for key in ("duration", "protocol", "workload") if key in case}
+    cluster: Case = {key: case[key] for key in ("duration", "protocol", "workload") if key in case}
     group = Topology(from_dict(cluster)).group
     nodes = {*group.contenders, *group.servers, *group.clients, *group.resources}
     return {**case, "names": {node: name for node, name in case["names"].items() if node in nodes}}

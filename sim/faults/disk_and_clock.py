@@ -184,9 +184,11 @@ class ClockFault(Fault):
         clocks, step, rate = owned_by(on.targets, "clock"), self.clock.step, self.clock.rate
         amount = str(self.clock._as_written()[self.clock.kind]).lstrip("+-")
         if step is not None:
-            return f"{clocks} jumped {'back' if step < 0 else 'ahead'} by {amount}"
+            direction = "back" if step < 0 else "ahead"
+            return f"{clocks} jumped {direction} by {amount}"
         if rate is not None:
-            return f"{clocks} began to run {amount} {'slow' if rate < 0 else 'fast'}"
+            speed = "slow" if rate < 0 else "fast"
+            return f"{clocks} began to run {amount} {speed}"
         return f"{clocks} stopped"
 
     def begin(self, on: ActiveFault) -> None:

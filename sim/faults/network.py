@@ -319,8 +319,10 @@ def _degradation(key: str, value: Any) -> str:
             return f"{value} packet loss"
         case "duplicate":
             return f"{value} duplication"
+        case "reorder" if isinstance(value, Mapping):
+            return f"{value['probability']} reordering"
         case "reorder":
-            return f"{value['probability'] if isinstance(value, Mapping) else value} reordering"
+            return f"{value} reordering"
     return "delivery in order" if value else "delivery in any order"
 
 

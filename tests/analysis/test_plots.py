@@ -56,7 +56,7 @@ def test_lanes_have_the_colour_of_whose_leadership_it_is() -> None:
     bars = {(round(bar.get_y() + bar.get_height() / 2) - 1, round(bar.get_x(), 2)): bar for bar in lanes}
 
     assert [label.get_text() for label in ax.get_yticklabels()] == ["cluster", "n1", "n2", "n3"]
-    assert {"partitioned", "example, raft, seed 1", "n1 partitioned", "split brain", "stale write"} <= set(
+    assert {"partitioned", "example, raft, seed 1", "partition (n1)", "split brain", "stale write"} <= set(
         texts(ax)
     )
     assert to_hex(bars[0, 0.15].get_facecolor()) == to_hex(bars[1, 0.16].get_facecolor()) == HUES[0]

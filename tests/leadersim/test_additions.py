@@ -27,13 +27,16 @@ from sim.trace.records import FaultStarted
 class Migrate(Fault):
     """Migrate the virtual machine, which pauses the process."""
 
-    noun, past, category = "migration", "was migrated", "pause"
+    noun, category = "migration", "pause"
     migrate: Targets
 
     def begin(self, on: ActiveFault) -> None:
         for node in on.nodes:
             node.pause()
             on.at_end(partial(node.resume, timers_first=True))
+
+    def describe_event(self, on: ActiveFault) -> str:
+        return f"{on.targets[0]} was migrated"
 
     @classmethod
     def fuzz_weight(cls, tolerated: Assumptions) -> int:
@@ -86,14 +89,18 @@ def test_a_saved_run_keeps_the_wording_without_the_class(
     saved = read(tmp_path / "saved")
     assert isinstance(saved, Result)
     (start,) = (record for record in saved.records if type(record) is FaultStarted)
-    assert (start.noun, start.past, start.category) == ("migration", "was migrated", "pause")
+    assert (start.noun, start.event, start.category) == (
+        "migration",
+        f"{start.targets[0]} was migrated",
+        "pause",
+    )
 
 
 @pytest.mark.usefixtures("_migrate")
 def test_rewording_a_fault_changes_no_digest(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = scenario_file(tmp_path, MIGRATION)
     digest = run(path).digest
-    monkeypatch.setattr(Migrate, "past", "moved")
+    monkeypatch.setattr(Migrate, "describe_event", lambda self, on: "a machine moved")
 
     assert run(path).digest == digest
 

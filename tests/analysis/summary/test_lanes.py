@@ -33,7 +33,7 @@ def test_a_cut_strikes_the_side_that_lost_the_most() -> None:
     """A partition names every node; only n1 lost its links to all others."""
     (cut,) = strikes(split_brain().records)
 
-    assert (cut.what, cut.nodes, cut.from_ns, cut.to_ns) == ("partitioned", ("n1",), 5000 * MS, 8000 * MS)
+    assert (cut.what, cut.nodes, cut.from_ns, cut.to_ns) == ("partition", ("n1",), 5000 * MS, 8000 * MS)
 
 
 def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:

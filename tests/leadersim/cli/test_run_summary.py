@@ -37,7 +37,7 @@ def test_answer_comes_first_and_lanes_only_on_a_terminal() -> None:
         "Election time after process crash: 2.0 s. Failover time: 2.0 s.",
         "Downtime 2.0 s in 8.0 s (availability 75%).",
         "",
-        "   5.0 s  n1 was killed  n2 elected after 2.0 s",
+        "   5.0 s  n1 crashed  n2 elected after 2.0 s",
         "",
         "PASSED  raft, seed 7",
         "No workload: only leadership was measured, not service, stale writes or lost writes.",

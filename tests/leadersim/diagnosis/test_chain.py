@@ -162,10 +162,10 @@ def test_a_fault_between_nodes_begins_and_ends_with_its_sides() -> None:
     chain = chain_of(f"{head}\n{check}\n{faults}")
 
     assert [(link.at_ns // 10**6, link.text) for link in chain.links if not link.node] == [
-        (100, "partition between n2 and others (n2 | n1, n3) begins"),
-        (200, "link cut from n3, to others (n3 to n1, n2) begins"),
-        (300, "partition between n2 and others (n2 | n1, n3) ends"),
-        (400, "link cut from n3, to others (n3 to n1, n2) ends"),
+        (100, "partition of n2 from the other nodes (n2 | n1, n3) begins"),
+        (200, "cut of the links from n3 to the other nodes (n3 to n1, n2) begins"),
+        (300, "partition of n2 from the other nodes (n2 | n1, n3) ends"),
+        (400, "cut of the links from n3 to the other nodes (n3 to n1, n2) ends"),
         (500, "isolation of n1 (by liveness.isolate) begins"),
     ]
 

@@ -177,9 +177,9 @@ def test_a_fault_of_the_fuzzer_is_described_in_words() -> None:
     )
     assert phrase(fault | {"times": 2, "when": when | {"nth": 12}}).endswith("reply, every 12th time)")
     late = {"at": "0s", "degrade": {"message": "vote_reply", "latency": "1s"}, "for": "2s"}
-    assert phrase(late) == "network degradation with latency 1s for each vote reply (for 2s, at 0s)"
+    assert phrase(late) == "a latency of 1s on all links for vote reply messages (for 2s, at 0s)"
     apart = {"at": "0s", "partition": [["n1", "n2"], ["others"]]}
-    assert phrase(apart) == "partition between n1, n2 and others (at 0s)"
+    assert phrase(apart) == "partition of n1 and n2 from the other nodes (at 0s)"
 
 
 def test_without_a_budget_each_fault_is_left_out_once_and_then_all() -> None:

@@ -155,7 +155,9 @@ def test_a_reset_that_finds_no_connection_says_so() -> None:
     ends = Ends([{"at": "1s", "reset_connections": FIRST, "to": "servers"}])
     connection = ends.open()
 
-    assert [start.past for start in of(ends.at(2000), FaultStarted)] == ["had no connection to reset"]
+    assert [start.event for start in of(ends.at(2000), FaultStarted)] == [
+        "n1 had no connection to s1, s2 and s3 to reset"
+    ]
     assert connection.is_open
 
 

@@ -20,6 +20,13 @@ from sim.schema import quantities
         ("150ms", 150_000_000),
         ("1.5s", 1_500_000_000),
         ("2min", 120_000_000_000),
+        ("2m", 120_000_000_000),
+        ("1m20s", 80_000_000_000),
+        ("1min20s", 80_000_000_000),
+        ("1m05.5s", 65_500_000_000),
+        ("1m1ms", 60_001_000_000),
+        ("1h30m", 5_400_000_000_000),
+        ("1w2d", 9 * 24 * 3_600_000_000_000),
         ("1h", 3_600_000_000_000),
         ("1.5d", 36 * 3_600_000_000_000),
         ("0.123456789s", 123_456_789),
@@ -53,7 +60,8 @@ def test_duration_refuses(written: object, message: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "written", ["5", "3sec", "5 s", "010s", "1e3s", "s", "", "1_000s", "\u0663s", "1:30"]
+    "written",
+    ["5", "3sec", "5 s", "010s", "1e3s", "s", "", "1_000s", "\u0663s", "1:30", "1m20", "1m 20s", "1m-5s"],
 )
 def test_duration_refuses_other_notations(written: str) -> None:
     """There is one notation: a decimal number without leading zeros, and a unit."""
@@ -68,6 +76,10 @@ def test_signed_duration_has_a_sign() -> None:
         5 * 10**9,
         5 * 10**9,
     ]
+
+
+def test_the_sign_applies_to_all_parts() -> None:
+    assert quantities.signed_duration("-1m30s") == -90_000_000_000
 
 
 def test_positive_duration_refuses_zero() -> None:

@@ -30,7 +30,7 @@ def test_patroni_restarts_a_killed_postgres_within_one_cycle() -> None:
     (_, first), (again_s, again) = primaries(result)
     (fault,) = (record for record in result.records if type(record) is FaultStarted)
 
-    assert (again, fault.noun, fault.past) == (first, "PostgreSQL crash", "had PostgreSQL killed")
+    assert (again, fault.noun, fault.event) == (first, "PostgreSQL crash", f"PostgreSQL crashed on {first}")
     assert 15 < again_s < 15 + 5 + 2
     assert "starting primary after failure" in logged(result)
     following = {
