@@ -84,8 +84,10 @@ def split_brain() -> Result:
     ]
     accepted = [WriteJudged(at * MS, "store", "n2", 2, True, 2) for at in (6000, 6500)]
     sent = [
-        Message(8010 * MS, 8005 * MS, "n2", "n1", "AppendEntries", "delivered", {"term": 2}),
-        Message(5300 * MS, 5300 * MS, "n2", "n1", "AppendEntries", "cut", {"term": 2}),
+        Message(
+            8010 * MS, 8005 * MS, "n2", "n1", "AppendEntries", "delivered", {"term": 2}, "append entries"
+        ),
+        Message(5300 * MS, 5300 * MS, "n2", "n1", "AppendEntries", "cut", {"term": 2}, "append entries"),
     ]
     run = _run(*events, end=10_000, stores=("store",))
     run.details, run.level, run.writes_accepted = [*accepted, *sent], "full", 3

@@ -11,6 +11,7 @@ the order of two lines.
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from dataclasses import Field, dataclass, field, fields
@@ -45,6 +46,10 @@ def message(cls: type[T]) -> type[T]:
 
     Instances must not be mutated, because sender and receiver share them. `python -X dev` enforces this.
 
+    `explain` and the message diagrams call a message by its `label`: a few words for the operation, such as
+    "request vote". It is a class attribute without an annotation, or a property if it depends on the
+    content. Without one, the name of the class is put into words.
+
     Args:
         cls: A class with annotated fields.
 
@@ -56,10 +61,19 @@ def message(cls: type[T]) -> type[T]:
         >>> @message
         ... class Heartbeat:
         ...     term: int
+        ...     label = "still leading"
         >>> Heartbeat(3)
         Heartbeat(term=3)
     """
     return dataclass(slots=True, frozen=_FROZEN)(cls)
+
+
+def label_of(message: Any) -> str:
+    """Return the label of a message, or else the name of its class in words."""
+    label = getattr(message, "label", None)
+    if isinstance(label, str):
+        return label
+    return re.sub("(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", " ", type(message).__name__).lower()
 
 
 @dataclass_transform(frozen_default=True)
@@ -818,6 +832,11 @@ class Request:
     oldest: int
     command: tuple[Any, ...]
 
+    @property
+    def label(self) -> str:
+        """The operation and its key."""
+        return " ".join(map(str, self.command[:2]))
+
 
 @message
 class Reply:
@@ -840,6 +859,11 @@ class Reply:
     leader: NodeId | None
     term: int
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return {"ok": "ok", "not_leader": "not the leader", "unknown": "outcome unknown"}[self.outcome]
+
 
 @message
 class Refused:
@@ -854,6 +878,7 @@ class Refused:
     target: NodeId
 
     kind: ClassVar[str] = "refused"
+    label = "connection refused"
 
 
 # Events that protocols report -------------------------------------------------------------------
@@ -906,6 +931,8 @@ class TransferLeadership:
 
     to: NodeId | None = None
 
+    label = "transfer leadership"
+
 
 @message
 class ChangeMembers:
@@ -921,6 +948,8 @@ class ChangeMembers:
     learners: tuple[NodeId, ...] = ()
     removed: tuple[NodeId, ...] = ()
 
+    label = "change members"
+
 
 @message
 class Stop:
@@ -935,6 +964,8 @@ class Stop:
     """
 
     done: Callable[[], None]
+
+    label = "SIGTERM"
 
 
 # Presets ----------------------------------------------------------------------------------------

@@ -82,6 +82,8 @@ class Position(NamedTuple):
 class FindPrimary:
     """A client's health check. It is sent to all nodes; those that cannot tell have no handler for it."""
 
+    label = "find primary"
+
 
 @message
 class PrimaryIs:
@@ -98,6 +100,11 @@ class PrimaryIs:
     node: NodeId | None
     term: int = 0
     is_lasting: bool = False
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "no primary known" if self.node is None else f"primary is {self.node}"
 
 
 class Commits:

@@ -36,6 +36,8 @@ class Alive:
 
     term: int
 
+    label = "heartbeat"
+
 
 class Member:
     """Base class for one incarnation of a member of a group that elects a leader among its members.

@@ -70,12 +70,16 @@ class Election:
 
     round: int
 
+    label = "election"
+
 
 @message
 class Answer:
     """A higher-ranked member's reply that it is alive and takes over the election."""
 
     round: int
+
+    label = "alive, taking over"
 
 
 @message
@@ -84,6 +88,8 @@ class Coordinator:
 
     term: int
 
+    label = "new coordinator"
+
 
 @message
 class Remembered:
@@ -91,12 +97,16 @@ class Remembered:
 
     term: int
 
+    label = "term saved"
+
 
 @message
 class Outdated:
     """Informs a stale coordinator of a later term."""
 
     term: int
+
+    label = "term outdated"
 
 
 class Bully(Member):

@@ -81,6 +81,11 @@ class Probe:
     hops: int
     serial: int
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return f"candidate {self.identity}"
+
 
 @message
 class Elected:
@@ -90,12 +95,16 @@ class Elected:
     hops: int
     serial: int
 
+    label = "elected"
+
 
 @message
 class Received:
     """The acknowledgement of a hop."""
 
     serial: int
+
+    label = "acknowledge hop"
 
 
 class RingMember(Member):

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from protocols.api import message
+from protocols.api import label_of, message
 
 LeaseId = int
 NO_LEASE: LeaseId = 0
@@ -57,6 +57,11 @@ class Put:
     value: Any
     lease: LeaseId = NO_LEASE
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return f"put {self.key}"
+
 
 @message
 class Get:
@@ -73,6 +78,11 @@ class Get:
     max_create_revision: int = 0
     revision: int = 0
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return f"get {self.key}"
+
 
 @message
 class Delete:
@@ -80,6 +90,11 @@ class Delete:
 
     key: str
     prefix: bool = False
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return f"delete {self.key}"
 
 
 @message
@@ -90,6 +105,13 @@ class Txn:
     success: tuple[Put | Get | Delete | Txn, ...]
     failure: tuple[Put | Get | Delete | Txn, ...] = ()
 
+    @property
+    def label(self) -> str:
+        """The first operation that runs if the comparisons hold."""
+        if not self.success:
+            return "txn"
+        return f"txn: {self.success[0].label}"
+
 
 @message
 class LeaseGrant:
@@ -98,12 +120,16 @@ class LeaseGrant:
     lease: LeaseId
     ttl_ns: int
 
+    label = "grant lease"
+
 
 @message
 class LeaseRevoke:
     """Revoke a lease and delete its keys."""
 
     lease: LeaseId
+
+    label = "revoke lease"
 
 
 @message
@@ -112,12 +138,16 @@ class LeaseCheckpoint:
 
     remaining: tuple[tuple[LeaseId, int], ...]
 
+    label = "checkpoint leases"
+
 
 @message
 class Compact:
     """Discard the versions that were overwritten or deleted up to a revision."""
 
     revision: int
+
+    label = "compact"
 
 
 def only_reads(operation: Any) -> bool:
@@ -137,12 +167,19 @@ class GetResponse:
     revision: int
     kvs: tuple[KeyValue, ...]
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "key found" if self.kvs else "no such key"
+
 
 @message
 class PutResponse:
     """The revision that the put created."""
 
     revision: int
+
+    label = "key written"
 
 
 @message
@@ -151,6 +188,11 @@ class DeleteResponse:
 
     revision: int
     deleted: int
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "key deleted" if self.deleted else "no such key"
 
 
 @message
@@ -161,6 +203,11 @@ class TxnResponse:
     succeeded: bool
     responses: tuple[GetResponse | PutResponse | DeleteResponse | TxnResponse, ...]
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "txn succeeded" if self.succeeded else "txn comparison failed"
+
 
 @message
 class LeaseGrantResponse:
@@ -169,12 +216,16 @@ class LeaseGrantResponse:
     lease: LeaseId
     ttl_ns: int
 
+    label = "lease granted"
+
 
 @message
 class Done:
     """A successful request without a result, and the store's current revision."""
 
     revision: int
+
+    label = "ok"
 
 
 @message
@@ -183,6 +234,11 @@ class Failed:
 
     code: Literal["lease_not_found", "lease_exists", "compacted", "future_revision"]
     compact_revision: int = 0
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return self.code.replace("_", " ")
 
 
 Response = GetResponse | PutResponse | DeleteResponse | TxnResponse | LeaseGrantResponse | Done | Failed
@@ -199,6 +255,11 @@ class Unary:
     operation: Any
     serializable: bool
 
+    @property
+    def label(self) -> str:
+        """The label of the operation."""
+        return label_of(self.operation)
+
 
 @message
 class UnaryReply:
@@ -208,6 +269,11 @@ class UnaryReply:
     outcome: Literal["ok", "timeout"]
     response: Any
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return label_of(self.response) if self.outcome == "ok" else "request timed out"
+
 
 @message
 class KeepAlive:
@@ -215,6 +281,8 @@ class KeepAlive:
 
     lease: LeaseId
     number: int
+
+    label = "renew lease"
 
 
 @message
@@ -225,10 +293,17 @@ class KeepAliveReply:
     number: int
     ttl_ns: int
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "lease renewed" if self.ttl_ns else "lease not found"
+
 
 @message
 class KeepAliveBroken:
     """The member closes the LeaseKeepAlive stream, because it has no leader or the leader does not reply."""
+
+    label = "keep-alive stream closed"
 
 
 @message
@@ -240,12 +315,19 @@ class WatchCreate:
     prefix: bool
     start_revision: int
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return f"watch {self.key}"
+
 
 @message
 class WatchCancel:
     """End a watch."""
 
     watch: int
+
+    label = "cancel watch"
 
 
 @message
@@ -260,15 +342,29 @@ class WatchResponse:
     revision: int
     compact_revision: int = 0
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        if self.compact_revision:
+            return "watch compacted"
+        if not self.events:
+            return "watch progress"
+        event = self.events[0]
+        return f"watch fired: {event.kind} {event.kv.key}"
+
 
 @message
 class Ping:
     """Ask whether the peer is alive (gRPC keepalive)."""
 
+    label = "ping"
+
 
 @message
 class Pong:
     """The answer to a `Ping`."""
+
+    label = "pong"
 
 
 # Between members ---------------------------------------------------------------------------------
@@ -281,6 +377,8 @@ class Renew:
     ticket: int
     lease: LeaseId
 
+    label = "forward lease renewal"
+
 
 @message
 class RenewReply:
@@ -288,3 +386,10 @@ class RenewReply:
 
     ticket: int
     ttl_ns: int
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        if self.ttl_ns < 0:
+            return "not the leader"
+        return "lease renewed" if self.ttl_ns else "lease not found"

@@ -28,10 +28,14 @@ REDIAL = 100 * MS
 class StreamRequest:
     """Asks a peer to write its messages to this connection (GET /raft/stream)."""
 
+    label = "open stream"
+
 
 @message
 class LinkHeartbeat:
     """Keeps an idle stream from timing out."""
+
+    label = "link heartbeat"
 
 
 class _StreamHost:

@@ -179,6 +179,12 @@ class Write:
     operation: str
     session: Session
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        subject = "session" if self.operation in ("create", "destroy") else "lock"
+        return f"{self.operation} {subject}"
+
 
 @message
 class Renew:
@@ -186,6 +192,8 @@ class Renew:
 
     request: RequestId
     session: Session
+
+    label = "renew session"
 
 
 @message
@@ -197,6 +205,11 @@ class Get:
     wait: int
     consistent: bool
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "read lock" if self.index is None else "watch lock"
+
 
 @message
 class Done:
@@ -205,6 +218,11 @@ class Done:
     request: RequestId
     ok: bool
     index: int = 0
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "ok" if self.ok else "refused"
 
 
 @message
@@ -215,6 +233,11 @@ class Key:
     holder: Session | None
     index: int
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "lock is free" if self.holder is None else "lock is held"
+
 
 @message
 class IndirectProbe:
@@ -222,12 +245,22 @@ class IndirectProbe:
 
     node: NodeId
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return f"probe {self.node}"
+
 
 @message
 class Alive:
     """Reports that the agent of a node has answered an indirect probe."""
 
     node: NodeId
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return f"{self.node} is alive"
 
 
 # The servers --------------------------------------------------------------------------------------

@@ -28,10 +28,17 @@ class Failed:
     request: RequestId
     reason: str
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return f"error: {self.reason}"
+
 
 @message
 class KeepAlive:
     """A ping of the connection. The side that accepted the connection sends it back."""
+
+    label = "keep-alive"
 
 
 class Alarms:

@@ -256,6 +256,8 @@ class Claim:
     ttl: int
     now: int | None
 
+    label = "claim lease"
+
     def run(self, row: Row, now: int) -> Row | None:
         """Return the claimed row, or None if another client holds it."""
         if row.owner == self.owner or row.is_free(now):
@@ -273,6 +275,8 @@ class Extend:
     ttl: int
     now: int | None
 
+    label = "renew lease"
+
     def run(self, row: Row, now: int) -> Row | None:
         """Return the extended row, or None if it is no longer held in this term."""
         if (row.owner, row.term) == (self.owner, self.term) and row.expires_at > now:
@@ -286,6 +290,8 @@ class Select:
 
     request: RequestId
     now: int | None
+
+    label = "read lease"
 
     def run(self, row: Row, now: int) -> Row | None:
         """Return None, because a SELECT does not change the row."""
@@ -302,6 +308,8 @@ class Overwrite:
     ttl: int
     now: int | None
 
+    label = "overwrite lease"
+
     def run(self, row: Row, now: int) -> Row:
         """Return the overwritten row."""
         return row.updated(self.owner, self.term, now + self.ttl)
@@ -314,6 +322,8 @@ class Surrender:
     request: RequestId
     owner: NodeId
     term: int
+
+    label = "release lease"
 
     def run(self, row: Row, now: int) -> Row | None:
         """Return the row without an owner, if it is held under that term."""
@@ -335,6 +345,11 @@ class RowReply:
     request: RequestId
     changed: bool
     row: Row | None
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "row matched" if self.changed else "no row matched"
 
 
 # Messages between the servers ------------------------------------------------------------------------
@@ -358,6 +373,8 @@ class Committed:
 
     serial: int
 
+    label = "commit durable"
+
 
 @message
 class Wal:
@@ -365,6 +382,8 @@ class Wal:
 
     timeline: int
     row: Row
+
+    label = "ship WAL"
 
 
 @message
@@ -374,6 +393,8 @@ class WalAck:
     timeline: int
     serial: int
 
+    label = "WAL flushed"
+
 
 @message
 class KeepAlive:
@@ -382,6 +403,8 @@ class KeepAlive:
     timeline: int
     serial: int
     complete: bool
+
+    label = "keep-alive"
 
 
 # The database -------------------------------------------------------------------------------------

@@ -298,6 +298,8 @@ class GetLease:
 
     request: RequestId
 
+    label = "get Lease"
+
 
 @message
 class GetReply:
@@ -306,6 +308,13 @@ class GetReply:
     request: RequestId
     lease: StoredLease | None
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        if self.lease is None:
+            return "Lease not found"
+        return "Lease is held" if self.lease.record.holder_identity else "Lease is free"
+
 
 @message
 class CreateLease:
@@ -313,6 +322,8 @@ class CreateLease:
 
     request: RequestId
     record: LeaderElectionRecord
+
+    label = "create Lease"
 
 
 @message
@@ -323,6 +334,13 @@ class UpdateLease:
     record: LeaderElectionRecord
     resource_version: int | None
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        if not self.record.holder_identity:
+            return "release Lease"
+        return "acquire Lease" if self.record.acquire_time == self.record.renew_time else "renew Lease"
+
 
 @message
 class WriteReply:
@@ -331,12 +349,19 @@ class WriteReply:
     request: RequestId
     lease: StoredLease | None
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "conflict" if self.lease is None else "Lease written"
+
 
 @message
 class Ping:
     """An HTTP/2 health check, which the server echoes."""
 
     request: RequestId
+
+    label = "ping"
 
 
 # The API server -----------------------------------------------------------------------------------

@@ -197,6 +197,8 @@ class Acquire:
     ttl: int
     notify: bool
 
+    label = "acquire lock"
+
 
 @message
 class AcquireReply:
@@ -207,6 +209,11 @@ class AcquireReply:
     holder: NodeId | None
     token: int
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "lock granted" if self.granted else "lock refused"
+
 
 @message
 class Watch:
@@ -215,12 +222,16 @@ class Watch:
     request: RequestId
     owner: NodeId
 
+    label = "watch lock"
+
 
 @message
 class Available:
     """Notifies the longest waiter that the lock is free."""
 
     request: RequestId
+
+    label = "lock is free"
 
 
 @message
@@ -230,6 +241,8 @@ class Renew:
     request: RequestId
     token: int
 
+    label = "renew lease"
+
 
 @message
 class RenewReply:
@@ -237,6 +250,11 @@ class RenewReply:
 
     request: RequestId
     renewed: bool
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "lease renewed" if self.renewed else "lease has ended"
 
 
 @message
@@ -246,12 +264,16 @@ class Release:
     request: RequestId
     token: int
 
+    label = "release lock"
+
 
 @message
 class Released:
     """Confirms that the lock is no longer held with the request's token."""
 
     request: RequestId
+
+    label = "lock released"
 
 
 Command = Acquire | Renew | Release

@@ -250,6 +250,8 @@ class SetIfAbsent:
     value: int
     ttl: int
 
+    label = "SET lock NX"
+
 
 @message
 class ExtendIfEqual:
@@ -259,6 +261,8 @@ class ExtendIfEqual:
     value: int
     ttl: int
 
+    label = "extend lock"
+
 
 @message
 class DeleteIfEqual:
@@ -266,6 +270,8 @@ class DeleteIfEqual:
 
     request: RequestId
     value: int
+
+    label = "release lock"
 
 
 @message
@@ -275,10 +281,17 @@ class Done:
     request: RequestId
     ok: bool
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "ok" if self.ok else "refused"
+
 
 @message
 class Flushed:
     """Sent by a node to itself on shutdown, to learn when its key is durable."""
+
+    label = "key saved"
 
 
 @record

@@ -155,6 +155,8 @@ class TryLock:
     request: RequestId
     now: int
 
+    label = "try lock"
+
 
 @message
 class Unlock:
@@ -164,6 +166,8 @@ class Unlock:
     now: int
     locked_at: int
 
+    label = "unlock"
+
 
 @message
 class Updated:
@@ -172,6 +176,11 @@ class Updated:
     request: RequestId
     ok: bool
     row: Row
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "row updated" if self.ok else "no row updated"
 
 
 class LockTable:

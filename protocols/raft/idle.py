@@ -20,6 +20,7 @@ class Connected:
     """The sender has connected to the receiver."""
 
     size_bytes: ClassVar[int] = 64
+    label = "connected"
 
 
 class IdleConnections:

@@ -12,6 +12,8 @@ from protocols.replication import Position
 class Ping:
     """PING."""
 
+    label = "PING"
+
 
 @message
 class Pong:
@@ -19,10 +21,17 @@ class Pong:
 
     loading: bool = False
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "LOADING" if self.loading else "PONG"
+
 
 @message
 class Info:
     """INFO."""
+
+    label = "INFO"
 
 
 @message
@@ -36,10 +45,17 @@ class InfoReply:
     priority: int = 100
     offset: int = 0
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "role: master" if self.master is None else f"role: replica of {self.master}"
+
 
 @message
 class Subscribe:
     """SUBSCRIBE __sentinel__:hello."""
+
+    label = "SUBSCRIBE"
 
 
 @message
@@ -51,6 +67,11 @@ class Hello:
     master: NodeId
     config_epoch: int
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return f"hello: master is {self.master}"
+
 
 @message
 class IsMasterDown:
@@ -60,6 +81,11 @@ class IsMasterDown:
     epoch: int
     wants_vote: bool
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "request vote" if self.wants_vote else f"is {self.master} down?"
+
 
 @message
 class MasterDownReply:
@@ -68,6 +94,13 @@ class MasterDownReply:
     is_down: bool
     leader: NodeId | None
     leader_epoch: int
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        if self.leader is not None:
+            return f"vote for {self.leader}"
+        return "master is down" if self.is_down else "master is up"
 
 
 @message
@@ -80,6 +113,11 @@ class ReplicaOf:
     master: NodeId | None
     epoch: int
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return f"REPLICAOF {self.master or 'NO ONE'}"
+
 
 # Between a replica and its master ---------------------------------------------------------------
 
@@ -89,6 +127,8 @@ class Psync:
     """PSYNC, with the replica's position, or None if it has no replication ID to continue from."""
 
     position: Position | None
+
+    label = "PSYNC"
 
 
 @message
@@ -102,6 +142,11 @@ class Synchronised:
     is_full: bool
     term: int
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "FULLRESYNC" if self.is_full else "CONTINUE"
+
 
 @message
 class Changes:
@@ -110,9 +155,13 @@ class Changes:
     position: Position
     wants_ack: bool = False
 
+    label = "replication stream"
+
 
 @message
 class ReplicaAck:
     """REPLCONF ACK."""
 
     offset: int
+
+    label = "REPLCONF ACK"

@@ -63,6 +63,8 @@ class RedisStorage:
 class Flushed:
     """Sent by a server to itself when it shuts down. It arrives once the data file is durable."""
 
+    label = "data saved"
+
 
 @dataclass(slots=True)
 class Replica:

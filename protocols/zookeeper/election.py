@@ -33,6 +33,11 @@ class Notification:
     vote: Vote
     round: int  # the sender's own (logicalclock)
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return f"vote for server {self.vote.leader}"
+
 
 def beats(new: Vote, old: Vote) -> bool:
     """Return whether `new` is the better vote (totalOrderPredicate)."""

@@ -46,12 +46,16 @@ class FollowerInfo:
 
     accepted_epoch: int
 
+    label = "join leader"
+
 
 @message
 class LeaderInfo:
     """The leader proposes its epoch."""
 
     epoch: int
+
+    label = "propose epoch"
 
 
 @message
@@ -61,6 +65,8 @@ class AckEpoch:
     current_epoch: int  # -1 if it had already accepted the epoch, so that it is not counted twice
     last_zxid: int
 
+    label = "accept epoch"
+
 
 @message
 class Diff:
@@ -68,12 +74,16 @@ class Diff:
 
     entries: tuple[Entry, ...]
 
+    label = "send missing transactions"
+
 
 @message
 class Trunc:
     """The follower must remove all transactions after this one."""
 
     zxid: int
+
+    label = "truncate log"
 
 
 @message
@@ -85,6 +95,7 @@ class Snap:
     state: Any
 
     size_bytes = 10_000
+    label = "send snapshot"
 
 
 @message
@@ -93,12 +104,16 @@ class NewLeader:
 
     zxid: int
 
+    label = "new leader"
+
 
 @message
 class UpToDate:
     """A quorum has acknowledged the epoch: the log is committed up to `index`, and clients may be served."""
 
     index: int
+
+    label = "up to date"
 
 
 @message
@@ -107,12 +122,16 @@ class Proposal:
 
     entry: Entry
 
+    label = "propose transaction"
+
 
 @message
 class Ack:
     """Everything up to this zxid is on the sender's disk."""
 
     zxid: int
+
+    label = "acknowledge"
 
 
 @message
@@ -122,6 +141,8 @@ class OwnAck:
     epoch: int
     zxid: int
 
+    label = "transaction logged"
+
 
 @message
 class Commit:
@@ -129,12 +150,16 @@ class Commit:
 
     zxid: int
 
+    label = "commit"
+
 
 @message
 class QuorumPing:
     """The leader's heartbeat. A follower replies with the sessions that were active since the last ping."""
 
     sessions: tuple[tuple[int, int], ...] = ()  # session, timeout
+
+    label = "ping"
 
 
 @message
@@ -145,6 +170,11 @@ class Forward:
     xid: int
     operation: tuple[Any, ...]
 
+    @property
+    def label(self) -> str:
+        """The operation that is forwarded."""
+        return f"forward {_operation_label(self.operation)}"
+
 
 @message
 class Synced:
@@ -152,6 +182,8 @@ class Synced:
 
     session: int
     xid: int
+
+    label = "synced"
 
 
 @message
@@ -161,6 +193,8 @@ class Revalidate:
     session: int
     timeout: int
 
+    label = "revalidate session"
+
 
 @message
 class Revalidated:
@@ -168,6 +202,11 @@ class Revalidated:
 
     session: int
     valid: bool
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "session valid" if self.valid else "session expired"
 
 
 # Between a client and its server ----------------------------------------------------------------
@@ -182,6 +221,11 @@ class Connect:
     timeout: int
     last_zxid: int
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "resume session" if self.session else "open session"
+
 
 @message
 class Connected:
@@ -191,6 +235,11 @@ class Connected:
     password: int
     timeout: int
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "session established" if self.session else "session expired"
+
 
 @message
 class Call:
@@ -198,6 +247,11 @@ class Call:
 
     xid: int
     operation: tuple[Any, ...]
+
+    @property
+    def label(self) -> str:
+        """The operation and its path."""
+        return _operation_label(self.operation)
 
 
 @message
@@ -209,6 +263,11 @@ class Answer:
     error: str  # "": none
     value: Any
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return self.error or "ok"
+
 
 @message
 class WatchedEvent:
@@ -217,6 +276,11 @@ class WatchedEvent:
     kind: str
     path: str
     zxid: int
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return f"watch fired: {self.path} {self.kind}"
 
 
 @message
@@ -227,6 +291,8 @@ class SetWatches:
     data: tuple[str, ...]
     exist: tuple[str, ...]
     child: tuple[str, ...]
+
+    label = "restore watches"
 
 
 READS = ("exists", "get_data", "get_children")
@@ -250,7 +316,20 @@ def watch_left_by(read: str, value: Any) -> str:
 class ClientPing:
     """A client's heartbeat."""
 
+    label = "ping"
+
 
 @message
 class ClientPong:
     """The server's reply to a `ClientPing`."""
+
+    label = "pong"
+
+
+def _operation_label(operation: tuple[Any, ...]) -> str:
+    """Return the name of an operation, followed by its path if it has one."""
+    name, *arguments = operation
+    words = str(name).replace("_", " ")
+    if arguments and isinstance(arguments[0], str):
+        return f"{words} {arguments[0]}"
+    return words

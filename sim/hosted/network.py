@@ -67,8 +67,9 @@ class Data:
     line: str = ""
     text: str = ""
 
-    def describe(self) -> str:
-        """Return the request or the reply in the language of the program, for traces."""
+    @property
+    def label(self) -> str:
+        """The request or the reply in the language of the program, for traces."""
         return self.text or describe(self.data)
 
 
@@ -80,8 +81,9 @@ class Datagram:
     reply_port: int
     data: bytes
 
-    def describe(self) -> str:
-        """Return the content, for traces."""
+    @property
+    def label(self) -> str:
+        """The content, for traces."""
         return describe(self.data) if self.data else "0 bytes"
 
 

@@ -112,12 +112,16 @@ OWNER_POLL_NS = 100_000_000
 class OwnerQuery:
     """Asks a resource for the last leader that it admitted."""
 
+    label = "get owner"
+
 
 @message
 class OwnerReply:
     """The reply to an `OwnerQuery`."""
 
     admitted: Admitted
+
+    label = "current owner"
 
 
 class Claim:

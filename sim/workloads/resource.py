@@ -37,6 +37,8 @@ class StoreWrite:
     action: Action = ()
     claim: int | None = None
 
+    label = "write"
+
 
 @message
 class StoreRead:
@@ -46,6 +48,8 @@ class StoreRead:
     number: int
     question: Action = ()
     claim: int | None = None
+
+    label = "read"
 
 
 @record
@@ -66,6 +70,8 @@ class Durable:
     result: Any
     standing: Standing | None = None
 
+    label = "write durable"
+
 
 @message
 class StoreReply:
@@ -75,6 +81,11 @@ class StoreReply:
     accepted: bool
     result: Any = None
     standing: Standing | None = None
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "accepted" if self.accepted else "rejected"
 
 
 class ResourceImage:

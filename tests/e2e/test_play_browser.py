@@ -188,7 +188,7 @@ def test_a_message_leads_to_its_cause(browser: Any, server: Server) -> None:
     text = opened.page.locator(".details")
 
     assert "timer “election”" in text.inner_text()
-    assert "“vote for me?”" in text.inner_text()
+    assert "“request vote”" in text.inner_text()
     assert set(opened.page.locator(".term").all_text_contents()) == {"term 1", "term 2"}
     assert opened.page.locator(".expired").count() >= 1
     assert opened.complaints == []
@@ -246,7 +246,7 @@ def test_a_screen_reader_gets_all_information(browser: Any, server: Server) -> N
         "cell: split brain from 12.2 s to 30.0 s",
         "slider: n5 partitioned from 12.0 s for 18.0 s",
         "button: Add n3 to the partition",
-        "button: n2 to n3: vote for me?",
+        "button: n2 to n3: request vote",
         "button: Seed ",
     ):
         assert any(each.startswith(part) for each in text), part

@@ -58,7 +58,7 @@ def test_keyboard_is_enough(browser: Any, file: Path) -> None:
     opened = Report(browser, file.as_uri())
     section = opened.page.locator("#r0")
     section.get_by_role("button", name="was elected").first.press("Enter")
-    section.get_by_role("button", name="vote for me?").first.press("Enter")
+    section.get_by_role("button", name="request vote").first.press("Enter")
 
     assert "RequestVote" in section.locator(".details").inner_text()
     section.get_by_role("button", name="Close").press("Enter")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict, deque
 from collections.abc import Container, Mapping, Sequence
 from operator import attrgetter
@@ -11,21 +10,8 @@ from typing import Any
 from sim.trace.records import Message, Record, Saved, Synced, TimerFired
 
 MAX_MESSAGES = 1500
-LABELS = {
-    # Labels by message class. Other classes are labelled with their name.
-    "PreVote": "would you?",
-    "RequestVote": "vote for me?",
-    "AppendEntries": "I lead",
-    "Heartbeat": "I lead",
-    "Acquire": "may I lead?",
-    "Renew": "may I go on?",
-    "GetLease": "who leads?",
-    "CreateLease": "I lead",
-    "UpdateLease": "I lead",
-    "StoreWrite": "write",
-}
-ANSWERS = ("vote_granted", "granted", "renewed", "accepted", "success")
-"""The fields of replies that mean yes or no. A Kubernetes WriteReply means no if it has no Lease."""
+MAX_LABEL = 40
+"""The length to which a label is cut. That of a hosted program can be a whole SQL statement."""
 HIDDEN = frozenset({"Acknowledged"})
 """TCP's own messages, which are not shown."""
 
@@ -42,7 +28,7 @@ def messages(details: Sequence[Record], among: Container[str]) -> list[list[Any]
     causes = _causes(details, sent)
     return [
         [
-            record.source, record.target, record.type, words(record.type, record.fields), record.outcome,
+            record.source, record.target, record.type, record.label[:MAX_LABEL], record.outcome,
             record.sent_at_ns // 1000, record.at_ns // 1000, shortened(record.fields),
             causes.get((record.source, record.sent_at_ns)),
         ]
@@ -72,21 +58,6 @@ def _causes(details: Sequence[Record], sent: Sequence[Message]) -> dict[tuple[st
             if saves and (record.node, saves[-1]) in causes:
                 causes.setdefault((record.node, record.at_ns), causes[record.node, saves[-1]])
     return causes
-
-
-def words(kind: str, fields: Mapping[str, Any]) -> str:
-    """Return a short label for a message.
-
-    >>> words("RequestVote", {}), words("RenewReply", {"renewed": False}), words("LeaderInfo", {"term": 1})
-    ('vote for me?', 'no', 'leader info')
-    """
-    if "text" in fields:
-        return str(fields["text"])[:40]
-    answer_fields = ("lease",) if kind == "WriteReply" else ANSWERS
-    answers = [fields[name] for name in answer_fields if name in fields]
-    if answers:
-        return "yes" if answers[0] else "no"
-    return LABELS.get(kind) or re.sub("(?<=[a-z])(?=[A-Z])", " ", kind).lower()
 
 
 def shortened(fields: Mapping[str, Any]) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from heapq import heappush
 from typing import TYPE_CHECKING, Any, Protocol
 
-from protocols.api import Handler, Process
+from protocols.api import Handler, Process, label_of
 from sim.engine.network.latency import LOST, Block, LatencyDraws
 from sim.engine.network.spec import LinkSpec
 from sim.engine.recorder import Trace, code_of, codec_of, plain_fields
@@ -183,9 +183,8 @@ def _full(
 
     def keep(message: Any, sent_at: int, outcome: str) -> None:
         shown = content(message)
-        name = type(shown).__name__
-        fields = plain_fields(shown) | ({"text": shown.describe()} if hasattr(shown, "describe") else {})
-        trace.detail(Message(kernel._now, sent_at, source, target.name, name, outcome, fields))
+        name, fields, label = type(shown).__name__, plain_fields(shown), label_of(shown)
+        trace.detail(Message(kernel._now, sent_at, source, target.name, name, outcome, fields, label))
 
     def deliver(parcel: tuple[Any, int]) -> None:
         message, sent_at = parcel

@@ -74,6 +74,8 @@ class Database:
 class Inspect:
     """A session from another machine. One round trip stands for all of its statements."""
 
+    label = "query status"
+
 
 @message
 class Snapshot:
@@ -81,6 +83,11 @@ class Snapshot:
 
     database: Database
     is_standby: bool
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "status: standby" if self.is_standby else "status: primary"
 
 
 @message

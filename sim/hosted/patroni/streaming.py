@@ -53,6 +53,8 @@ class StartReplication:
     slot: str
     position: Position
 
+    label = "START_REPLICATION"
+
 
 @message
 class Wal:
@@ -65,6 +67,8 @@ class Wal:
     position: Position
     waits: bool = False
 
+    label = "stream WAL"
+
 
 @message
 class StandbyStatus:
@@ -73,6 +77,8 @@ class StandbyStatus:
     flushed: int
     replayed: int
     wants_reply: bool
+
+    label = "standby status"
 
 
 class Delay:

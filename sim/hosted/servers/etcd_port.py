@@ -300,6 +300,8 @@ class TimeToLive:
     ticket: int
     lease: int
 
+    label = "get lease TTL"
+
 
 @message
 class TimeToLiveReply:
@@ -309,6 +311,8 @@ class TimeToLiveReply:
     left_s: int
     granted_s: int
     keys: tuple[str, ...]
+
+    label = "lease TTL"
 
 
 class Gateway(EtcdService):

@@ -68,7 +68,7 @@ def test_full_trace_gives_the_messages_before_a_violation() -> None:
     """A violation far from any election gets its own excerpt, which is open. A repetition gets none."""
     example = split_brain()
     example.records[-1:-1] = [Violated(at * SECOND, "log_matching", ("n3",), "", "") for at in (9, 10)]
-    example.details.append(Message(9 * SECOND, 8_990 * MS, "n2", "n3", "Culprit", "delivered", {}))
+    example.details.append(Message(9 * SECOND, 8_990 * MS, "n2", "n3", "Culprit", "delivered", {}, "culprit"))
     (data,) = viewer_data(report([example]))
     lane, at_us, *_, title, _ = data["excerpts"][data["initial"]]
 
@@ -100,7 +100,7 @@ def test_report_opens_on_the_story() -> None:
         page.index(f">{found.summary.headline}</h1>") < page.index("<leader-lanes>") < page.index("<table>")
     )
     assert index == 1
-    assert {"vote for me?", "yes", "I lead"} <= {message[3] for message in messages}
+    assert {"request vote", "vote granted", "append entries"} <= {message[3] for message in messages}
     assert len(page) <= 150_000
 
 

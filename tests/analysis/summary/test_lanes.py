@@ -6,7 +6,7 @@ import re
 
 from analysis.examples import split_brain, three_elections
 from analysis.summary.lanes import drawing, parts, strikes
-from analysis.summary.lanes.messages import HIDDEN, LABELS, messages
+from analysis.summary.lanes.messages import HIDDEN, messages
 from protocols.api import MS
 from sim.trace.records import Message, Saved, Synced, TimerFired
 from tests.support.paths import ROOT
@@ -57,9 +57,11 @@ def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:
 
 def test_a_message_has_the_cause_that_its_sender_had() -> None:
     """A timer makes n1 ask; n2 saves its vote, and answers when that is durable."""
-    ask = Message(3 * MS, 1 * MS, "n1", "n2", "RequestVote", "delivered", {"term": 1})
-    answer = Message(9 * MS, 7 * MS, "n2", "n1", "RequestVoteReply", "delivered", {"vote_granted": True})
-    request = Message(9 * MS, 9 * MS, "n1", "client", "Reply", "cut", {})
+    ask = Message(3 * MS, 1 * MS, "n1", "n2", "RequestVote", "delivered", {"term": 1}, "request vote")
+    answer = Message(
+        9 * MS, 7 * MS, "n2", "n1", "RequestVoteReply", "delivered", {"vote_granted": True}, "yes"
+    )
+    request = Message(9 * MS, 9 * MS, "n1", "client", "Reply", "cut", {}, "ok")
     details = [
         TimerFired(1 * MS, "n1", "election"), ask, Saved(3 * MS, "n2", "hard_state", {}),
         Synced(7 * MS, "n2", 1), answer, request,
@@ -67,16 +69,15 @@ def test_a_message_has_the_cause_that_its_sender_had() -> None:
     found = messages(details, {"n1", "n2"})
 
     assert [(each[0], each[3], each[8]) for each in found] == [
-        ("n1", "vote for me?", "election"),
+        ("n1", "request vote", "election"),
         ("n2", "yes", 0),
     ]
 
 
-def test_words_are_of_messages_that_there_are() -> None:
+def test_the_hidden_messages_exist() -> None:
     """Who renames a message finds it here."""
     root = ROOT
     texts = (file.read_text("utf-8") for part in ("protocols", "sim") for file in (root / part).rglob("*.py"))
     classes = {name for text in texts for name in re.findall(r"^class (\w+)", text, re.MULTILINE)}
 
-    assert {*LABELS, *HIDDEN} - classes == set()
-    assert all(re.fullmatch("[a-zA-Z ]+[?]?", words) for words in LABELS.values())
+    assert HIDDEN - classes == set()

@@ -77,8 +77,8 @@ def busy() -> Result:
         Operation(SECOND, 3 * SECOND, "k", 1, ("put", "x", 1), "ok", 1, 1, "a", 1),
     ]
     messages = [
-        Message(5 * SECOND, 4 * SECOND, "a", "b", "RequestVote", "delivered", {"term": 1}),
-        Message(6 * SECOND, 6 * SECOND, "a", "c", "RequestVote", "lost", {"term": 1}),
+        Message(5 * SECOND, 4 * SECOND, "a", "b", "RequestVote", "delivered", {"term": 1}, "request vote"),
+        Message(6 * SECOND, 6 * SECOND, "a", "c", "RequestVote", "lost", {"term": 1}, "request vote"),
     ]
     return run(recorded(*events, end=30 * SECOND), [*operations, *messages])
 

@@ -49,7 +49,7 @@ def test_disks_on_the_path_are_split_off() -> None:
         Saved(17 * S, "b", "Vote", {}), Synced(18 * S, "b", 1),
         Saved(18 * S + S // 2, "c", "Vote", {}), Synced(19 * S, "c", 1),
         Saved(17 * S, "x", "Vote", {}), Synced(20 * S, "x", 1),
-        Message(20 * S, 19 * S, "c", "b", "Reply", "delivered", {}),
+        Message(20 * S, 19 * S, "c", "b", "Reply", "delivered", {}, "ok"),
         Saved(20 * S, "b", "Entry", {}), Saved(21 * S, "b", "Entry", {}), Synced(22 * S, "b", 2),
     ]  # fmt: skip
     row = failover(*ELECTED, details=details)

@@ -253,7 +253,7 @@ def test_a_message_record_knows_when_it_was_sent() -> None:
     world.at(5 * MS, lambda: world.send("n1", "n2", 9))
     world.run()
 
-    expected = Message(6 * MS, 5 * MS, "n1", "n2", "Ping", "delivered", {"number": 9})
+    expected = Message(6 * MS, 5 * MS, "n1", "n2", "Ping", "delivered", {"number": 9}, "ping")
     assert [expected] == world.cluster.trace.details
 
 
