@@ -11,20 +11,23 @@ from html import escape
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from analysis.measures.facts import Facts
 from analysis.result import Result
 from analysis.summary.summary import Summary
 from leadersim._arguments import Overrides, Source, checked
 from leadersim._cases.editing import Case
 from leadersim._cases.shrink import SIZES
 from leadersim._diagnosis.ablation import Ablation, Diagnosis, diagnose
-from leadersim._diagnosis.chain import Chain, causal_chain
+from leadersim._diagnosis.chain import causal_chain
 from leadersim._diagnosis.failure import FailureSignature, full_trace, signature_of, signature_of_exception
 from leadersim._diagnosis.injected import injected_faults
-from leadersim._diagnosis.narration import format_time
+from leadersim._diagnosis.step import Step
+from leadersim._diagnosis.subjects import subject_of
 from leadersim._loading import from_dict, load
 from leadersim._runner.single import run
 from leadersim._sweeps.pools import pool_for
 from leadersim._wording import WIDTH, wrapped
+from protocols.api import SECOND
 from sim.engine.run_limits import EVENTS_MAX, work_s
 from sim.errors import UserError
 from sim.files import write_text
@@ -102,7 +105,9 @@ def explain(
         with pool_for(None, jobs, TYPICAL_RUNS * run_s, uses=case) as pool:
             diagnosis = diagnose(case, signature, pool=pool)
         _check_determinism(diagnosis.minimal, signature)  # it may take other paths through the code
-        chain = causal_chain(diagnosis.minimal, signature)
+        traced = full_trace(diagnosis.minimal, signature)
+        subject = subject_of(Facts(traced), signature)
+        chain = causal_chain(traced, subject) if subject else []
     return Explanation(incident, _Text(diagnosis, case, chain), folder)
 
 
@@ -243,7 +248,7 @@ def _numbers(ablation: Ablation) -> str:
 class _Text:
     """The wording of a diagnosis."""
 
-    def __init__(self, diagnosis: Diagnosis, case: Case, chain: Chain) -> None:
+    def __init__(self, diagnosis: Diagnosis, case: Case, chain: list[Step]) -> None:
         self.diagnosis, self.case, self._chain = diagnosis, case, chain
         self.failure = diagnosis.signature.phrase
         self._faults = injected_faults(case)
@@ -305,24 +310,20 @@ class _Text:
         return wrapped(f"All assumptions of {protocol} held, so this is a bug in {protocol}.{more}{rule}")
 
     def _causal_chain(self) -> Iterator[str]:
-        links = self._chain.links
-        if links:
+        # The author of a protocol needs the messages in order to find a bug.
+        steps = [step for step in self._chain if self.diagnosis.signature.is_bug or not step.is_raw]
+        if steps:
             yield "What led to it in the shrunk test case, whose times may differ from yours"
-        for link in links:
-            yield _hanging(f"{format_time(link.at_ns):>9} {'*' if link.decisive else ' '} ", link.text)
-            if link.effects:
-                yield _hanging("-> ".rjust(15), link.effects)
-        if any(link.decisive for link in links):
-            yield "  * A replay without this message did not fail in the same way."
+        for step in steps:
+            yield _hanging(f"{step.at_ns / SECOND:>9.3f} s  ", step.text)
         shrunk = self.diagnosis.minimal["protocol"]
         sizes = [
             f"{key}: {shrunk[key]}"
             for key in SIZES
             if key in shrunk and shrunk[key] != self.case["protocol"].get(key)
         ]
-        if links and sizes:
+        if steps and sizes:
             yield f"  The shrunk test case has a smaller cluster ({', '.join(sizes)})."
-        yield from (wrapped(limit, "  ") for limit in self._chain.limits)
 
     def _frequency(self) -> str:
         return f"it happened in {self.diagnosis.failures} of {self.diagnosis.runs} runs"
@@ -446,7 +447,6 @@ class _Text:
                 for mitigation, runs in diagnosis.mitigations.items()
             ],
             "minimal": diagnosis.minimal,
-            "chain": [asdict(link) for link in self._chain.links],
-            "chain_limits": list(self._chain.limits),
+            "chain": [asdict(step) | {"text": step.text} for step in self._chain],
             "paragraph": self.paragraph(),
         }

@@ -1,299 +1,284 @@
-"""The wording of the steps in a causal chain, and the shapes by which repeated steps are recognised."""
+"""Tells how leaders lost and gained their role, in the operations of the system.
+
+Each step states what the trace shows. It gives a reason only if the protocol reported that reason.
+"""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Container, Hashable, Iterator, Mapping, Sequence
-from dataclasses import fields, is_dataclass
-from functools import partial
-from typing import Any
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from operator import attrgetter
 
-from analysis.formatting import format_duration
-from protocols import tcp
-from protocols.api import MS, NOTES, SECOND, Refused, Reply, Request
-from sim.engine.clock import WALL_EPOCH_NS
-from sim.engine.steps import Note, Sent, Step, Write
-from sim.errors import is_our_module
+from analysis.measures.facts import Facts
+from analysis.measures.leader_changes import LeaderChange
+from leadersim._diagnosis.step import Step, step
+from leadersim._diagnosis.traffic import Traffic, between
+from protocols.api import SECOND
+from protocols.etcd.messages import WatchResponse
+from protocols.lease.lock_server import Available
+from protocols.sentinel.messages import IsMasterDown, ReplicaOf
+from protocols.zookeeper.client import DISCONNECTED, EXPIRED
+from protocols.zookeeper.messages import WatchedEvent
 from sim.trace import records
+from sim.trace.records import Followed, Led, Message, Noted, Record, ServiceFollowed, ServiceLed
 
-MAX_VALUE, MAX_NAME = 110, 50
-"""The length in characters to which a message or record is shortened, and what a hosted program sends."""
-MAX_EFFECTS, MAX_VARIABLES = 5, 3
-_TIME = re.compile(r"(^|_)(ns|at|ttl|time|timeout|lease|length|duration|elapsed|until|now|deadline)$")
-THREADS = "threads"
-"""The timer that runs the threads of a hosted program, whose own timers cannot be told apart."""
-_DETAIL = ((9, 9), (2, 4), (1, 3), (-1, 3), (0, 3), (0, 1))
-"""The values of `outer` and `inner` for `_format`, from the most to the least detailed."""
-_SERIAL = ("request", "serial", "xid", "ticket", "password")
-"""Fields of the shipped protocols that only match a reply with its request."""
-_ENDINGS = {
-    "crash": "is killed",
-    "power off": "dies with its machine",
-    "stop": "stops",
-    "exit": "exits",
-    "watchdog": "is reset by its watchdog",
+_REASONS = {
+    "higher_term": "chain-higher-term",
+    "quorum_lost": "chain-quorum-lost",
+    "not enough followers": "chain-quorum-lost",
+    "deposed": "chain-deposed",
+    "expired": "chain-lease-ran-out",
+    "renewal failed": "chain-not-renewed",
+    "not renewed": "chain-not-renewed",
+    "keep-alive deadline": "chain-not-renewed",
+    "lease expired": "chain-learned-of-expiry",
+    "session ended": "chain-learned-of-expiry",
+    DISCONNECTED: "chain-disconnected",
+    "released": "chain-released",
+    "resigned": "chain-released",
 }
-_EVENTS: dict[type, str] = {
-    records.Led: "leads in term {0.term}",
-    records.ServiceLed: "leads the servers in term {0.term}",
-    records.Followed: "no longer leads ({0.reason})",
-    records.ServiceFollowed: "no longer leads the servers ({0.reason})",
-    records.Exited: "exits ({0.reason})",
-    records.ProcessRaised: "raises {0.exception}",
-    records.Logged: "{0.program} logs `{0.message}`",
-    records.AnomalyDetected: "detects {0.anomaly} ({0.detail})",
-}
-_NOTES = {
-    "campaigned": "campaigns in term {0}",
-    "vote_granted": "votes for {0} in term {1}",
-    "vote_refused": "refuses {0} its vote in term {1} ({2})",
-    "committed": "commits index {0}",
-    "truncated": "truncates its log from index {0}",
-    "restored": "restores a snapshot up to index {0}",
-    "session_renewed": "renews session {0} for {1}",
-    "session_inherited": "gives session {0} another {1}",
-    "session_expired": "finds session {0} expired",
-}
-SILENT_NOTES = ("appended", "acknowledged", "term_seen", "leader_known", "acquiring")
-"""Notes that are not shown, because the writes and messages of the same step say the same."""
+"""The sentences for the reasons that protocols give to `Host.follow`. Any other reason is quoted."""
+_NOTIFICATIONS = frozenset(kind.__name__ for kind in (WatchResponse, WatchedEvent, Available))
+"""The messages by which a server tells a waiting contender to try again."""
+_HOSTED_WRITE = "Data"
+"""The class of the bytes that a hosted program sends and receives, which carry no identifier of a request."""
+_SILENCING = ("crash", "pause", "partition")
+"""The categories of faults that can keep the messages of a leader from arriving."""
+_MAX_ROUND_TRIPS = 4
+"""For how many requests of a new leader the notification that started them is looked for."""
 
 
-def packet(sent: Sent) -> Any:
-    """Return a message, or the TCP `packet` in it if a machine keeps its programs' connections apart."""
-    inner = getattr(sent.message, "packet", None)
-    return inner if is_transport(inner) else sent.message
+class Narrator:
+    """Turns the events of one period of a run into steps."""
 
+    def __init__(self, facts: Facts, traffic: Traffic, from_ns: int, to_ns: int) -> None:
+        self._facts, self._start, self._traffic = facts, facts.start, traffic
+        self._from_ns, self._to_ns = from_ns, to_ns
+        self._has_service = self._start.contenders != self._start.servers
 
-def is_transport(message: Any) -> bool:
-    """Return whether a message belongs to TCP, or tells that its target is down."""
-    return type(message).__module__ == tcp.__name__ or type(message) is Refused
+    def steps(self) -> Iterator[Step]:
+        """Yield the steps of the period. Those of one instant are in the order of cause and effect."""
+        yield from self._expired_sessions()
+        yield from self._suspicions()
+        yield from self._failed_campaigns()
+        for change in self._facts.leader_changes:
+            if change.new is not None and self._from_ns <= change.new.since_ns <= self._to_ns:
+                yield from self._detection(change, change.new.since_ns)
+        for record in between(self._facts.run.records, self._from_ns, self._to_ns):
+            yield from self._event(record)
 
+    def _event(self, record: Record) -> Iterator[Step]:
+        at_ns = record.at_ns
+        match record:
+            case Led():
+                yield from self._takeover(record)
+                yield from self._unaware(record)
+            case ServiceLed():
+                yield step(at_ns, "chain-service-led", node=record.node, term=record.term)
+            case Followed() | ServiceFollowed() if record.reason != "crashed":  # the crash has its own step
+                yield self._step_down(record)
+            case records.Resumed() if self._was_replaced_unawares(record.node, at_ns):
+                yield step(at_ns, "chain-resumed-unaware", node=record.node)
+            case _:
+                yield from _report(record)
 
-def shape(value: Any, members: Container[str], depth: int = 5) -> Hashable:
-    """Return a value without what changes between two heartbeats: numbers, keys and clients' commands.
+    # How the old leader lost its role -----------------------------------------------------------
 
-    Classes, flags, words, the names of `members`, and whether something is absent or empty remain.
-    """
-    if value is None or isinstance(value, bool):
-        return value
-    if isinstance(value, str):
-        return value if value in members or value.replace("_", "").isalpha() else ""
-    if isinstance(value, tuple | list) and depth:
-        return frozenset(shape(item, members, depth - 1) for item in (*value[:1], *value[-1:]))
-    if isinstance(value, Request | Reply):
-        return getattr(value, "outcome", "request")
-    if hasattr(value, "describe") or isinstance(value, records.Logged):
-        return re.sub(r"\w*\d\w*", "", value.describe() if hasattr(value, "describe") else value.message)
-    if is_dataclass(value) and depth:
-        return type(value).__name__, *(
-            shape(getattr(value, each.name), members, depth - 1) for each in fields(value)
-        )
-    return type(value).__name__
-
-
-def format_value(value: Any) -> str:
-    """Format a message or record in at most `MAX_VALUE` characters. Outer details are left out first."""
-    if hasattr(value, "describe"):
-        return f"`{value.describe()}`"
-    texts = (_format(value, "", outer, inner) for outer, inner in _DETAIL)
-    text = next((text for text in texts if len(text) <= MAX_VALUE), None)
-    return text or _format(value, "", 0, 1)[: MAX_VALUE - 3] + "..."
-
-
-def _format(value: Any, name: str, outer: int, inner: int, is_ours: bool = False) -> str:
-    """Keep `outer` plain fields of an object that contains others, and `inner` of one that does not.
-
-    If `outer` is -1, only the objects that directly contain the innermost ones keep a field. `is_ours` says
-    that the value belongs to a shipped protocol, whose large numbers are identifiers if they are not times.
-    """
-    if isinstance(value, Request):
-        return f"Request({value.client} #{value.serial}: {_format(value.command, '', outer, inner)})"
-    if is_dataclass(value):
-        is_ours = is_our_module(type(value).__module__)
-        items = [(each.name, getattr(value, each.name)) for each in fields(value)]
-        items = [(key, item) for key, item in items if not (is_ours and key in _SERIAL)]
-        items = [(key, item) for key, item in items if item != "" and not callable(item)]
-        plain = [key for key, item in items if not _is_nested(item)]
-        words = [key for key, item in items if key in ("kind", "outcome", "error")]
-        height = _height(value)
-        kept = [*words, *plain[: inner if height == 1 else int(height == 2) if outer < 0 else outer]]
-        parts = [
-            f"{key}=" * (key in plain) + _format(item, key, outer, inner, is_ours)
-            for key, item in items
-            if key in kept or key not in plain
-        ]
-        return type(value).__name__ + (f"({', '.join(parts)})" if parts else "")
-    part = partial(_format, name=name, outer=outer, inner=inner, is_ours=is_ours)
-    if isinstance(value, tuple | list):
-        if _is_nested(value) and len(value) == 1:
-            return part(value[0])
-        if len(value) > (1 if _is_nested(value) and outer < 9 else 5):
-            return f"[{len(value) - 1} more, {part(value[-1])}]"
-        return f"[{', '.join(map(part, value))}]"
-    if type(value) is int and abs(value) >= MS:  # a time in nanoseconds, or an identifier
-        # A wall clock is shown as the time since the start of the run.
-        times_ns = [
-            ns for ns in (value, value - WALL_EPOCH_NS) if _TIME.search(name) and abs(ns) < 10**6 * SECOND
-        ]
-        number = hex(value) if is_ours and name != "term" else str(value)
-        return f"{times_ns[0] / SECOND:.6g}s" if times_ns else number
-    if isinstance(value, set | frozenset):
-        return f"{{{', '.join(sorted(map(part, value)))}}}"
-    return re.sub(" at 0x[0-9a-f]+", "", str(value))  # an address would differ from run to run
-
-
-def _height(value: Any) -> int:
-    """Return how many objects are nested in one another here, counting the last item of each sequence."""
-    if is_dataclass(value):
-        return 1 + max((_height(getattr(value, each.name)) for each in fields(value)), default=0)
-    return _height(value[-1]) if _is_nested(value) else 0
-
-
-def _parts(value: Any, depth: int = 5) -> Iterator[int]:
-    """Yield the identities of the objects that a message or record contains."""
-    items = [getattr(value, each.name) for each in fields(value)] if is_dataclass(value) else value
-    for item in items if depth and isinstance(items, tuple | list) else ():
-        if _is_nested(item):
-            yield id(item)
-            yield from _parts(item, depth - 1)
-
-
-def _name(message: Any) -> str:
-    """Return the class of a message, and that of the operation which it carries, if any."""
-    if hasattr(message, "describe"):
-        text = message.describe()
-        return f"`{text if len(text) <= MAX_NAME else text[: MAX_NAME - 3] + '...'}`"
-    inner = [getattr(message, each.name) for each in fields(message)] if is_dataclass(message) else []
-    return type(message).__name__ + "".join([f"({type(v).__name__})" for v in inner if is_dataclass(v)][:1])
-
-
-def _is_nested(value: Any) -> bool:
-    return is_dataclass(value) or (
-        isinstance(value, tuple | list) and bool(value) and is_dataclass(value[-1])
-    )
-
-
-def format_time(at_ns: int) -> str:
-    """Format a simulated time to the millisecond, which keeps the steps of one exchange apart."""
-    return f"{at_ns / SECOND:.3f} s"
-
-
-def describe_event(
-    event: Any,
-    faults: Mapping[tuple[int, tuple[str, ...]], records.FaultStarted],
-    names: Sequence[str],
-    groups: Sequence[Sequence[str]],
-) -> str:
-    """Return a fault, or what it does to a node, as a clause; "" if other lines tell it.
-
-    `faults` has the starts of faults by index and targets, and `names` the description of each entry of
-    `faults:`. `groups` has the nodes of each selector of this occurrence.
-    """
-    match event:
-        case records.Crashed():
-            return f"{event.node} {_ENDINGS.get(event.cause, 'crashes')}"
-        case records.Paused():
-            return f"{event.node} {'freezes with its machine' if event.frozen else 'is paused'}"
-        case records.Resumed():
-            return f"{event.node} resumes"
-        case records.StartRefused():
-            return f"{event.node} cannot start: {event.reason}"
-        case records.Started():
-            return f"{event.node} restarts" if event.incarnation else ""
-    has_ended = type(event) is records.FaultEnded
-    fault = faults[event.fault, event.targets] if has_ended else event
-    by_node = fault.category in ("crash", "pause")  # each affected node has an event of its own
-    if fault.missed or (by_node and (has_ended or not fault.planned)):
-        return ""
-    name = names[fault.fault] if fault.fault < len(names) else fault.noun
-    if not all(re.search(rf"\b{target}\b", name) for target in fault.targets):
-        sides = list(dict.fromkeys(", ".join(group) for group in groups if group))
-        separator = " to " if fault.action in ("cut", "degrade") else " | "
-        name += f" ({separator.join(sides) or ', '.join(fault.targets)})"
-    return name + (" ends" if has_ended else " begins" * (not fault.at_once))
-
-
-def describe_trigger(step: Step, received: Sequence[Sent]) -> str:
-    """Return what began a step of a process, as a clause."""
-    if received:
-        source = received[0].source
-        # A signal or an operator's command has the node as its source too, but no step sent it.
-        origin = f" from {source}" if source != step.node else " from itself" * bool(received[0].step)
-        return f"{step.node} receives {' and '.join(format_value(s.message) for s in received[:2])}{origin}"
-    if step.kind == "timer" and step.trigger != THREADS:
-        since = f" after {format_duration(step.at_ns - step.cause.at_ns)}" if step.cause else ""
-        return f"{step.node}'s timer '{step.trigger}' fires{since}"
-    if step.kind == "message":
-        is_open = isinstance(packet(step.trigger), tcp.Open | tcp.Opened)
-        return f"{step.node}'s connection with {step.trigger.source} {'opens' if is_open else 'ends'}"
-    return f"{step.node} runs"
-
-
-def describe_effects(
-    step: Step, received: Sequence[Sent], effects: Sequence[Any], lost: Container[Sent]
-) -> str:
-    """Return what a step did, in order. The messages in `lost` were overdue and had not arrived at the end.
-
-    The order shows whether a message waits for a write.
-    """
-    shown = {part for sent in received for part in _parts(sent.message)}
-    targets: dict[str, list[str]] = {}  # by clause; empty for a clause that sends nothing
-    for effect in effects:
-        if not isinstance(effect, Sent):
-            targets.setdefault(_describe_change(step, effect, shown), [])
-        else:
-            # The details of a message are in the line of the step that receives it.
-            target = "itself" if effect.target == step.node else effect.target
-            target += " (undelivered)" * (effect in lost)
-            targets.setdefault(f"sends {_name(effect.message)} to ", []).append(target)
-    clauses = [text + ", ".join(dict.fromkeys(nodes)) for text, nodes in targets.items() if text]
-    more = len(clauses) - MAX_EFFECTS
-    return "; ".join(clauses if more <= 1 else [*clauses[:MAX_EFFECTS], f"and {more} more"])
-
-
-def describe_variables(changes: Mapping[str, tuple[Any, Any]], is_ours: bool) -> str:
-    """Return the new values of some variables, flags and times first.
-
-    Counters are left out, and so are the identifiers of a shipped protocol (`is_ours`).
-    """
-    texts = {
-        name: _format(new, name.rpartition(".")[2], 0, 0, is_ours)
-        for name, (old, new) in changes.items()
-        if not (type(old) is int and new == old + 1)
-    }
-    names = [name for name, text in texts.items() if "0x" not in text]
-    names.sort(key=lambda name: texts[name].isdigit())
-    return "sets " * bool(names) + ", ".join(f"{name}={texts[name]}" for name in names[:MAX_VARIABLES])
-
-
-def _describe_change(step: Step, effect: Any, shown: set[int]) -> str:
-    """Return an effect other than a message, or "". A record that stores what is `shown` is only named."""
-    match effect:
-        case Write():
-            return _describe_write(step, effect, shown)
-        case Note("applied", (_, entries)):
-            commands = tuple(
-                e.command for e in entries if is_dataclass(e.command) and type(e.command) is not Request
+    def _step_down(self, record: Followed | ServiceFollowed) -> Step:
+        key = _REASONS.get(record.reason, "chain-stepped-down")
+        if record.reason == EXPIRED and self._traffic.notes("session_renewed", 0, record.at_ns):
+            key = "chain-learned-of-expiry"  # in ZooKeeper, it is a session that has expired
+        if key == "chain-higher-term" and (message := self._with_higher_term(record)):
+            return step(
+                record.at_ns,
+                "chain-higher-term-from",
+                node=record.node,
+                source=message.source,
+                label=message.label,
+                term=record.term,
+                higher=message.fields["term"],
             )
-            return f"applies {format_value(commands)}" * bool(commands)
-        case Note("vote_granted", (step.node, _)):
-            return ""  # a candidate's own vote
-        case Note(kind, values) if kind not in SILENT_NOTES:
-            pairs = zip(NOTES[kind], values, strict=False)
-            texts = [_format(value, name, 0, 3, name == "session") for name, value in pairs]
-            named = ", ".join(map("=".join, zip(NOTES[kind], texts, strict=False)))
-            return _NOTES[kind].format(*texts) if kind in _NOTES else f"reports {kind}({named})"
-        case records.WriteJudged():
-            verb = "accepts" if effect.accepted else "rejects"
-            return f"{verb} a write of term {effect.term} after one of term {effect.highest}"
-        case _:
-            return _EVENTS.get(type(effect), "").format(effect)
+        return step(record.at_ns, key, node=record.node, term=record.term, reason=record.reason)
+
+    def _with_higher_term(self, record: Followed | ServiceFollowed) -> Message | None:
+        """Return the message that deposed a leader, if only one node can have sent it."""
+        received = self._traffic.received_at(record.node, record.at_ns)
+        higher = [each for each in received if _term_of(each) > record.term]
+        if len({(each.source, each.label, _term_of(each)) for each in higher}) == 1:
+            return higher[0]
+        return None
+
+    def _expired_sessions(self) -> Iterator[Step]:
+        """Yield the first expiry of each session. Those that a server finds together are one step."""
+        first: dict[str, Noted] = {}
+        for note in self._traffic.notes("session_expired", self._from_ns, self._to_ns):
+            first.setdefault(repr(note.values["session"]), note)
+        for (at_ns, server), notes in groupby(first.values(), attrgetter("at_ns", "node")):
+            sessions = [note.values["session"] for note in notes]
+            owners = {self._traffic.owner_of(each, self._start.contenders, at_ns) for each in sessions}
+            nodes = sorted(filter(None, owners))
+            if not nodes:
+                yield step(at_ns, "chain-some-session-expired", server=server)
+            elif len(nodes) == 1:
+                yield step(at_ns, "chain-session-expired", server=server, node=nodes[0])
+            else:
+                yield step(at_ns, "chain-sessions-expired", server=server, nodes=nodes)
+
+    def _suspicions(self) -> Iterator[Step]:
+        """Yield when sentinels first took a master for down, and first asked for votes to replace it."""
+        seen = set()
+        for message in between(self._traffic.delivered, self._from_ns, self._to_ns):
+            if message.type != IsMasterDown.__name__ or not self._start.monitors_needed:
+                continue
+            master, wants_vote = message.fields["master"], message.fields["wants_vote"]
+            if (master, wants_vote) not in seen:
+                seen.add((master, wants_vote))
+                key = "chain-objectively-down" if wants_vote else "chain-subjectively-down"
+                yield step(message.sent_at_ns, key, server=message.source, node=master)
+
+    def _detection(self, change: LeaderChange, led_ns: int) -> Iterator[Step]:
+        """Yield what the others knew of a leader that a fault had silenced, when they replaced it."""
+        onset, old = change.onset, change.old.node
+        if onset is None or onset.fault.category not in _SILENCING or change.planned:
+            return
+        if self._has_service:
+            # An expired session, or the verdict of the sentinels, says the same.
+            if not (self._start.replication or self._traffic.notes("session_expired", onset.at_ns, led_ns)):
+                yield from self._silence("chain-servers-heard-nothing", change, self._start.servers, led_ns)
+            return
+        campaigns = between(self._facts.of(records.Campaigned), onset.at_ns, led_ns)
+        first = next((each for each in campaigns if each.node != old), None)
+        if first is None:
+            return
+        if closing := self._traffic.first_closing(old, first.node, onset.at_ns, first.at_ns):
+            duration = (first.at_ns - closing.at_ns) / SECOND
+            yield step(first.at_ns, "chain-connection-lost", node=first.node, leader=old, duration=duration)
+        else:
+            yield from self._silence("chain-heard-nothing", change, [first.node], first.at_ns)
+
+    def _silence(
+        self, key: str, change: LeaderChange, listeners: Sequence[str], at_ns: int
+    ) -> Iterator[Step]:
+        """Yield a step if nothing that the old leader had sent since the fault had reached these nodes."""
+        assert change.onset is not None
+        last = self._traffic.last_heard(change.old.node, listeners, at_ns)
+        if last is not None and last.sent_at_ns <= change.onset.at_ns and last.at_ns < at_ns:
+            duration = (at_ns - last.at_ns) / SECOND
+            yield step(at_ns, key, node=last.target, leader=last.source, label=last.label, duration=duration)
+
+    def _unaware(self, led: Led) -> Iterator[Step]:
+        """Yield the running nodes that still considered themselves leader when their successor began."""
+        for old in self._facts.leaderships:
+            overlaps = old.node != led.node and old.from_ns < led.at_ns < old.to_ns
+            if overlaps and not self._is_paused(old.node, led.at_ns):
+                yield step(led.at_ns, "chain-unaware", node=old.node, term=old.term)
+
+    def _was_replaced_unawares(self, node: str, at_ns: int) -> bool:
+        """Return whether a node goes on leading after this instant, although it has had a successor."""
+        leaderships = self._facts.leaderships
+        for own in leaderships:
+            if own.node == node and own.from_ns < at_ns < own.to_ns:
+                return any(own.from_ns < other.from_ns <= at_ns for other in leaderships)
+        return False
+
+    def _is_paused(self, node: str, at_ns: int) -> bool:
+        for record in reversed(between(self._facts.run.records, 0, at_ns)):
+            if isinstance(record, records.Paused | records.Resumed | records.Started) and record.node == node:
+                return isinstance(record, records.Paused)
+        return False
+
+    # How the successor got it -------------------------------------------------------------------
+
+    def _failed_campaigns(self) -> Iterator[Step]:
+        """Yield one step for all the elections that nobody won between two changes of role.
+
+        A candidate is known by its vote for itself. Where all nodes campaign in each election, none fails.
+        """
+        kinds = (ServiceLed, ServiceFollowed) if self._has_service else (Led, Followed)
+        changes = [record for record in self._facts.run.records if isinstance(record, kinds)]
+        won = {record.term for record in changes if isinstance(record, Led | ServiceLed)}
+        # A node that was cut off has raised its term before the period in which that does harm.
+        times_ns = [record.at_ns for record in changes]
+        since_ns = max((at_ns for at_ns in times_ns if at_ns < self._from_ns), default=0)
+        for until_ns in [*(at_ns for at_ns in times_ns if self._from_ns <= at_ns < self._to_ns), self._to_ns]:
+            failed = [
+                note
+                for note in self._traffic.notes("vote_granted", since_ns, until_ns - 1)
+                if note.values["candidate"] == note.node and note.values["term"] not in won
+            ]
+            if failed:
+                yield _campaigns(failed)
+            since_ns = until_ns
+
+    def _takeover(self, led: Led) -> Iterator[Step]:
+        if not self._has_service:
+            yield self._election(led)
+            return
+        fields = {"node": led.node, "term": led.term}
+        for message in self._traffic.received_at(led.node, led.at_ns):
+            if message.source not in self._start.servers:
+                continue
+            if message.type == ReplicaOf.__name__:
+                yield step(led.at_ns, "chain-promoted", server=message.source, **fields)
+                return
+            yield from self._notification(message)
+            if request := self._request_before(message):
+                yield step(led.at_ns, "chain-acquired", label=request.label, **fields)
+                return
+        yield step(led.at_ns, "chain-led", **fields)
+
+    def _election(self, led: Led) -> Step:
+        votes = self._traffic.notes("vote_granted", 0, led.at_ns)
+        wanted = {"candidate": led.node, "term": led.term}
+        voters = sorted({vote.node for vote in votes if vote.values == wanted} - {led.node})
+        if voters:
+            return step(led.at_ns, "chain-elected", node=led.node, term=led.term, voters=voters)
+        return step(led.at_ns, "chain-led", node=led.node, term=led.term)
+
+    def _request_before(self, reply: Message) -> Message | None:
+        """Return the request of a reply or, for a hosted program, its last request to that server."""
+        if reply.type != _HOSTED_WRITE:
+            return self._traffic.request_of(reply)
+        earlier = self._traffic.sent_by(reply.target, reply.sent_at_ns)
+        return next((each for each in earlier if each.target == reply.source), None)
+
+    def _notification(self, message: Message) -> Iterator[Step]:
+        """Yield the notification, such as a watch event, with which the exchange up to `message` began."""
+        for _ in range(_MAX_ROUND_TRIPS):
+            if message.type in _NOTIFICATIONS:
+                fields = {"node": message.target, "server": message.source, "label": message.label}
+                yield step(message.at_ns, "chain-notified", **fields)
+                return
+            request = self._traffic.request_of(message)
+            received = self._traffic.received_at(request.source, request.sent_at_ns) if request else []
+            if len(received) != 1:
+                return
+            message = received[0]
 
 
-def _describe_write(step: Step, write: Write, shown: set[int]) -> str:
-    record, synced_at_ns = write.record, write.synced_at_ns
-    text = format_value(record) if shown.isdisjoint(_parts(record)) else f"it as {type(record).__name__}"
-    if synced_at_ns is None:
-        return f"saves {text} (not synced)"
-    is_slow = synced_at_ns - step.at_ns >= 10 * MS
-    return f"saves {text}" + f" (synced at {format_time(synced_at_ns)})" * is_slow
+def _term_of(message: Message) -> int:
+    term = message.fields.get("term")
+    return term if isinstance(term, int) else -1
+
+
+def _campaigns(failed: Sequence[Noted]) -> Step:
+    nodes, term = sorted({note.node for note in failed}), max(note.values["term"] for note in failed)
+    if len(failed) == 1:
+        return step(failed[0].at_ns, "chain-campaign-failed", node=nodes[0], term=term)
+    return step(failed[0].at_ns, "chain-campaigns-failed", nodes=nodes, count=len(failed), term=term)
+
+
+def _report(record: Record) -> Iterator[Step]:
+    """Yield the step of a trace event that needs no context, if it has one."""
+    at_ns = record.at_ns
+    match record:
+        case records.Exited():
+            yield step(at_ns, "chain-exited", node=record.node, reason=record.reason)
+        case records.StartRefused():
+            yield step(at_ns, "chain-start-refused", node=record.node, reason=record.reason)
+        case records.ProcessRaised():
+            yield step(at_ns, "chain-raised", node=record.node, exception=record.exception)
+        case records.Logged():
+            yield step(at_ns, "chain-logged", node=record.node, program=record.program, line=record.message)
+        case records.MembersChanged() if not record.outgoing:
+            yield step(at_ns, "chain-members", voters=list(record.voters))

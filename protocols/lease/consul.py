@@ -425,6 +425,8 @@ class Endpoints(NoService):
 
         def expire() -> None:
             if self._renewed_at.get(session) == now:
+                if session in self.store.sessions:
+                    self.host.note("session_expired", session)
                 self._invalidate(session)
 
         self.after(self.parameters.session_expires_after, expire)

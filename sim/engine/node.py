@@ -8,8 +8,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Mapping
-from functools import partial
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any
 
 from protocols.api import NOTES, Handler, Process, RestartPolicy, Storage, Transport
 from sim.engine.clock import Clock, NodeTimer
@@ -57,19 +56,6 @@ def ignore(source: str, message: Any) -> None:
 
 
 Create = Callable[["NodeHost", Storage], Process]
-
-
-class Observer(Protocol):
-    """Sees every message and timer of a process; see `sim.engine.steps`. Ordinary runs have none."""
-
-    def sending(self, source: str, target: str, message: Any) -> Any:
-        """Return what to send in place of `message`."""
-
-    def handling(self, node: str, handler: Handler, source: str, parcel: Any) -> None:
-        """Pass what `sending` returned to its handler."""
-
-    def firing(self, node: str, name: str, callback: Callable[[], None]) -> None:
-        """Call the callback of a timer."""
 
 
 class AcquisitionOrder:
@@ -122,7 +108,6 @@ class Node:
         "name",
         "network",
         "numbering",
-        "observer",
         "paused",
         "process",
         "stopping",
@@ -156,7 +141,6 @@ class Node:
         self.boots = 0  # how often the machine has come back after a failure
         self.contends = True  # false for a server that can only lead its own service
         self.numbering: AcquisitionOrder | None = None
-        self.observer: Observer | None = None
         self.leading_term: int | None = None  # set while the process considers itself leader
         self.token: int | None = None  # the protocol's own value for that term
         self.paused = False
@@ -202,22 +186,17 @@ class Node:
         self.host_up = True
         routes = self.network.routes[self.name]
         routes[self.name] = loopback(self, self.kernel)
-        self.host = host = (NodeHost if self.observer is None else ObservedHost)(self, routes, self._random)
+        self.host = host = NodeHost(self, routes, self._random)
         self.process = process = self._create(host, self.disk.image.copy())
-        self._table = self._observed(process.handlers)
+        self._table = dict(process.handlers)
         self.handlers = self._running_table()
         self.trace.happened(Started(self.now, self.name, self.incarnation), self.incarnation)
         process.start()
 
     def attach(self, handlers: Mapping[type, Handler]) -> None:
         """Add the handlers of an application that runs beside the protocol."""
-        self._table |= self._observed(handlers)
+        self._table |= handlers
         self.handlers = self._running_table()
-
-    def _observed(self, handlers: Mapping[type, Handler]) -> dict[type, Handler]:
-        if self.observer is None:
-            return dict(handlers)
-        return {cls: partial(self.observer.handling, self.name, handler) for cls, handler in handlers.items()}
 
     def crash(self, cause: str = "crash", host_up: bool = True, survivors: int = 0) -> int:
         """Kill the process, and return how many records a lying disk lost. The supervisor leaves it down.
@@ -398,8 +377,6 @@ class Node:
 
     def timer(self, name: str, callback: Callable[[], None]) -> NodeTimer:
         """Return a new timer of this process."""
-        if self.observer is not None:
-            callback = partial(self.observer.firing, self.name, name, callback)
         timer = NodeTimer(name, self.kernel, self.clock, callback)
         timer.divert = self._diversion()
         return timer
@@ -585,17 +562,6 @@ class NodeHost:
     def noter(self, kind: str) -> Callable[..., None]:
         """Return a function that calls the listeners to `kind`, including those added later."""
         return _NOTERS[len(NOTES[kind])](self.id, self._listeners[kind])
-
-
-class ObservedHost(NodeHost):
-    """The host of a process whose node has an `Observer`."""
-
-    __slots__ = ()
-
-    def send(self, to: str, message: Any) -> None:
-        """Show the message to the observer, and send it."""
-        assert self._node.observer is not None
-        super().send(to, self._node.observer.sending(self.id, to, message))
 
 
 # One function for each number of values, because `*values` would double the cost of a call.

@@ -16,7 +16,7 @@ from sim.rng.distributions import Distribution, Exponential
 from sim.rng.sampling import Draws, Sampler
 from sim.rng.streams import Stream
 from sim.schema.selectors import SelectorContext, resolve_all
-from sim.trace.records import FaultContinued, FaultEnded, FaultStarted
+from sim.trace.records import FaultContinued, FaultEnded
 
 
 class Nemesis:
@@ -98,7 +98,7 @@ class Nemesis:
         # A fault between groups of nodes needs two of them.
         missed = sum(map(bool, groups)) < min(2, len(groups))
         record = replace(fault.record(on), missed=missed, random=bool(fault.rate or fault.seen))
-        self._trace(record, on)
+        self._world.trace.add_event(record)
         if fault.lasts and not record.at_once:
             self._active[on] = None
         steps = fault.begin(on)
@@ -143,12 +143,7 @@ class Nemesis:
         if on in self._active:
             del self._active[on]
             on.end()
-            self._trace(FaultEnded(self._world.now, on.index, on.fault.name, on.targets), on)
-
-    def _trace(self, record: FaultStarted | FaultEnded, on: ActiveFault) -> None:
-        """Keep a trace event. Listeners also get the nodes of each selector, which the event lacks."""
-        self._world.trace.add_event(record)
-        self._world.trace.emit("fault_groups", "", record, on.groups)
+            self._world.trace.add_event(FaultEnded(self._world.now, on.index, on.fault.name, on.targets))
 
     def _end_all(self, chosen: Callable[[Fault], bool]) -> None:
         for on in [active for active in self._active if chosen(active.fault)]:

@@ -92,7 +92,6 @@ BANNED = {
 # A progress bar shows real time, and fuzzing ends after so much of it; nothing of a result does.
 ALLOWED = {
     "leadersim/_cli": {"time.monotonic"},
-    "sim/engine/steps.py": {"id"},  # only to visit each object once
     "sim/hosted/fork_server.py": {"time.process_time"},
     # The time zone of a hosted process, and servers that run on its simulated clocks and randomness.
     "sim/hosted/isolation.py": {"time.tzset"},

@@ -1,25 +1,40 @@
-"""The causal chain shows the step at which a planted bug acts, and little else."""
+"""The causal chain tells an incident briefly, truly, and in the operations of the system."""
 
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 from typing import Any
 
 import pytest
 
+from analysis.measures.facts import Facts
 from leadersim import run
-from leadersim._diagnosis.chain import MAX_EVENTS, MAX_STEPS, Chain, Link, causal_chain
-from leadersim._diagnosis.failure import signature_of
-from leadersim._loading import loads
+from leadersim._diagnosis.chain import MAX_STEPS, causal_chain
+from leadersim._diagnosis.failure import FailureSignature, signature_of
+from leadersim._diagnosis.step import Step
+from leadersim._diagnosis.subjects import subject_of
+from leadersim._loading import load, loads
+from protocols.api import MS, SECOND
 from protocols.etcd import election
 from protocols.etcd.client import Deleted
 from protocols.etcd.messages import Get
 from protocols.lease.database_row import Row, Surrender
 from protocols.raft.server import Raft
 from protocols.raft.transfer import Transfer
-from sim.run import Replay, replay, simulate
 
+NO_QUORUM = """
+duration: 100s
+protocol: {name: etcd-election, nodes: 3, servers: 3, ttl: 15s}
+faults:
+  - {at: 10s, crash: s2, description: on-call stops the wrong etcd}
+  - {at: 20s, isolate: s3, for: 45s}
+"""
+RETURNING_MEMBER = """
+duration: 4min
+protocol: {name: etcd-cluster, preset: etcd-3.4, nodes: 3, heartbeat_interval: 3s, election_timeout: 15s}
+faults: [{at: 60s, isolate: a follower, for: 70s}]
+expect: {leader_changes: 0}
+"""
 LATE_RELEASE = """
 duration: 12s
 protocol: {name: database-row, nodes: 2, hold_for: 5s}
@@ -56,35 +71,141 @@ faults:
 """
 
 
-def chain_of(text: str) -> Chain:
-    """Return the causal chain of the worst finding of a scenario."""
-    scenario = loads(text)
-    signature = signature_of(run(scenario, seed=1))
-    assert signature is not None
-    chain = causal_chain({**scenario.written, "seed": 1}, signature)
-    assert len(chain.links) <= MAX_STEPS + MAX_EVENTS + 2
-    assert not re.search("Acknowledged|Segment|retransmission", str(chain))
+def chain_of(text: str) -> list[Step]:
+    """Return the chain of the worst finding, or else the longest outage, of a scenario or an example."""
+    result = run(loads(text) if ":" in text else load(text), seed=1, trace="full")
+    subject = subject_of(Facts(result), signature_of(result) or FailureSignature("downtime"))
+    assert subject is not None
+    chain = causal_chain(result, subject)
+    assert [step.at_ns for step in chain] == sorted(step.at_ns for step in chain)
+    assert not any("TCP" in step.text or "retransmission" in step.text for step in chain)
     return chain
 
 
-def only(chain: Chain, pattern: str) -> Link:
-    """Return the one line whose text matches."""
-    (link,) = [link for link in chain.links if re.search(pattern, link.text)]
-    return link
+def keys(chain: list[Step]) -> list[str]:
+    return [step.key.removeprefix("chain-") for step in chain if not step.is_raw]
 
 
-def ignores_the_term(self: Surrender, row: Row, now: int) -> Row | None:
-    return row.updated(None, row.term, row.expires_at) if row.owner == self.owner else None
+def only(chain: list[Step], key: str, **fields: Any) -> Step:
+    """Return the one step with this key and these fields."""
+    (step,) = [s for s in chain if s.key == f"chain-{key}" and fields.items() <= s.fields.items()]
+    return step
+
+
+def test_an_outage_is_explained_by_the_lost_quorum_and_ends_with_an_election() -> None:
+    chain = chain_of(NO_QUORUM)
+
+    assert only(chain, "described-fault", description="on-call stops the wrong etcd").at_ns == 10 * SECOND
+    assert only(chain, "no-quorum-down-and-cut", down=["s2"], duration=45).at_ns == 20 * SECOND
+    assert only(chain, "not-renewed").at_ns == only(chain, "outage-began").at_ns
+    assert only(chain, "service-led").at_ns > 65 * SECOND
+    assert keys(chain)[-2:] == ["acquired", "outage-ended"]
+
+
+def test_a_server_that_restarts_without_restoring_the_quorum_is_not_named() -> None:
+    faults = """faults:
+      - {at: 1s, crash: n1, restart_after: 2s}
+      - {at: 1s, crash: n2}
+      - {at: 2s, crash: n3}
+    """
+    chain = chain_of(f"duration: 5s\nprotocol: {{name: raft, nodes: 3}}\n{faults}")
+
+    assert only(chain, "no-quorum").fields["down"] == ["n2"]
+    assert keys(chain)[-1] == "outage-lasted"
+
+
+def test_the_higher_term_of_a_returning_member_deposes_the_leader() -> None:
+    chain = chain_of(RETURNING_MEMBER)
+    deposed = only(chain, "higher-term-from", node=chain[0].fields["node"])
+    source, term = deposed.fields["source"], deposed.fields["higher"]
+
+    assert keys(chain)[:5] == ["led", "fault", "campaigns-failed", "fault-ended", "higher-term-from"]
+    assert source in only(chain, "fault").fields["event"]
+    assert only(chain, "campaigns-failed", nodes=[source], term=term).fields["count"] == term - 1
+    assert keys(chain)[-1] == "elected"
+
+
+@pytest.mark.parametrize(
+    ("example", "story"),
+    [
+        ("external-store-unfenced", "led described-fault heard-nothing elected write-sent stale-write"),
+        ("clock-holder-slow-5pct", "led fault fault servers-heard-nothing acquired unaware split-brain"),
+        ("etcd-client-crash", "led fault session-expired notified acquired outage-ended"),
+        ("zk-client-crash", "led fault session-expired notified acquired outage-ended"),
+        ("zk-ensemble-leader-crash", "led fault connection-lost led outage-ended"),
+        ("consul-leader-killed", "fault stepped-down service-led sessions-expired acquired"),
+        ("sentinel-partition", "fault subjectively-down objectively-down promoted unaware lost-writes"),
+        ("bully-partition", "led fault led unaware split-brain"),
+        ("cut-off-leader-unsafe-lease", "led fault heard-nothing elected unaware violation"),
+    ],
+)
+@pytest.mark.slow
+def test_each_family_of_protocols_has_its_story(example: str, story: str) -> None:
+    told = keys(chain_of(example))
+
+    assert [key for key in told if key in story.split()] == story.split()
+    assert len(told) <= 10
+
+
+def test_a_paused_holder_resumes_without_having_noticed() -> None:
+    fault = "faults: [{at: 30s, pause: leader, for: 40s}]"
+    chain = chain_of(f"duration: 90s\nprotocol: kubernetes\nworkload: external-store\n{fault}")
+    old = chain[0].fields["node"]
+
+    assert only(chain, "servers-heard-nothing", leader=old, label="renew Lease").fields["duration"] >= 15
+    assert only(chain, "acquired").fields["label"] == "acquire Lease"
+    assert only(chain, "resumed-unaware", node=old).at_ns == 70 * SECOND
+    assert {"resumed", "unaware"}.isdisjoint(keys(chain))
+
+
+def test_a_wrong_clock_is_not_told_as_a_silent_leader() -> None:
+    assert "servers-heard-nothing" not in keys(chain_of("row-client-time"))
+
+
+def test_a_long_incident_is_shortened_and_says_so() -> None:
+    """There is an election every 400 ms while the first leader is paused."""
+    faults = """faults:
+      - {at: 1s, pause: leader, for: 4s}
+      - {every: 400ms, first: 1600ms, campaign: a follower}
+    """
+    chain = chain_of(f"duration: 5500ms\nprotocol: raft\nworkload: external-store\n{faults}")
+
+    assert len(keys(chain)) <= MAX_STEPS + 2  # the first leader, and the step that says so
+    assert only(chain, "omitted").fields["count"] >= 2
+    assert keys(chain)[-1] == "stale-write"
+
+
+def test_of_a_recurring_fault_only_the_occurrence_that_matters_is_told() -> None:
+    fault = "faults: [{every: 2s, first: 2s, crash: leader, restart_after: 500ms}]"
+    result = run(loads(f"duration: 9s\nprotocol: raft\n{fault}"), trace="full")
+    chain = causal_chain(result, Facts(result).outages[-1])
+
+    assert only(chain, "fault-recurred", count=3).at_ns == 2 * SECOND
+    assert only(chain, "fault").at_ns == 8 * SECOND
+
+
+def test_a_chain_is_refused_without_a_full_trace() -> None:
+    result = run("leader-crash")
+
+    with pytest.raises(ValueError, match="needs a full trace"):
+        causal_chain(result, Facts(result).outages[0])
+
+
+# The raw steps show where a planted bug acts ----------------------------------------------------
 
 
 def test_a_late_release_is_shown_on_the_server_that_obeys_it(monkeypatch: pytest.MonkeyPatch) -> None:
     """The release of term 1 frees the row of term 2. Neither of the two leaders receives it."""
+
+    def ignores_the_term(self: Surrender, row: Row, now: int) -> Row | None:
+        return row.updated(None, row.term, row.expires_at) if row.owner == self.owner else None
+
     monkeypatch.setattr(Surrender, "run", ignores_the_term)
     chain = chain_of(LATE_RELEASE)
 
-    release = only(chain, r"s1 receives Surrender\(owner=n1, term=1\) from n1, 4.0 s after it was sent")
-    assert "saves Row(owner=None, term=2" in release.effects
-    assert [link for link in chain.links if link.decisive] == [release]
+    release = only(chain, "raw-message", node="s1", label="release lease")
+    assert (release.is_raw, release.fields["delay"] >= 4) == (True, True)
+    assert any(step.at_ns == release.at_ns and "owner=None, term=2" in step.text for step in chain)
 
 
 def test_the_deleted_key_of_a_waiter_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -98,30 +219,22 @@ def test_the_deleted_key_of_a_waiter_is_shown(monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr(election, "wait_deletes", waits_for_the_predecessor_only)
     chain = chain_of(WAITER_DIES)
 
-    assert "leads in term" in only(chain, "n3 receives .*kind=delete.*key=/election/2").effects
-    assert "expired" in only(chain, "timer 'lease scan'").effects
-    assert only(chain, "n2 is killed").at_ns == 5_000_000_000
+    assert only(chain, "fault").at_ns == 5 * SECOND
+    assert only(chain, "session-expired").fields["node"] == "n2"
+    assert only(chain, "notified", node="n3").fields["label"].startswith("watch fired: delete /election/2")
 
 
-def test_a_step_that_only_changes_a_variable_is_shown_with_it(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_late_transfer_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
     def restores_the_lease(self: Any) -> None:
         self._server.transferee, self._reads._lease_revoked = None, False
 
     monkeypatch.setattr(Transfer, "_abort", restores_the_lease)
-    chain = chain_of(LATE_TRANSFER)
 
-    assert "reads._lease_revoked=False" in only(chain, "timer 'transfer'").effects
-    campaign = only(chain, "receives TimeoutNow")
-    assert campaign.decisive
-    # With `overlap_own_vote`, which is the default, the requests do not wait for the disk.
-    assert re.search("sends TransferRequestVote .* saves HardState", campaign.effects)
-    assert "similar steps before" in only(chain, "timer 'heartbeat'").text
+    late = [step for step in chain_of(LATE_TRANSFER) if step.fields.get("label") == "campaign now"]
+    assert late[0].fields["delay"] >= 500 * MS / SECOND
 
 
-def test_the_violating_step_stays_although_another_message_could_replace_it(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    """Either of two late votes for an old term makes the candidate lead."""
+def test_a_late_vote_for_an_old_term_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
     on_reply = Raft.on_request_vote_reply
     monkeypatch.setattr(
         Raft,
@@ -130,78 +243,5 @@ def test_the_violating_step_stays_although_another_message_could_replace_it(
     )
     chain = chain_of(LATE_VOTES)
 
-    vote = only(chain, "receives RequestVoteReply.* 0.40 s after it was sent")
-    assert ("leads in term" in vote.effects, vote.decisive) == (True, False)
-
-
-def test_the_chain_says_what_it_could_not_see(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A metric fails at no particular moment, and only the end of a long run is recorded."""
-    monkeypatch.setattr("leadersim._diagnosis.chain.WINDOW_EVENTS", 500)
-    text = "duration: 9s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\nexpect: {detail.leaderships: 1}"
-    chain = chain_of(text)
-
-    assert ["no single moment" in chain.limits[0], "only faults" in chain.limits[1]] == [True, True]
-    assert only(chain, "is killed").at_ns == 1_000_000_000
-
-
-def test_each_occurrence_of_a_repeated_fault_begins_and_ends() -> None:
-    faults = "faults: [{every: 1s, first: 1s, isolate: n1, for: 100ms}]"
-    chain = chain_of(f"duration: 2500ms\nprotocol: raft\n{faults}\nexpect: {{detail.leaderships: 0}}")
-
-    texts = [link.text for link in chain.links if "isolation" in link.text]
-    assert texts == ["isolation of n1 begins", "isolation of n1 ends"] * 2
-
-
-def test_a_fault_between_nodes_begins_and_ends_with_its_sides() -> None:
-    faults = """faults:
-      - {at: 100ms, partition: [[n2], [others]], for: 200ms}
-      - {at: 200ms, cut: {from: n3, to: others}, for: 200ms}
-    """
-    check = "liveness: {heal_at: 400ms, settle: 100ms, within: 1s, isolate: n1}"
-    head = "duration: 2s\nprotocol: {name: raft, nodes: 3}\nexpect: {detail.leaderships: 0}"
-    chain = chain_of(f"{head}\n{check}\n{faults}")
-
-    assert [(link.at_ns // 10**6, link.text) for link in chain.links if not link.node] == [
-        (100, "partition between n2 and others (n2 | n1, n3) begins"),
-        (200, "link cut from n3, to others (n3 to n1, n2) begins"),
-        (300, "partition between n2 and others (n2 | n1, n3) ends"),
-        (400, "link cut from n3, to others (n3 to n1, n2) ends"),
-        (500, "isolation of n1 (by liveness.isolate) begins"),
-    ]
-
-
-def test_no_step_is_marked_if_too_many_would_be(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Surrender, "run", ignores_the_term)
-    monkeypatch.setattr("leadersim._diagnosis.chain.MAX_DECISIVE", 0)
-    chain = chain_of(LATE_RELEASE)
-
-    assert not any(link.decisive for link in chain.links)
-    assert "depends on the details of this run" in chain.limits[0]
-
-
-ROUGH = """
-duration: 6s
-network: {latency: {uniform: [1ms, 30ms]}, loss: 3%, duplicate: 10%}
-disk: {fsync: 5ms}
-nodes: {service_time: 100us}
-faults: [{at: 2s, pause: n1, for: 1s}, {at: 4s, crash: service leader, restart_after: 100ms}]
-protocol: """
-
-
-@pytest.mark.parametrize("protocol", ["raft", "etcd-election", "zookeeper-election"])
-def test_recording_does_not_change_the_run_and_finds_every_sender(protocol: str) -> None:
-    scenario = loads(ROUGH + protocol)
-    end_ns = scenario.duration_ns - 1
-
-    def read(replayed: Replay) -> Replay:
-        return replayed
-
-    replayed = replay(scenario, 3, "", (0, end_ns), read, watch=range(0, 2000, 100))
-
-    assert replayed.records == [record for record in simulate(scenario, 3).records if record.at_ns <= end_ns]
-    messages = [step for step in replayed.steps if step.kind == "message"]
-    assert max(len(step.trigger.receipts) for step in messages) == 2  # the network makes at most one copy
-    for step in messages:
-        if type(step.trigger.message).__name__ != "Refused":  # which the network itself sends
-            assert step.cause is not None
-            assert (step.cause.node, step.trigger in step.cause.effects) == (step.trigger.source, True)
+    votes = [step for step in chain if step.is_raw and step.fields.get("label") == "vote granted"]
+    assert (votes[-1].at_ns, votes[-1].fields["delay"] >= 0.4) == (chain[-1].at_ns, True)

@@ -17,10 +17,10 @@ import yaml
 
 import leadersim
 from leadersim._diagnosis.ablation import diagnose
-from leadersim._diagnosis.chain import causal_chain
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim.protocol import MS, ProtocolSpec, Role, message, parameter
 from protocols import registry
+from tests.support.chains import chain_of
 from tests.support.screens import command
 
 OLDER_TERM = FailureSignature("monotone_term")
@@ -316,9 +316,9 @@ def test_the_chain_has_only_the_restart_that_matters(case: Case) -> None:
     faults = [{"every": "100ms", "crash": ["n2", "n3"], "restart_after": "10ms"}]
     scenario = case(FailsAfterALateRestart, faults=faults, protocol={"name": "toy", "nodes": 3})
     signature = FailureSignature("election_safety")
-    chain = causal_chain(diagnose(scenario, signature, budget_s=2).minimal, signature)
+    chain = chain_of(diagnose(scenario, signature, budget_s=2).minimal, signature)
 
-    assert [link.text for link in chain.links if "restart" in link.text] == ["n2 restarts"]
+    assert [step.fields["node"] for step in chain if step.key == "chain-restarted"] == ["n2"]
 
 
 class Splits(Toy):
@@ -371,11 +371,14 @@ class FailsAtALateAlarm(Toy):
             self.lead_in(1)
 
 
-def test_a_timer_was_not_set_before_the_restart_of_its_node(case: Case) -> None:
+def test_the_timer_that_leads_to_a_violation_is_a_raw_step(case: Case) -> None:
     faults = [{"at": "150ms", "crash": "n1", "restart_after": "500ms"}]
     scenario = case(FailsAtALateAlarm, faults=faults, protocol={"name": "toy", "nodes": 1})
 
-    assert causal_chain(scenario, OLDER_TERM).links[-2].text == "n1's timer 'alarm' fires"
+    assert [step.fields for step in chain_of(scenario, OLDER_TERM) if step.is_raw][-1] == {
+        "node": "n1",
+        "timer": "alarm",
+    }
 
 
 def test_a_run_that_passes_despite_its_finding_says_so_first(case: Case) -> None:

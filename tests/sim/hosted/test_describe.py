@@ -6,9 +6,9 @@ import struct
 
 import pytest
 
-from leadersim._diagnosis.chain import causal_chain
 from leadersim._diagnosis.failure import FailureSignature
 from sim.hosted.describe import describe
+from tests.support.chains import chain_of
 from tools.gallery.__main__ import ROWS, scenario
 
 
@@ -53,7 +53,6 @@ def test_explain_shows_the_statements_of_a_hosted_program() -> None:
     row = next(row for row in ROWS if row.module == "documented.psycopg_advisory")
     crash = {"at": "2s", "crash": "s1", "restart_after": "1s"}
 
-    chain = causal_chain(scenario(row, crash, 8) | {"seed": 1}, FailureSignature("exclusive_leadership"))
+    chain = chain_of(scenario(row, crash, 8) | {"seed": 1}, FailureSignature("exclusive_leadership"))
 
-    assert any("s1 receives `SELECT pg_advisory_lock(1)`" in link.text for link in chain.links)
-    assert any("hosted program" in limit for limit in chain.limits)
+    assert any("SELECT pg_advisory_lock(1)" in step.fields.get("label", "") for step in chain)

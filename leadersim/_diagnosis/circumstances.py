@@ -1,0 +1,101 @@
+"""The steps of a chain that the protocol did not take: faults, and the times without a quorum."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from analysis.measures.facts import Facts
+from analysis.measures.state_history import FaultSpan, instants
+from leadersim._diagnosis.step import Step, step
+from leadersim._diagnosis.traffic import between
+from protocols.api import SECOND
+from sim.trace.cluster_state import State
+from sim.trace.records import FaultEnded, FaultStarted, Resumed, Started
+
+MAX_OCCURRENCES = 2
+"""How many occurrences of one entry of `faults:` are shown. They are the latest ones."""
+
+
+def fault_steps(facts: Facts, since_ns: int, from_ns: int, to_ns: int) -> Iterator[Step]:
+    """Yield the start and the end of the faults that bear on the period from `from_ns` to `to_ns`.
+
+    Of each entry of `faults:`, these are the occurrences in that period, or else the last one before it.
+    Occurrences that had ended before `since_ns` are left out.
+    """
+    by_entry: defaultdict[int, list[FaultSpan]] = defaultdict(list)
+    for span in facts.faults:
+        if not span.start.missed and span.from_ns <= to_ns and span.to_ns >= since_ns:
+            by_entry[span.start.fault].append(span)
+    for spans in by_entry.values():
+        during = [span for span in spans if span.to_ns >= from_ns] or spans[-1:]
+        shown = during[-MAX_OCCURRENCES:]
+        if earlier := [span for span in spans if span.from_ns < shown[0].from_ns]:
+            first = earlier[0].start
+            yield step(
+                first.at_ns, "chain-fault-recurred", name=first.description or first.noun, count=len(earlier)
+            )
+        for span in shown:
+            yield _fault_started(span.start)
+            yield from (each for each in _fault_ended(facts, span) if each.at_ns <= to_ns)
+
+
+def _fault_started(fault: FaultStarted) -> Step:
+    if fault.description:
+        return step(fault.at_ns, "chain-described-fault", event=fault.event, description=fault.description)
+    return step(fault.at_ns, "chain-fault", event=fault.event)
+
+
+def _fault_ended(facts: Facts, span: FaultSpan) -> Iterator[Step]:
+    fault, at_ns = span.start, span.to_ns
+    if fault.category == "crash":
+        for node in fault.targets:
+            starts = (each for each in facts.of(Started) if each.node == node and each.incarnation)
+            if restart := next((each for each in starts if each.at_ns >= fault.at_ns), None):
+                yield step(restart.at_ns, "chain-restarted", node=node)
+    elif fault.category == "pause":
+        for resumed in between(facts.of(Resumed), at_ns, at_ns):
+            if resumed.node in fault.targets:
+                yield step(at_ns, "chain-resumed", node=resumed.node)
+    elif FaultEnded(at_ns, fault.fault, fault.action, fault.targets) in facts.of(FaultEnded):
+        if fault.description:
+            yield step(at_ns, "chain-described-fault-ended", noun=fault.noun, description=fault.description)
+        else:
+            yield step(at_ns, "chain-fault-ended", noun=fault.noun, since=fault.at_ns / SECOND)
+
+
+def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[Step]:
+    """Yield a step for each period between two times in which nobody could be elected."""
+    for since_ns, until_ns in _unelectable(facts):
+        if since_ns < to_ns and until_ns > from_ns:
+            yield _obstacle(facts, since_ns, until_ns)
+
+
+def _unelectable(facts: Facts) -> Iterator[tuple[int, int]]:
+    since_ns = 0
+    for begins_ns, ends_ns in [*facts.timeline.electable, (facts.timeline.to_ns, facts.timeline.to_ns)]:
+        if begins_ns > since_ns:
+            yield since_ns, begins_ns
+        since_ns = ends_ns
+
+
+def _obstacle(facts: Facts, from_ns: int, to_ns: int) -> Step:
+    """Return why nobody could be elected. Servers are named only if they were down all that time."""
+    start, state = facts.start, State(facts.start)
+    down, lacks_quorum, is_cut = set(start.servers), True, True
+    for at_ns, simultaneous in instants(between(facts.run.records, 0, to_ns - 1)):
+        for record in simultaneous:
+            state.apply(record)
+        if at_ns >= from_ns:
+            down -= state.running
+            lacks_quorum = lacks_quorum and not any(map(state.has_quorum, start.servers))
+            is_cut = is_cut and any(map(state.is_partitioned, state.running.intersection(start.servers)))
+    fields = {"duration": (to_ns - from_ns) / SECOND, "down": sorted(down)}
+    has_majorities = len(start.servers) > 1 and not start.standby_servers and state.quorum != "none"
+    if not (lacks_quorum and has_majorities):
+        return step(from_ns, "chain-unelectable", **fields)
+    if 2 * len(down) >= len(start.servers):
+        return step(from_ns, "chain-no-quorum-down", **fields)
+    if down and is_cut:
+        return step(from_ns, "chain-no-quorum-down-and-cut", **fields)
+    return step(from_ns, "chain-no-quorum", **fields)

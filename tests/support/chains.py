@@ -1,0 +1,18 @@
+"""The causal chain of a test case."""
+
+from __future__ import annotations
+
+from analysis.measures.facts import Facts
+from leadersim._cases.editing import Case
+from leadersim._diagnosis.chain import causal_chain
+from leadersim._diagnosis.failure import FailureSignature, full_trace
+from leadersim._diagnosis.step import Step
+from leadersim._diagnosis.subjects import subject_of
+
+
+def chain_of(case: Case, signature: FailureSignature) -> list[Step]:
+    """Run a test case, and return the chain of its failure."""
+    run = full_trace(case, signature)
+    subject = subject_of(Facts(run), signature)
+    assert subject is not None
+    return causal_chain(run, subject)
