@@ -19,7 +19,7 @@ from analysis.measures.split_brain import SplitBrain
 from leadersim._diagnosis.circumstances import fault_steps, quorum_steps
 from leadersim._diagnosis.narration import Narrator
 from leadersim._diagnosis.raw_steps import late_messages, leading_to
-from leadersim._diagnosis.step import Step, step
+from leadersim._diagnosis.step import ChainStep, step
 from leadersim._diagnosis.traffic import Traffic, between
 from protocols.api import SECOND
 from sim.trace import records
@@ -29,14 +29,22 @@ from sim.trace.run_data import Run
 Subject = Violated | WriteJudged | AnomalyDetected | SplitBrain | Outage | LeaderChange
 """What a chain can explain. `Facts` has all of them. A `WriteJudged` is a stale write."""
 
-MAX_STEPS = 14
+MAX_STEPS = 16
 """The length from which steps of the protocol are left out. Faults and the harm always stay."""
-MIN_NARRATED = 8
+MIN_NARRATED = 7
 """How many steps of the protocol stay, however many faults there are."""
 MAX_TRACED = 4
 """For how many changes of role the raw steps are given. They are the latest ones."""
 _MINOR = ("chain-campaign-failed", "chain-campaigns-failed", "chain-notified")
 """The steps that a long chain loses first."""
+_ANOMALIES = {
+    "updates_lost": "chain-lost-writes",
+    "updates_overwritten": "chain-overwritten-update",
+    "two_in_critical_section": "chain-sections-overlap",
+    "jobs_run_twice": "chain-duplicate-job",
+    "jobs_missed": "chain-missed-job",
+}
+"""The anomalies that have a sentence of their own."""
 _ROLES = (records.Led, records.Followed, records.ServiceLed, records.ServiceFollowed)
 _AT = attrgetter("at_ns")
 
@@ -53,12 +61,12 @@ class _Incident:
 
     from_ns: int
     to_ns: int
-    harm: Sequence[Step]
+    harm: Sequence[ChainStep]
     faults_from_ns: int = 0
     nodes: Sequence[str] = ()
 
 
-def causal_chain(run: Run, subject: Subject) -> list[Step]:
+def causal_chain(run: Run, subject: Subject) -> list[ChainStep]:
     """Return the steps that led to `subject` in time order, including the raw ones.
 
     `run` must have a full trace. `subject` may come from a run of the same scenario and seed at any level.
@@ -70,7 +78,8 @@ def causal_chain(run: Run, subject: Subject) -> list[Step]:
     period = incident.from_ns, incident.to_ns
     narrated = sorted([*quorum_steps(facts, *period), *Narrator(facts, traffic, *period).steps()], key=_AT)
     narrated = _without_repeats(narrated)
-    room = MAX_STEPS - len(incident.harm)
+    leaders = list(_leaders_before(facts, incident))
+    room = MAX_STEPS - len(leaders) - len(incident.harm)
     faults = list(fault_steps(facts, 0, *period))
     if len(faults) + len(narrated) > room:
         faults = list(fault_steps(facts, incident.faults_from_ns, *period))
@@ -80,7 +89,7 @@ def causal_chain(run: Run, subject: Subject) -> list[Step]:
     faults = [s for s in faults if s.key != "chain-resumed" or (s.at_ns, s.fields["node"]) not in told]
     raw = _distinct(_raw_steps(facts, traffic, incident))
     # The sort is stable, so within an instant a cause stays before its effect.
-    steps = [*_leaders_before(facts, incident), *_distinct(faults), *raw, *narrated, *incident.harm]
+    steps = [*leaders, *_distinct(faults), *raw, *narrated, *incident.harm]
     return sorted(steps, key=_AT)
 
 
@@ -129,7 +138,7 @@ def _split_brain(facts: Facts, incident: SplitBrain) -> _Incident:
     return _harm(facts, [harm], nodes)
 
 
-def _stale_write(traffic: Traffic, write: WriteJudged) -> list[Step]:
+def _stale_write(traffic: Traffic, write: WriteJudged) -> list[ChainStep]:
     fields = {"node": write.node, "term": write.term}
     sending = [
         step(message.sent_at_ns, "chain-write-sent", **fields)
@@ -139,16 +148,17 @@ def _stale_write(traffic: Traffic, write: WriteJudged) -> list[Step]:
     return [*sending[:1], step(write.at_ns, "chain-stale-write", highest=write.highest, **fields)]
 
 
-def _anomaly(facts: Facts, anomaly: AnomalyDetected) -> Step:
-    if anomaly.anomaly == "updates_lost":
-        return step(anomaly.at_ns, "chain-lost-writes", count=anomaly.amount, detail=anomaly.detail)
+def _anomaly(facts: Facts, anomaly: AnomalyDetected) -> ChainStep:
     # The runs of a scheduled job are counted at the end, and what follows a missed one does not explain it.
     is_backdated = facts.start.schedule_ns and anomaly.since_ns >= 0
     at_ns = anomaly.since_ns if is_backdated else anomaly.at_ns
-    return step(at_ns, "chain-anomaly", anomaly=anomaly.anomaly, detail=anomaly.detail)
+    key = _ANOMALIES.get(anomaly.anomaly, "chain-anomaly")
+    return step(
+        at_ns, key, anomaly=anomaly.anomaly, node=anomaly.node, count=anomaly.amount, detail=anomaly.detail
+    )
 
 
-def _harm(facts: Facts, harm: Sequence[Step], nodes: Sequence[str], culprit: str = "") -> _Incident:
+def _harm(facts: Facts, harm: Sequence[ChainStep], nodes: Sequence[str], culprit: str = "") -> _Incident:
     """Return the period up to a harm, from when the last leader that took part in it began to be replaced."""
     at_ns = harm[-1].at_ns
     changes = [change for change in facts.leader_changes if change.from_ns <= at_ns]
@@ -169,14 +179,14 @@ def _last_active(run: Run, at_ns: int) -> list[str]:
     return []
 
 
-def _leaders_before(facts: Facts, incident: _Incident) -> Iterator[Step]:
+def _leaders_before(facts: Facts, incident: _Incident) -> Iterator[ChainStep]:
     """Yield who was leading when the incident began."""
     for each in facts.leaderships:
         if each.from_ns < incident.from_ns <= each.to_ns:
             yield step(each.from_ns, "chain-led", node=each.node, term=each.term)
 
 
-def _raw_steps(facts: Facts, traffic: Traffic, incident: _Incident) -> Iterator[Step]:
+def _raw_steps(facts: Facts, traffic: Traffic, incident: _Incident) -> Iterator[ChainStep]:
     events = between(facts.run.records, incident.from_ns, incident.to_ns)
     roles = [(record.node, record.at_ns) for record in events if isinstance(record, _ROLES)]
     for node, at_ns in [*roles[-MAX_TRACED:], *((node, incident.to_ns) for node in incident.nodes)]:
@@ -184,28 +194,28 @@ def _raw_steps(facts: Facts, traffic: Traffic, incident: _Incident) -> Iterator[
     yield from late_messages(traffic, {*facts.start.contenders, *facts.start.servers}, incident.to_ns)
 
 
-def _distinct(steps: Iterable[Step]) -> list[Step]:
-    kept: list[Step] = []
+def _distinct(steps: Iterable[ChainStep]) -> list[ChainStep]:
+    kept: list[ChainStep] = []
     for each in steps:
         if each not in kept:
             kept.append(each)
     return kept
 
 
-def _without_repeats(steps: Iterable[Step]) -> list[Step]:
+def _without_repeats(steps: Iterable[ChainStep]) -> list[ChainStep]:
     """Keep only the first of the steps that differ in nothing but their time."""
-    first: dict[tuple[str, str], Step] = {}
+    first: dict[tuple[str, str], ChainStep] = {}
     for each in steps:
         first.setdefault((each.key, repr(each.fields)), each)
     return list(first.values())
 
 
-def _shortened(steps: list[Step], room: int) -> list[Step]:
+def _shortened(steps: list[ChainStep], room: int) -> list[ChainStep]:
     """Keep how the incident began and how it ended, and say how many steps between them are left out."""
     if len(steps) > room:
         steps = [each for each in steps if each.key not in _MINOR]
-    half = room // 2
-    omitted = steps[half:-half]
-    if len(omitted) < 2:
+    if len(steps) <= room:
         return steps
+    half = (room - 1) // 2
+    omitted = steps[half:-half]
     return [*steps[:half], step(omitted[0].at_ns, "chain-omitted", count=len(omitted)), *steps[-half:]]

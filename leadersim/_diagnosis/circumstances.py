@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from analysis.measures.facts import Facts
 from analysis.measures.state_history import FaultSpan, instants
-from leadersim._diagnosis.step import Step, step
+from leadersim._diagnosis.step import ChainStep, step
 from leadersim._diagnosis.traffic import between
 from protocols.api import SECOND
 from sim.trace.cluster_state import State
@@ -17,7 +17,7 @@ MAX_OCCURRENCES = 2
 """How many occurrences of one entry of `faults:` are shown. They are the latest ones."""
 
 
-def fault_steps(facts: Facts, since_ns: int, from_ns: int, to_ns: int) -> Iterator[Step]:
+def fault_steps(facts: Facts, since_ns: int, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
     """Yield the start and the end of the faults that bear on the period from `from_ns` to `to_ns`.
 
     Of each entry of `faults:`, these are the occurrences in that period, or else the last one before it.
@@ -40,13 +40,13 @@ def fault_steps(facts: Facts, since_ns: int, from_ns: int, to_ns: int) -> Iterat
             yield from (each for each in _fault_ended(facts, span) if each.at_ns <= to_ns)
 
 
-def _fault_started(fault: FaultStarted) -> Step:
+def _fault_started(fault: FaultStarted) -> ChainStep:
     if fault.description:
         return step(fault.at_ns, "chain-described-fault", event=fault.event, description=fault.description)
     return step(fault.at_ns, "chain-fault", event=fault.event)
 
 
-def _fault_ended(facts: Facts, span: FaultSpan) -> Iterator[Step]:
+def _fault_ended(facts: Facts, span: FaultSpan) -> Iterator[ChainStep]:
     fault, at_ns = span.start, span.to_ns
     if fault.category == "crash":
         for node in fault.targets:
@@ -64,7 +64,7 @@ def _fault_ended(facts: Facts, span: FaultSpan) -> Iterator[Step]:
             yield step(at_ns, "chain-fault-ended", noun=fault.noun, since=fault.at_ns / SECOND)
 
 
-def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[Step]:
+def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
     """Yield a step for each period between two times in which nobody could be elected."""
     for since_ns, until_ns in _unelectable(facts):
         if since_ns < to_ns and until_ns > from_ns:
@@ -79,7 +79,7 @@ def _unelectable(facts: Facts) -> Iterator[tuple[int, int]]:
         since_ns = ends_ns
 
 
-def _obstacle(facts: Facts, from_ns: int, to_ns: int) -> Step:
+def _obstacle(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
     """Return why nobody could be elected. Servers are named only if they were down all that time."""
     start, state = facts.start, State(facts.start)
     down, lacks_quorum, is_cut = set(start.servers), True, True

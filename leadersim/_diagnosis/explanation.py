@@ -21,7 +21,7 @@ from leadersim._diagnosis.ablation import Ablation, Diagnosis, diagnose
 from leadersim._diagnosis.chain import causal_chain
 from leadersim._diagnosis.failure import FailureSignature, full_trace, signature_of, signature_of_exception
 from leadersim._diagnosis.injected import injected_faults
-from leadersim._diagnosis.step import Step
+from leadersim._diagnosis.step import ChainStep
 from leadersim._diagnosis.subjects import subject_of
 from leadersim._loading import from_dict, load
 from leadersim._runner.single import run
@@ -248,7 +248,7 @@ def _numbers(ablation: Ablation) -> str:
 class _Text:
     """The wording of a diagnosis."""
 
-    def __init__(self, diagnosis: Diagnosis, case: Case, chain: list[Step]) -> None:
+    def __init__(self, diagnosis: Diagnosis, case: Case, chain: list[ChainStep]) -> None:
         self.diagnosis, self.case, self._chain = diagnosis, case, chain
         self.failure = diagnosis.signature.phrase
         self._faults = injected_faults(case)

@@ -11,7 +11,7 @@ from operator import attrgetter
 
 from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import LeaderChange
-from leadersim._diagnosis.step import Step, step
+from leadersim._diagnosis.step import ChainStep, step
 from leadersim._diagnosis.traffic import Traffic, between
 from protocols.api import SECOND
 from protocols.etcd.messages import WatchResponse
@@ -56,7 +56,7 @@ class Narrator:
         self._from_ns, self._to_ns = from_ns, to_ns
         self._has_service = self._start.contenders != self._start.servers
 
-    def steps(self) -> Iterator[Step]:
+    def steps(self) -> Iterator[ChainStep]:
         """Yield the steps of the period. Those of one instant are in the order of cause and effect."""
         yield from self._expired_sessions()
         yield from self._suspicions()
@@ -67,7 +67,7 @@ class Narrator:
         for record in between(self._facts.run.records, self._from_ns, self._to_ns):
             yield from self._event(record)
 
-    def _event(self, record: Record) -> Iterator[Step]:
+    def _event(self, record: Record) -> Iterator[ChainStep]:
         at_ns = record.at_ns
         match record:
             case Led():
@@ -84,7 +84,7 @@ class Narrator:
 
     # How the old leader lost its role -----------------------------------------------------------
 
-    def _step_down(self, record: Followed | ServiceFollowed) -> Step:
+    def _step_down(self, record: Followed | ServiceFollowed) -> ChainStep:
         key = _REASONS.get(record.reason, "chain-stepped-down")
         if record.reason == EXPIRED and self._traffic.notes("session_renewed", 0, record.at_ns):
             key = "chain-learned-of-expiry"  # in ZooKeeper, it is a session that has expired
@@ -108,7 +108,7 @@ class Narrator:
             return higher[0]
         return None
 
-    def _expired_sessions(self) -> Iterator[Step]:
+    def _expired_sessions(self) -> Iterator[ChainStep]:
         """Yield the first expiry of each session. Those that a server finds together are one step."""
         first: dict[str, Noted] = {}
         for note in self._traffic.notes("session_expired", self._from_ns, self._to_ns):
@@ -124,7 +124,7 @@ class Narrator:
             else:
                 yield step(at_ns, "chain-sessions-expired", server=server, nodes=nodes)
 
-    def _suspicions(self) -> Iterator[Step]:
+    def _suspicions(self) -> Iterator[ChainStep]:
         """Yield when sentinels first took a master for down, and first asked for votes to replace it."""
         seen = set()
         for message in between(self._traffic.delivered, self._from_ns, self._to_ns):
@@ -136,7 +136,7 @@ class Narrator:
                 key = "chain-objectively-down" if wants_vote else "chain-subjectively-down"
                 yield step(message.sent_at_ns, key, server=message.source, node=master)
 
-    def _detection(self, change: LeaderChange, led_ns: int) -> Iterator[Step]:
+    def _detection(self, change: LeaderChange, led_ns: int) -> Iterator[ChainStep]:
         """Yield what the others knew of a leader that a fault had silenced, when they replaced it."""
         onset, old = change.onset, change.old.node
         if onset is None or onset.fault.category not in _SILENCING or change.planned:
@@ -158,7 +158,7 @@ class Narrator:
 
     def _silence(
         self, key: str, change: LeaderChange, listeners: Sequence[str], at_ns: int
-    ) -> Iterator[Step]:
+    ) -> Iterator[ChainStep]:
         """Yield a step if nothing that the old leader had sent since the fault had reached these nodes."""
         assert change.onset is not None
         last = self._traffic.last_heard(change.old.node, listeners, at_ns)
@@ -166,7 +166,7 @@ class Narrator:
             duration = (at_ns - last.at_ns) / SECOND
             yield step(at_ns, key, node=last.target, leader=last.source, label=last.label, duration=duration)
 
-    def _unaware(self, led: Led) -> Iterator[Step]:
+    def _unaware(self, led: Led) -> Iterator[ChainStep]:
         """Yield the running nodes that still considered themselves leader when their successor began."""
         for old in self._facts.leaderships:
             overlaps = old.node != led.node and old.from_ns < led.at_ns < old.to_ns
@@ -189,7 +189,7 @@ class Narrator:
 
     # How the successor got it -------------------------------------------------------------------
 
-    def _failed_campaigns(self) -> Iterator[Step]:
+    def _failed_campaigns(self) -> Iterator[ChainStep]:
         """Yield one step for all the elections that nobody won between two changes of role.
 
         A candidate is known by its vote for itself. Where all nodes campaign in each election, none fails.
@@ -210,7 +210,7 @@ class Narrator:
                 yield _campaigns(failed)
             since_ns = until_ns
 
-    def _takeover(self, led: Led) -> Iterator[Step]:
+    def _takeover(self, led: Led) -> Iterator[ChainStep]:
         if not self._has_service:
             yield self._election(led)
             return
@@ -227,7 +227,7 @@ class Narrator:
                 return
         yield step(led.at_ns, "chain-led", **fields)
 
-    def _election(self, led: Led) -> Step:
+    def _election(self, led: Led) -> ChainStep:
         votes = self._traffic.notes("vote_granted", 0, led.at_ns)
         wanted = {"candidate": led.node, "term": led.term}
         voters = sorted({vote.node for vote in votes if vote.values == wanted} - {led.node})
@@ -242,7 +242,7 @@ class Narrator:
         earlier = self._traffic.sent_by(reply.target, reply.sent_at_ns)
         return next((each for each in earlier if each.target == reply.source), None)
 
-    def _notification(self, message: Message) -> Iterator[Step]:
+    def _notification(self, message: Message) -> Iterator[ChainStep]:
         """Yield the notification, such as a watch event, with which the exchange up to `message` began."""
         for _ in range(_MAX_ROUND_TRIPS):
             if message.type in _NOTIFICATIONS:
@@ -261,14 +261,14 @@ def _term_of(message: Message) -> int:
     return term if isinstance(term, int) else -1
 
 
-def _campaigns(failed: Sequence[Noted]) -> Step:
+def _campaigns(failed: Sequence[Noted]) -> ChainStep:
     nodes, term = sorted({note.node for note in failed}), max(note.values["term"] for note in failed)
     if len(failed) == 1:
         return step(failed[0].at_ns, "chain-campaign-failed", node=nodes[0], term=term)
     return step(failed[0].at_ns, "chain-campaigns-failed", nodes=nodes, count=len(failed), term=term)
 
 
-def _report(record: Record) -> Iterator[Step]:
+def _report(record: Record) -> Iterator[ChainStep]:
     """Yield the step of a trace event that needs no context, if it has one."""
     at_ns = record.at_ns
     match record:

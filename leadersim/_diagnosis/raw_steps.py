@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator, Mapping
 from statistics import median_low
 from typing import Any
 
-from leadersim._diagnosis.step import Step
+from leadersim._diagnosis.step import ChainStep
 from leadersim._diagnosis.traffic import Traffic, between
 from protocols.api import MS, SECOND
 from protocols.tcp import RETRANSMISSION
@@ -27,7 +27,7 @@ MAX_CONTENT = 100
 """The number of characters to which the fields of a message or record are cut."""
 
 
-def leading_to(traffic: Traffic, node: str, at_ns: int) -> Iterator[Step]:
+def leading_to(traffic: Traffic, node: str, at_ns: int) -> Iterator[ChainStep]:
     """Yield what a node handled at one instant, what the sender handled before, and so on, back in time."""
     for _ in range(MAX_HOPS):
         local = traffic.local_at(node, at_ns)
@@ -35,7 +35,7 @@ def leading_to(traffic: Traffic, node: str, at_ns: int) -> Iterator[Step]:
         timers = [each.name for each in local if isinstance(each, TimerFired)]
         for timer in timers:
             if not timer.endswith(RETRANSMISSION):
-                yield Step(at_ns, "chain-raw-timer", {"node": node, "timer": timer}, is_raw=True)
+                yield ChainStep(at_ns, "chain-raw-timer", {"node": node, "timer": timer}, is_raw=True)
         received = traffic.received_at(node, at_ns)
         yield from map(_received, reversed(received))
         if received:
@@ -48,7 +48,7 @@ def leading_to(traffic: Traffic, node: str, at_ns: int) -> Iterator[Step]:
         at_ns = save.at_ns
 
 
-def late_messages(traffic: Traffic, among: Collection[str], until_ns: int) -> Iterator[Step]:
+def late_messages(traffic: Traffic, among: Collection[str], until_ns: int) -> Iterator[ChainStep]:
     """Yield the last messages between these nodes that took unusually long, and what each had saved."""
     messages = [
         each
@@ -73,7 +73,7 @@ def _delay_ns(message: Message) -> int:
     return message.at_ns - message.sent_at_ns
 
 
-def _received(message: Message) -> Step:
+def _received(message: Message) -> ChainStep:
     fields = {
         "node": message.target,
         "source": message.source,
@@ -82,12 +82,12 @@ def _received(message: Message) -> Step:
         "type": message.type,
         "content": _content(message.fields),
     }
-    return Step(message.at_ns, "chain-raw-message", fields, is_raw=True)
+    return ChainStep(message.at_ns, "chain-raw-message", fields, is_raw=True)
 
 
-def _saved(record: Saved) -> Step:
+def _saved(record: Saved) -> ChainStep:
     fields = {"node": record.node, "type": record.type, "content": _content(record.fields)}
-    return Step(record.at_ns, "chain-raw-save", fields, is_raw=True)
+    return ChainStep(record.at_ns, "chain-raw-save", fields, is_raw=True)
 
 
 def _content(fields: Mapping[str, Any]) -> str:

@@ -10,7 +10,7 @@ from analysis.answers.catalogue import say
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class ChainStep:
     """Something that happened in a run.
 
     Attributes:
@@ -31,6 +31,6 @@ class Step:
         return say(self.key, **self.fields)
 
 
-def step(at_ns: int, key: str, /, **fields: Any) -> Step:
+def step(at_ns: int, key: str, /, **fields: Any) -> ChainStep:
     """Return a step that is not raw."""
-    return Step(at_ns, key, fields)
+    return ChainStep(at_ns, key, fields)

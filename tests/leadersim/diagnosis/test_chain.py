@@ -11,7 +11,7 @@ from analysis.measures.facts import Facts
 from leadersim import run
 from leadersim._diagnosis.chain import MAX_STEPS, causal_chain
 from leadersim._diagnosis.failure import FailureSignature, signature_of
-from leadersim._diagnosis.step import Step
+from leadersim._diagnosis.step import ChainStep
 from leadersim._diagnosis.subjects import subject_of
 from leadersim._loading import load, loads
 from protocols.api import MS, SECOND
@@ -71,7 +71,7 @@ faults:
 """
 
 
-def chain_of(text: str) -> list[Step]:
+def chain_of(text: str) -> list[ChainStep]:
     """Return the chain of the worst finding, or else the longest outage, of a scenario or an example."""
     result = run(loads(text) if ":" in text else load(text), seed=1, trace="full")
     subject = subject_of(Facts(result), signature_of(result) or FailureSignature("downtime"))
@@ -82,11 +82,11 @@ def chain_of(text: str) -> list[Step]:
     return chain
 
 
-def keys(chain: list[Step]) -> list[str]:
+def keys(chain: list[ChainStep]) -> list[str]:
     return [step.key.removeprefix("chain-") for step in chain if not step.is_raw]
 
 
-def only(chain: list[Step], key: str, **fields: Any) -> Step:
+def only(chain: list[ChainStep], key: str, **fields: Any) -> ChainStep:
     """Return the one step with this key and these fields."""
     (step,) = [s for s in chain if s.key == f"chain-{key}" and fields.items() <= s.fields.items()]
     return step
@@ -170,7 +170,7 @@ def test_a_long_incident_is_shortened_and_says_so() -> None:
     """
     chain = chain_of(f"duration: 5500ms\nprotocol: raft\nworkload: external-store\n{faults}")
 
-    assert len(keys(chain)) <= MAX_STEPS + 2  # the first leader, and the step that says so
+    assert len(keys(chain)) <= MAX_STEPS
     assert only(chain, "omitted").fields["count"] >= 2
     assert keys(chain)[-1] == "stale-write"
 
