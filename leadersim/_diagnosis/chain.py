@@ -16,7 +16,7 @@ from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.outages import Outage
 from analysis.measures.split_brain import SplitBrain
-from leadersim._diagnosis.circumstances import fault_steps, quorum_steps
+from leadersim._diagnosis.circumstances import fault_steps, quorum_steps, unlisted_steps
 from leadersim._diagnosis.narration import Narrator
 from leadersim._diagnosis.raw_steps import late_messages, leading_to
 from leadersim._diagnosis.step import ChainStep, step
@@ -76,8 +76,9 @@ def causal_chain(run: Run, subject: Subject) -> list[ChainStep]:
     facts, traffic = Facts(run), Traffic(run.details)
     incident = _incident(facts, traffic, subject)
     period = incident.from_ns, incident.to_ns
-    narrated = sorted([*quorum_steps(facts, *period), *Narrator(facts, traffic, *period).steps()], key=_AT)
-    narrated = _without_repeats(narrated)
+    narrator = Narrator(facts, traffic, *period)
+    events = [*unlisted_steps(facts, *period), *quorum_steps(facts, *period), *narrator.steps()]
+    narrated = _without_repeats(sorted(events, key=_AT))
     leaders = list(_leaders_before(facts, incident))
     room = MAX_STEPS - len(leaders) - len(incident.harm)
     faults = list(fault_steps(facts, 0, *period))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 
 from analysis.measures.facts import Facts
@@ -11,10 +11,12 @@ from leadersim._diagnosis.step import ChainStep, step
 from leadersim._diagnosis.traffic import between
 from protocols.api import SECOND
 from sim.trace.cluster_state import State
-from sim.trace.records import FaultEnded, FaultStarted, Resumed, Started
+from sim.trace.records import Crashed, FaultContinued, FaultEnded, FaultStarted, LinksCut, Resumed, Started
 
 MAX_OCCURRENCES = 2
 """How many occurrences of one entry of `faults:` are shown. They are the latest ones."""
+_ENDINGS = {"crash": "chain-crashed", "watchdog": "chain-watchdog", "disk full": "chain-disk-full"}
+"""The sentences for the causes of a crash. An exit has a record of its own, and a stop is always a fault."""
 
 
 def fault_steps(facts: Facts, since_ns: int, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
@@ -62,6 +64,22 @@ def _fault_ended(facts: Facts, span: FaultSpan) -> Iterator[ChainStep]:
             yield step(at_ns, "chain-described-fault-ended", noun=fault.noun, description=fault.description)
         else:
             yield step(at_ns, "chain-fault-ended", noun=fault.noun, since=fault.at_ns / SECOND)
+
+
+def unlisted_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
+    """Yield the crashes and cuts that no entry of `faults:` made, such as those of the liveness check."""
+    listed_ns = {record.at_ns for kind in (FaultStarted, FaultContinued) for record in facts.of(kind)}
+    for crash in between(facts.of(Crashed), from_ns, to_ns):
+        if crash.cause in _ENDINGS and crash.at_ns not in listed_ns:
+            yield step(crash.at_ns, _ENDINGS[crash.cause], node=crash.node)
+    for cut in between(facts.of(LinksCut), from_ns, to_ns):
+        if cut.at_ns not in listed_ns:
+            ends = Counter(node for link in cut.links for node in link)
+            nodes = [node for node, count in ends.items() if count == len(cut.links)]
+            if len(nodes) == 1:
+                yield step(cut.at_ns, "chain-cut-off", node=nodes[0])
+            else:
+                yield step(cut.at_ns, "chain-links-cut", nodes=sorted(ends))
 
 
 def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:

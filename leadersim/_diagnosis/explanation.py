@@ -106,7 +106,7 @@ def explain(
             diagnosis = diagnose(case, signature, pool=pool)
         _check_determinism(diagnosis.minimal, signature)  # it may take other paths through the code
         traced = full_trace(diagnosis.minimal, signature)
-        subject = subject_of(Facts(traced), signature)
+        subject = subject_of(Facts(traced), signature.name)
         chain = causal_chain(traced, subject) if subject else []
     return Explanation(incident, _Text(diagnosis, case, chain), folder)
 

@@ -42,7 +42,8 @@ def leading_to(traffic: Traffic, node: str, at_ns: int) -> Iterator[ChainStep]:
             node, at_ns = received[-1].source, received[-1].sent_at_ns
             continue
         # A message that follows a save leaves only when the fsync completes.
-        save = traffic.last_save(node, at_ns) if any(isinstance(each, Synced) for each in local) else None
+        only_synced = bool(local) and all(isinstance(each, Synced) for each in local)
+        save = traffic.last_save(node, at_ns) if only_synced else None
         if save is None:
             return
         at_ns = save.at_ns

@@ -1,4 +1,4 @@
-"""Finds the incident of a run that a failure signature stands for."""
+"""Finds the incident of a run that a property or a metric stands for."""
 
 from __future__ import annotations
 
@@ -8,9 +8,10 @@ from operator import attrgetter
 from analysis import linearizability
 from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import anomaly_metric
+from analysis.measures.metrics import HEADLINE_ANOMALIES, anomaly_metric
 from leadersim._diagnosis.chain import Subject
-from leadersim._diagnosis.failure import FailureSignature
+from sim.invariants import PROPERTIES
+from sim.run import EXCEPTION
 from sim.trace.expectation import VIOLATION_PREFIX
 from sim.trace.records import AnomalyDetected, Violated
 
@@ -19,30 +20,38 @@ _OF_CHANGES = ("leader_changes", "leadership_lost", "detail.leaderships", *TIMES
 """The metrics that a leader change explains better than an outage does."""
 
 
-def subject_of(facts: Facts, signature: FailureSignature) -> Subject | None:
-    """Return the first harm with this signature, or else the longest outage or leader change, if any."""
-    if harms := _harms(facts, signature):
-        return harms[0]
+def subject_of(facts: Facts, name: str) -> Subject | None:
+    """Return the first harm of a property or metric. For other metrics, return the longest outage or change.
+
+    It is None if the run has no such incident.
+    """
+    harms = _harms(facts, name.removeprefix(VIOLATION_PREFIX))
+    if harms is not None:
+        return next(iter(harms), None)
     longest_change = max(facts.leader_changes, key=lambda each: each.to_ns - each.from_ns, default=None)
     longest_outage = max(facts.outages, key=attrgetter("duration_ns"), default=None)
-    if signature.name in _OF_CHANGES:
+    if name in _OF_CHANGES:
         return longest_change or longest_outage
     return longest_outage or longest_change
 
 
-def _harms(facts: Facts, signature: FailureSignature) -> Sequence[Subject]:
-    name = signature.name
-    if name in ("stale_write", "stale_writes") and facts.stale_writes:
+def _harms(facts: Facts, name: str) -> Sequence[Subject] | None:
+    """Return the harms of a property or metric, or None if it is not about a harm."""
+    if name in ("stale_write", "stale_writes"):
         return facts.stale_writes
     if name in _OF_SPLIT_BRAIN:
         return facts.split_brain
-    if name in (linearizability.PROPERTY, linearizability.METRIC):
+    if name == linearizability.PROPERTY:
         return _conflicts(facts.client_history)
-    violations = [each for each in facts.of(Violated) if each.property == name.removeprefix(VIOLATION_PREFIX)]
-    if violations:
+    if name == "violations":
+        return facts.of(Violated)
+    if violations := [each for each in facts.of(Violated) if each.property == name]:
         return [each for each in violations if not each.broken_assumption] or violations
-    anomalies = facts.of(AnomalyDetected)
-    return [each for each in anomalies if name in (anomaly_metric(each.anomaly), "detail.anomalies")]
+    if name == "detail.anomalies":
+        return facts.of(AnomalyDetected)
+    if anomalies := [each for each in facts.of(AnomalyDetected) if anomaly_metric(each.anomaly) == name]:
+        return anomalies
+    return [] if name in (*PROPERTIES, EXCEPTION, *HEADLINE_ANOMALIES.values()) else None
 
 
 def _conflicts(history: linearizability.Decision) -> list[Violated]:

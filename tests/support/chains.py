@@ -13,6 +13,6 @@ from leadersim._diagnosis.subjects import subject_of
 def chain_of(case: Case, signature: FailureSignature) -> list[ChainStep]:
     """Run a test case, and return the chain of its failure."""
     run = full_trace(case, signature)
-    subject = subject_of(Facts(run), signature)
+    subject = subject_of(Facts(run), signature.name)
     assert subject is not None
     return causal_chain(run, subject)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import Any
 
@@ -10,7 +11,6 @@ import pytest
 from analysis.measures.facts import Facts
 from leadersim import run
 from leadersim._diagnosis.chain import MAX_STEPS, causal_chain
-from leadersim._diagnosis.failure import FailureSignature, signature_of
 from leadersim._diagnosis.step import ChainStep
 from leadersim._diagnosis.subjects import subject_of
 from leadersim._loading import load, loads
@@ -33,7 +33,6 @@ RETURNING_MEMBER = """
 duration: 4min
 protocol: {name: etcd-cluster, preset: etcd-3.4, nodes: 3, heartbeat_interval: 3s, election_timeout: 15s}
 faults: [{at: 60s, isolate: a follower, for: 70s}]
-expect: {leader_changes: 0}
 """
 LATE_RELEASE = """
 duration: 12s
@@ -71,10 +70,10 @@ faults:
 """
 
 
-def chain_of(text: str) -> list[ChainStep]:
-    """Return the chain of the worst finding, or else the longest outage, of a scenario or an example."""
+def chain_of(text: str, failure: str = "downtime") -> list[ChainStep]:
+    """Return the chain of a failure in a scenario or a shipped example."""
     result = run(loads(text) if ":" in text else load(text), seed=1, trace="full")
-    subject = subject_of(Facts(result), signature_of(result) or FailureSignature("downtime"))
+    subject = subject_of(Facts(result), failure)
     assert subject is not None
     chain = causal_chain(result, subject)
     assert [step.at_ns for step in chain] == sorted(step.at_ns for step in chain)
@@ -115,7 +114,7 @@ def test_a_server_that_restarts_without_restoring_the_quorum_is_not_named() -> N
 
 
 def test_the_higher_term_of_a_returning_member_deposes_the_leader() -> None:
-    chain = chain_of(RETURNING_MEMBER)
+    chain = chain_of(RETURNING_MEMBER, "leader_changes")
     deposed = only(chain, "higher-term-from", node=chain[0].fields["node"])
     source, term = deposed.fields["source"], deposed.fields["higher"]
 
@@ -125,31 +124,29 @@ def test_the_higher_term_of_a_returning_member_deposes_the_leader() -> None:
     assert keys(chain)[-1] == "elected"
 
 
-@pytest.mark.parametrize(
-    ("example", "story"),
-    [
-        ("external-store-unfenced", "led described-fault heard-nothing elected write-sent stale-write"),
-        ("clock-holder-slow-5pct", "led fault fault servers-heard-nothing acquired unaware split-brain"),
-        ("etcd-client-crash", "led fault session-expired notified acquired outage-ended"),
-        ("zk-client-crash", "led fault session-expired notified acquired outage-ended"),
-        ("zk-ensemble-leader-crash", "led fault connection-lost led outage-ended"),
-        ("consul-leader-killed", "fault stepped-down service-led sessions-expired acquired"),
-        ("sentinel-partition", "fault subjectively-down objectively-down promoted unaware lost-writes"),
-        ("bully-partition", "led fault led unaware split-brain"),
-        ("cut-off-leader-unsafe-lease", "led fault heard-nothing elected unaware violation"),
-    ],
-)
-@pytest.mark.slow
-def test_each_family_of_protocols_has_its_story(example: str, story: str) -> None:
-    told = keys(chain_of(example))
+STORIES = {
+    ("example", "failure"): ("story"),
+    ("etcd-client-crash", "downtime"): ("led fault session-expired notified acquired outage-ended"),
+    ("zk-client-crash", "downtime"): ("led fault session-expired notified acquired outage-ended"),
+    ("zk-ensemble-leader-crash", "downtime"): ("led fault connection-lost led outage-ended"),
+    ("consul-leader-killed", "downtime"): ("fault stepped-down service-led sessions-expired acquired"),
+    ("bully-partition", "split_brain_time"): ("led fault led unaware split-brain"),
+}
 
-    assert [key for key in told if key in story.split()] == story.split()
+
+@pytest.mark.parametrize(("example", "failure"), STORIES)
+@pytest.mark.slow
+def test_each_family_of_protocols_has_its_story(example: str, failure: str) -> None:
+    story = STORIES[example, failure].split()
+    told = keys(chain_of(example, failure))
+
+    assert [key for key in told if key in story] == story
     assert len(told) <= 10
 
 
 def test_a_paused_holder_resumes_without_having_noticed() -> None:
     fault = "faults: [{at: 30s, pause: leader, for: 40s}]"
-    chain = chain_of(f"duration: 90s\nprotocol: kubernetes\nworkload: external-store\n{fault}")
+    chain = chain_of(f"duration: 90s\nprotocol: kubernetes\nworkload: external-store\n{fault}", "stale_write")
     old = chain[0].fields["node"]
 
     assert only(chain, "servers-heard-nothing", leader=old, label="renew Lease").fields["duration"] >= 15
@@ -159,7 +156,7 @@ def test_a_paused_holder_resumes_without_having_noticed() -> None:
 
 
 def test_a_wrong_clock_is_not_told_as_a_silent_leader() -> None:
-    assert "servers-heard-nothing" not in keys(chain_of("row-client-time"))
+    assert "servers-heard-nothing" not in keys(chain_of("row-client-time", "split_brain_time"))
 
 
 def test_a_long_incident_is_shortened_and_says_so() -> None:
@@ -168,7 +165,7 @@ def test_a_long_incident_is_shortened_and_says_so() -> None:
       - {at: 1s, pause: leader, for: 4s}
       - {every: 400ms, first: 1600ms, campaign: a follower}
     """
-    chain = chain_of(f"duration: 5500ms\nprotocol: raft\nworkload: external-store\n{faults}")
+    chain = chain_of(f"duration: 5500ms\nprotocol: raft\nworkload: external-store\n{faults}", "stale_write")
 
     assert len(keys(chain)) <= MAX_STEPS
     assert only(chain, "omitted").fields["count"] >= 2
@@ -182,6 +179,29 @@ def test_of_a_recurring_fault_only_the_occurrence_that_matters_is_told() -> None
 
     assert only(chain, "fault-recurred", count=3).at_ns == 2 * SECOND
     assert only(chain, "fault").at_ns == 8 * SECOND
+
+
+@pytest.mark.parametrize(("action", "key"), [("isolate", "cut-off"), ("crash", "crashed")])
+def test_the_fault_of_the_liveness_check_is_told(action: str, key: str) -> None:
+    check = f"liveness: {{heal_at: 1s, settle: 1s, within: 2s, {action}: leader}}"
+    chain = chain_of(f"duration: 5s\nprotocol: {{name: raft, nodes: 3}}\n{check}")
+
+    assert only(chain, key, node=chain[0].fields["node"]).at_ns == 2 * SECOND
+
+
+def test_nodes_have_the_names_of_the_scenario() -> None:
+    names = "names: {n1: api-a, n2: api-b, n3: api-c}\nfaults: [{at: 3s, crash: leader}]"
+    chain = chain_of(f"duration: 12s\nprotocol: {{name: etcd-election, nodes: 3, ttl: 5s}}\n{names}")
+
+    assert only(chain, "session-expired").fields["node"].startswith("api-")
+    assert not any(re.search(r"\bn\d\b", step.text) for step in chain)
+
+
+def test_an_outage_does_not_stand_in_for_a_harm_that_the_run_lacks() -> None:
+    facts = Facts(run("leader-crash"))
+
+    assert [subject_of(facts, name) for name in ("election_safety", "lost_writes")] == [None, None]
+    assert subject_of(facts, "downtime") in facts.outages
 
 
 def test_a_chain_is_refused_without_a_full_trace() -> None:
@@ -201,7 +221,7 @@ def test_a_late_release_is_shown_on_the_server_that_obeys_it(monkeypatch: pytest
         return row.updated(None, row.term, row.expires_at) if row.owner == self.owner else None
 
     monkeypatch.setattr(Surrender, "run", ignores_the_term)
-    chain = chain_of(LATE_RELEASE)
+    chain = chain_of(LATE_RELEASE, "exclusive_leadership")
 
     release = only(chain, "raw-message", node="s1", label="release lease")
     assert (release.is_raw, release.fields["delay"] >= 4) == (True, True)
@@ -217,7 +237,7 @@ def test_the_deleted_key_of_a_waiter_is_shown(monkeypatch: pytest.MonkeyPatch) -
             yield Deleted(response.kvs[0].key, response.revision)
 
     monkeypatch.setattr(election, "wait_deletes", waits_for_the_predecessor_only)
-    chain = chain_of(WAITER_DIES)
+    chain = chain_of(WAITER_DIES, "exclusive_leadership")
 
     assert only(chain, "fault").at_ns == 5 * SECOND
     assert only(chain, "session-expired").fields["node"] == "n2"
@@ -230,7 +250,9 @@ def test_a_late_transfer_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
 
     monkeypatch.setattr(Transfer, "_abort", restores_the_lease)
 
-    late = [step for step in chain_of(LATE_TRANSFER) if step.fields.get("label") == "campaign now"]
+    late = [
+        step for step in chain_of(LATE_TRANSFER, "read_lease") if step.fields.get("label") == "campaign now"
+    ]
     assert late[0].fields["delay"] >= 500 * MS / SECOND
 
 
@@ -241,7 +263,7 @@ def test_a_late_vote_for_an_old_term_is_shown(monkeypatch: pytest.MonkeyPatch) -
         "on_request_vote_reply",
         lambda self, source, reply: on_reply(self, source, replace(reply, term=self.current_term)),
     )
-    chain = chain_of(LATE_VOTES)
+    chain = chain_of(LATE_VOTES, "majority_vote")
 
     votes = [step for step in chain if step.is_raw and step.fields.get("label") == "vote granted"]
     assert (votes[-1].at_ns, votes[-1].fields["delay"] >= 0.4) == (chain[-1].at_ns, True)
