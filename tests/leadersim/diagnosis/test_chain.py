@@ -125,7 +125,6 @@ def test_the_higher_term_of_a_returning_member_deposes_the_leader() -> None:
 
 
 STORIES = {
-    ("example", "failure"): ("story"),
     ("etcd-client-crash", "downtime"): ("led fault session-expired notified acquired outage-ended"),
     ("zk-client-crash", "downtime"): ("led fault session-expired notified acquired outage-ended"),
     ("zk-ensemble-leader-crash", "downtime"): ("led fault connection-lost led outage-ended"),
