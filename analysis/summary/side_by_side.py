@@ -36,10 +36,10 @@ def table(names: Names, goals: Sequence[Goal], marks: Mapping[Summary, str]) -> 
     summaries = list(names)
     cells = dict(_columns(summaries, goals))
     columns = [Column(), *(Column(title, "number") for title in cells), Column("verdict")]
-    rows = [[name, *(cell(s) for cell in cells.values()), _verdict(s)] for s, name in names.items()]
-    if marks:
-        columns.append(Column("rank"))
-        rows = [[*row, marks.get(summary, "")] for row, summary in zip(rows, summaries, strict=True)]
+    rows = [
+        [name, *(cell(summary) for cell in cells.values()), _verdict(summary, marks.get(summary, ""))]
+        for summary, name in names.items()
+    ]
     return [Table(columns, rows), Paragraph(" ".join(_legend(summaries)), minor=True)]
 
 
@@ -53,6 +53,8 @@ def _legend(summaries: Sequence[Summary]) -> Iterator[str]:
         yield say("legend-blocked")
     if any(s.runs_with("split_brain_time") and s.setting("fencing") != "fenced" for s in summaries):
         yield say("legend-split-brain")
+    if not any(summary.checks_writes for summary in summaries):
+        yield say("legend-no-writes")
 
 
 def _columns(summaries: Sequence[Summary], goals: Sequence[Goal]) -> Iterator[tuple[str, _Cell]]:
@@ -111,8 +113,8 @@ def _latency(summary: Summary) -> str:
     return format_duration(median(medians) * SECOND) if medians else "-"
 
 
-def _verdict(summary: Summary) -> str:
-    return LABELS[summary.status]
+def _verdict(summary: Summary, mark: str) -> str:
+    return ", ".join(filter(None, (LABELS[summary.status], mark)))
 
 
 def merged(names: Names) -> list[Finding]:
