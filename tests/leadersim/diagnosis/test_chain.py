@@ -125,11 +125,21 @@ def test_the_higher_term_of_a_returning_member_deposes_the_leader() -> None:
 
 
 STORIES = {
-    ("etcd-client-crash", "downtime"): ("led fault session-expired notified acquired outage-ended"),
-    ("zk-client-crash", "downtime"): ("led fault session-expired notified acquired outage-ended"),
-    ("zk-ensemble-leader-crash", "downtime"): ("led fault connection-lost led outage-ended"),
-    ("consul-leader-killed", "downtime"): ("fault stepped-down service-led sessions-expired acquired"),
-    ("bully-partition", "split_brain_time"): ("led fault led unaware split-brain"),
+    ("external-store-unfenced", "stale_write"): (
+        "led described-fault heard-nothing elected write-sent stale-write"
+    ),
+    ("clock-holder-slow-5pct", "split_brain_time"): (
+        "led fault fault servers-heard-nothing acquired unaware split-brain"
+    ),
+    ("sentinel-partition", "lost_writes"): (
+        "fault subjectively-down objectively-down promoted unaware lost-writes"
+    ),
+    ("cut-off-leader-unsafe-lease", "linearizability"): "led fault heard-nothing elected unaware violation",
+    ("etcd-client-crash", "downtime"): "led fault session-expired notified acquired outage-ended",
+    ("zk-client-crash", "downtime"): "led fault session-expired notified acquired outage-ended",
+    ("zk-ensemble-leader-crash", "downtime"): "led fault connection-lost led outage-ended",
+    ("consul-leader-killed", "downtime"): "fault stepped-down service-led sessions-expired acquired",
+    ("bully-partition", "split_brain_time"): "led fault led unaware split-brain",
 }
 
 
