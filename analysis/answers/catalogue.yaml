@@ -778,6 +778,76 @@ phrases:
 
   # The chain of an explanation --------------------------------------------------------------------------
 
+  # Each of these follows a time, and most begin with the name of a node.
+  chain-fault: "{event}"
+  chain-described-fault: "{event} ({description})"
+  chain-fault-ended: "the {noun} that began at {since:seconds} ended"
+  chain-described-fault-ended: "the {noun} ended ({description})"
+  chain-fault-recurred: "a recurring fault first struck ({name}); {count:occurrence is|occurrences are} left out"
+  chain-crashed: "{node} crashed"
+  chain-watchdog: "{node} was reset by its watchdog"
+  chain-disk-full: "{node} ended because its disk was full"
+  chain-cut-off: "links of {node} were cut"
+  chain-links-cut: "links between {nodes:and} were cut"
+  chain-restarted: "{node} restarted"
+  chain-resumed: "{node} resumed"
+  chain-no-quorum: "there was no quorum for {duration:seconds}"
+  chain-no-quorum-down: "with {down:and} not running, there was no quorum for {duration:seconds}"
+  chain-no-quorum-down-and-cut: >-
+    with {down:and} not running and links between the other servers cut, there was no quorum for {duration:seconds}
+  chain-unelectable: "no node could be elected for {duration:seconds}"
+  chain-heard-nothing: "{node} had heard nothing from {leader} for {duration:seconds}, and started an election"
+  chain-connection-lost: >-
+    {node} had lost its connection to {leader} {duration:seconds} earlier, and started an election
+  chain-servers-heard-nothing: 'no server had heard from {leader} since its "{label}" {duration:seconds} earlier'
+  chain-session-expired: "{server} found that the session of {node} had expired"
+  chain-sessions-expired: "{server} found that the sessions of {nodes:and} had expired"
+  chain-some-session-expired: "{server} found that a session had expired"
+  chain-subjectively-down: "sentinel {server} considered {node} down (SDOWN), and asked the others"
+  chain-objectively-down: "enough sentinels agreed that {node} was down (ODOWN), and {server} asked for their votes"
+  chain-higher-term: "{node} saw a term above its own term {term}, and stepped down"
+  chain-higher-term-from: '{node} saw the higher term {higher} in "{label}" from {source}, and stepped down'
+  chain-quorum-lost: "{node} no longer heard from a majority, and stepped down"
+  chain-deposed: "{node} learned of another leader, and stepped down"
+  chain-lease-ran-out: "{node} found by its own clock that its lease had run out, and stepped down"
+  chain-not-renewed: "{node} could not renew its lease, and stepped down"
+  chain-learned-of-expiry: "{node} concluded that its session had ended, and stepped down"
+  chain-disconnected: "{node} lost its connection to the servers, and stepped down"
+  chain-released: "{node} gave up the leadership"
+  chain-stepped-down: "{node} stepped down ({reason})"
+  chain-unaware: "{node} still considered itself leader of term {term}"
+  chain-resumed-unaware: "{node} resumed, and had not yet noticed that it had been replaced"
+  chain-campaign-failed: "{node} campaigned in term {term}, and did not win"
+  chain-campaigns-failed: "from here on, {nodes:and} campaigned {count:time|times} without success, up to term {term}"
+  chain-notified: '{node} received "{label}" from {server}'
+  chain-led: "{node} became leader in term {term}"
+  chain-elected: "{node} was elected leader in term {term}; {voters:and} had voted for it"
+  chain-acquired: '{node} became leader in term {term} after its request "{label}"'
+  chain-promoted: "sentinel {server} promoted {node} to master (REPLICAOF NO ONE)"
+  chain-service-led: "{node} became the leader of the servers in term {term}"
+  chain-members: "the voting members changed to {voters:and}"
+  chain-exited: "{node} exited ({reason})"
+  chain-start-refused: "{node} could not start ({reason})"
+  chain-raised: "{node} raised {exception}"
+  chain-logged: '{program} on {node} logged "{line}"'
+  chain-omitted: "({count:step is|steps are} left out here)"
+  chain-outage-began: "the outage began"
+  chain-outage-ended: "the outage ended after {duration:seconds}"
+  chain-outage-lasted: "the run ended, and the outage had lasted for {duration:seconds}"
+  chain-split-brain: "split brain began between {nodes:and}, and lasted for {duration:seconds}"
+  chain-write-sent: "{node} sent a write that it had decided on as leader of term {term}"
+  chain-stale-write: "the store accepted a write of term {term} from {node}, although it had seen term {highest}"
+  chain-lost-writes: "{count:write was|writes were} found to be lost ({detail})"
+  chain-overwritten-update: "{node} overwrote an update that it had not read ({detail})"
+  chain-sections-overlap: "{node} entered the critical section while another node was in it ({detail})"
+  chain-duplicate-job: "{node} started a job that had already run ({detail})"
+  chain-missed-job: "a job was missed ({detail})"
+  chain-anomaly: "the workload detected the anomaly {anomaly}: {detail}"
+  chain-violation: "{property} was violated: {evidence}"
+  chain-raw-message: '{node} received "{label}" from {source} after {delay:seconds}: {type}({content})'
+  chain-raw-timer: 'the timer "{timer}" of {node} fired'
+  chain-raw-save: "{node} saved {type}({content})"
+
   # Explanations and the fuzzer --------------------------------------------------------------------------
 
   # Years ------------------------------------------------------------------------------------------------

@@ -251,6 +251,8 @@ class SetIfAbsent:
     value: int
     ttl: int
 
+    label = "SET lock NX"
+
 
 @message
 class ExtendIfEqual:
@@ -260,6 +262,8 @@ class ExtendIfEqual:
     value: int
     ttl: int
 
+    label = "extend lock"
+
 
 @message
 class DeleteIfEqual:
@@ -267,6 +271,8 @@ class DeleteIfEqual:
 
     request: RequestId
     value: int
+
+    label = "release lock"
 
 
 @message
@@ -276,10 +282,17 @@ class Done:
     request: RequestId
     ok: bool
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return "ok" if self.ok else "refused"
+
 
 @message
 class Flushed:
     """Sent by a node to itself on shutdown, to learn when its key is durable."""
+
+    label = "key saved"
 
 
 @record

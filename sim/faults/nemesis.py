@@ -16,7 +16,7 @@ from sim.rng.distributions import Distribution, Exponential
 from sim.rng.sampling import Draws, Sampler
 from sim.rng.streams import Stream
 from sim.schema.selectors import SelectorContext, resolve_all
-from sim.trace.records import FaultContinued, FaultEnded, FaultStarted
+from sim.trace.records import FaultContinued, FaultEnded
 
 
 class Nemesis:
@@ -96,7 +96,7 @@ class Nemesis:
         groups = resolve_all(fault.selectors, SelectorContext(world, stream, event_node))
         on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all)
         record = replace(fault.record(on), missed=on.missed, random=bool(fault.rate or fault.seen))
-        self._trace(record, on)
+        self._world.trace.add_event(record)
         if fault.lasts and not record.at_once:
             self._active[on] = None
         steps = fault.begin(on)
@@ -141,12 +141,7 @@ class Nemesis:
         if on in self._active:
             del self._active[on]
             on.end()
-            self._trace(FaultEnded(self._world.now, on.index, on.fault.name, on.targets), on)
-
-    def _trace(self, record: FaultStarted | FaultEnded, on: ActiveFault) -> None:
-        """Keep a trace event. Listeners also get the nodes of each selector, which the event lacks."""
-        self._world.trace.add_event(record)
-        self._world.trace.emit("fault_groups", "", record, on.groups)
+            self._world.trace.add_event(FaultEnded(self._world.now, on.index, on.fault.name, on.targets))
 
     def _end_all(self, chosen: Callable[[Fault], bool]) -> None:
         for on in [active for active in self._active if chosen(active.fault)]:
