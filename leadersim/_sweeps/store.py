@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 import analysis.measures.columns
 from analysis import sweep_files
-from analysis.measures.columns import Columns
+from analysis.measures.columns import OUTCOME, Columns
 from analysis.measures.columns import Row as Row
 from analysis.measures.columns import Rows as Rows
 from analysis.measures.metrics import METRICS
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
 LOCK = ".lock"
 CRASHED = "crashed"
 """The verdict of a run that a bug in leadersim ended. The column `error` has the traceback."""
-OUTCOME = ("digest", "verdict", "reason", "violated", "error")
 TABLES = STORED
 COLUMNS: dict[str, Columns] = {
     name: {"seed": "seed", **analysis.measures.columns.TABLES[name]} for name in TABLES

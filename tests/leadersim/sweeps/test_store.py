@@ -12,13 +12,14 @@ import pyarrow.parquet as pq
 import pytest
 
 import leadersim
+from analysis.measures.columns import OUTCOME
 from analysis.measures.metrics import METRICS
-from analysis.summary import summary
+from analysis.summary.runs import TABLES as SUMMARY_TABLES
 from leadersim import run
 from leadersim._loading import from_dict
 from leadersim._sweeps import plan, run_sweep, sweep
 from leadersim._sweeps.grid import Span
-from leadersim._sweeps.store import COLUMNS, OUTCOME, TABLES, Row, Store, gaps, part
+from leadersim._sweeps.store import COLUMNS, TABLES, Row, Store, gaps, part
 from leadersim._sweeps.worker import Work, fingerprint, run_chunk, run_one
 from sim.errors import TraceError, UserError
 
@@ -101,24 +102,9 @@ def test_row_has_only_the_metrics_that_are_asked_for() -> None:
     rows = run_one(from_dict(TOY), 3, Work(b"", (3,), ("availability",)))
     ((row,), (whole,)) = rows["runs"], rows_of_one()["runs"]
 
-    assert list(rows) == ["runs", *summary.TABLES]
+    assert list(rows) == ["runs", *SUMMARY_TABLES]
     assert whole["digest"]
-    assert row == {
-        name: whole[name]
-        for name in (
-            "seed",
-            *OUTCOME,
-            "waiting",
-            "system",
-            "fencing",
-            "routing",
-            "obstacle",
-            "timeout_s",
-            "duration_s",
-            "period_s",
-            "availability",
-        )
-    } | {"digest": ""}
+    assert row == {name: whole[name] for name in ("seed", *OUTCOME, "availability")} | {"digest": ""}
 
 
 def test_chunk_ends_when_its_budget_is_spent() -> None:
