@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from protocols.api import EmptyStorage
+from protocols.api import EmptyStorage, Remark
 from sim.faults.base import Fault
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.network import Degrade, Isolate
@@ -15,6 +15,7 @@ from sim.scenario.hardware import Nodes
 from sim.schema.links import Network
 from sim.schema.quantities import written_duration
 from sim.schema.selectors import candidates
+from sim.workloads.fencing import fence_for
 from sim.workloads.registry import keeps_log
 
 
@@ -34,6 +35,10 @@ def of_combinations(
         yield line
     if workload is not None and spec.workload is None:
         yield from workload.spec.notices(workload.parameters, spec, protocol.parameters)
+        if getattr(workload.parameters, "fenced", False) and workload.spec.resources(
+            workload.parameters, spec
+        ):
+            yield Remark(f"the store does its fencing {fence_for(True, spec.ordered_terms).meaning}")
     is_restarted = any(isinstance(fault, Restart) for fault in faults)
     for fault in faults:
         match fault:

@@ -52,7 +52,7 @@ class Fence:
     """
 
     fenced = False
-    meaning = "none"  # shown in the summary of a run
+    meaning = "none"  # shown with --verbose
     reports_owner = False  # whether replies name the last admitted leader
 
     def token(self, term: int, claim: int | None) -> int:

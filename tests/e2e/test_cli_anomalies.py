@@ -18,8 +18,8 @@ def test_run_prints_the_anomalies_and_the_exceeded_assumption() -> None:
 
     assert done.returncode == 0
     assert re.search(r"\bstale_writes +[1-9]", done.stdout)
-    assert any(line.split()[:1] == ["pause"] and line.endswith("4s too much") for line in lines)
-    assert "The safety guarantee of lock-server assumes no pause; the largest was 4.0 s (n3)." in lines
+    assert any(line.split()[:1] == ["pause"] and line.split()[-2] == "4s" for line in lines)
+    assert "no pause. The largest was 4.0 s (n3)." in " ".join(done.stdout.split())
 
 
 def test_json_has_anomalies_bounds_and_cause() -> None:
@@ -68,7 +68,7 @@ def test_run_says_which_fence_it_is(scenario: str, fence: str) -> None:
     done = leadersim("run", str(scenario_file(scenario)), "-v")
 
     assert done.returncode == 0
-    assert f"fencing {fence}" in done.stdout
+    assert f"fencing {fence}" in " ".join(done.stdout.split())
 
 
 def test_run_without_a_fence_speaks_of_none() -> None:

@@ -88,12 +88,12 @@ def test_run_prints_answer_verdict_and_with_v_the_rest(toy: Path) -> None:
     done, more = started("run", toy), started("run", toy, "-v")
 
     assert (done.returncode, done.stderr, more.returncode) == (0, "", 0)
-    assert done.stdout.startswith("Election time after process crash of the leader: ")
-    assert done.stdout.splitlines()[-3].startswith("PASSED ")
+    assert done.stdout.startswith("toy\nThe leader is killed.\n")
+    assert done.stdout.splitlines()[-2].startswith("PASSED ")
     lanes = [line[8:] for line in more.stdout.splitlines() if line[:2] in ("n1", "n2", "n3")]
     assert sum("\u00d7" in lane for lane in lanes) == 1
     assert sum("█" in lane for lane in lanes) == 2
-    assert max(map(len, more.stdout.partition("PASSED")[0].splitlines())) <= 80
+    assert max(map(len, more.stdout.splitlines())) <= 80
     assert "\x1b" not in done.stdout + more.stdout
 
 
@@ -105,7 +105,7 @@ def test_json_and_files_agree(toy: Path, tmp_path: Path) -> None:
     printed = json.loads(done.stdout)
     written = json.loads((out / "result.json").read_text())
     assert set(written) - set(printed) == {
-        "description", "drawn", "expect", "leadersim", "level", "preconditions", "replay", "sums",
+        "drawn", "expect", "leadersim", "level", "notices", "preconditions", "replay", "sums",
     }  # fmt: skip
     assert printed == {name: written[name] for name in printed}
     assert printed["digest"] == json.loads(leadersim("run", toy, "--json", "--seed", "3").stdout)["digest"]

@@ -47,14 +47,15 @@ def tune(folder: Path, *more: str) -> CompletedProcess[str]:
 def test_tune_finds_the_fastest_timeout_that_passes(folder: Path) -> None:
     """25 ms are too short for messages of up to 20 ms after heartbeats of 20 ms; 5 ms are not allowed."""
     done = tune(folder)
+    text = " ".join(done.stdout.split())
 
-    assert done.returncode == 0, done.stderr
-    assert done.stdout.startswith("Use election_timeout=[100ms,200ms]: ")
-    assert [line.split()[0] for line in done.stdout.splitlines() if line.endswith("  best")] == [
+    assert (done.returncode, done.stderr) == (0, "")
+    assert "RECOMMENDED election_timeout=[100ms,200ms] " in text
+    assert [line.split()[0] for line in done.stdout.splitlines() if line.endswith(" best")] == [
         "election_timeout=[100ms,200ms]"
     ]
-    assert "Refused: protocol.election_timeout=[5ms,10ms]: " in done.stdout
-    assert "No failure in 100 runs still allows a failure rate of 3 %" in done.stdout
+    assert "note protocol.election_timeout=[5ms,10ms]: " in text
+    assert "No failure in 100 runs still allows a failure rate of 3%" in text
 
 
 @pytest.mark.slow
@@ -62,10 +63,25 @@ def test_tune_does_not_say_that_a_setting_failed_if_it_only_was_not_tested(folde
     """With the longer timeout, the first election takes over a third of the run."""
     timeouts = "protocol.election_timeout=[100ms,200ms],[1500ms,2s]"
     options = ("--set", "duration=4s", "--set", "faults=[]")
-    lines = leadersim(folder, "tune", "toy.yaml", "--vary", timeouts, *options).stdout.splitlines()
+    found = json.loads(leadersim(folder, "tune", "toy.yaml", "--vary", timeouts, *options, "--json").stdout)
 
-    assert lines[0].startswith("Use election_timeout=[100ms,200ms]: it is the only one that can be ranked")
-    assert lines[1] == "Late first leader: election_timeout=[1500ms,2s]."
+    assert [each["vary"]["protocol.election_timeout"] for each in found["best"]] == ["[100ms,200ms]"]
+    assert [each["objection"] for each in found["configurations"]] == [None, "first-leader-late"]
+    assert "fail" not in [each["status"] for each in found["configurations"]]
+
+
+@pytest.mark.slow
+def test_tune_minimises_a_percentile_with_enough_seeds(folder: Path) -> None:
+    """Longer timeouts that split more votes have the longer tail. A p99 needs 300 runs."""
+    timeouts = "protocol.election_timeout=[100ms,200ms],[300ms,350ms]"
+    arguments = ("tune", "toy.yaml", "--vary", timeouts, "--minimise", "failover_time.p99", "--json")
+    found = json.loads(leadersim(folder, *arguments, "--set", "faults.0.at=900ms").stdout)
+    few = leadersim(folder, *arguments, "--seeds", "5")
+
+    assert (found["goal"], found["seeds"]) == ("failover_time.p99", "0..599")
+    assert [each["vary"]["protocol.election_timeout"] for each in found["best"]] == ["[100ms,200ms]"]
+    assert "failover_time.p99" in found["text"]["figures"][0]["columns"]
+    assert (few.returncode, json.loads(few.stdout)["best"]) == (3, [])
 
 
 @pytest.mark.slow
@@ -75,16 +91,21 @@ def test_tune_does_not_advise_after_few_runs(folder: Path) -> None:
 
     found = json.loads(few.stdout)
     assert (few.returncode, found["best"], found["goal"]) == (3, [], "downtime")
-    assert [each["vary"]["protocol.election_timeout"] for each in found["refused"]] == ["[5ms,10ms]"]
+    refused = [each["fields"]["vary"] for each in found["findings"] if each["code"] == "setting-refused"]
+    assert refused == [{"protocol.election_timeout": "[5ms,10ms]"}]
     assert hopeless.returncode == 1
-    assert hopeless.stdout.startswith("No recommendation: no setting passes")
+    assert "\nNO RECOMMENDATION " in hopeless.stdout
 
 
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
         ("tune toy.yaml", "--vary"),
-        ("tune toy.yaml --vary network.loss=0% --minimise latncy.p99", "did you mean detail.latency.p99?"),
+        ("tune toy.yaml --vary network.loss=0% --minimise latncy.p99", "did you mean 'detail.latency.p99'?"),
+        ("tune toy.yaml --vary network.loss=0% --minimise downtime.p95", "unknown percentile 'p95'"),
+        ("tune toy.yaml --vary network.loss=0% --minimise failover.p99", "'failover_time.p99'"),
+        ("run --baseline none.json -o out", "only as .html or .md"),
+        ("run toy.yaml --dry-run -o out", "cannot be combined with --out"),
         ("tune toy.yaml --vary network.los=0%", "network.los"),
         ("run toy.yaml --save-baseline b.json --seeds 3..9", "start at 0"),
         ("run none.yaml --save-baseline b.json", "none.yaml"),
@@ -119,12 +140,10 @@ def test_baseline_passes_the_same_runs_and_fails_slower_ones(folder: Path) -> No
     stricter = leadersim(folder, "run", "--baseline", "b.json", "--json")
 
     assert saved.returncode == 0, saved.stderr
-    assert (same.returncode, same.stdout) == (0, "ok    toy raft: identical runs, 50 seeds\n")
-    assert slower.returncode == 1, slower.stdout
-    assert "WORSE toy raft: " in slower.stdout
-    assert "failover_time +" in slower.stdout
-    assert "has changed since the baseline was saved" in slower.stderr
-    assert (stricter.returncode, json.loads(stricter.stdout)[0]["verdict"]) == (1, "worse")
+    assert (same.returncode, "seeds 0..49" in same.stdout, "\nPASSED " in same.stdout) == (0, True, True)
+    assert (slower.returncode, "[regression]" in slower.stdout) == (1, True), slower.stdout
+    assert "has changed since the baseline was saved" in slower.stdout
+    assert (stricter.returncode, json.loads(stricter.stdout)[0]["status"]) == (1, "fail")
 
 
 def test_baseline_fails_runs_that_do_not_pass_any_more(folder: Path) -> None:
@@ -132,11 +151,20 @@ def test_baseline_fails_runs_that_do_not_pass_any_more(folder: Path) -> None:
     leadersim(folder, "run", "toy.yaml", "--save-baseline", "b.json", "--seeds", "20")
     changed = TOY.replace("same_term: 0", "same_term: 1").replace("[1ms, 20ms]", "[1ms, 21ms]")
     (folder / "toy.yaml").write_text(changed)
-    done = leadersim(folder, "run", "--baseline", "b.json")
+    done = leadersim(folder, "run", "--baseline", "b.json", "-o", "check.md")
 
-    assert done.returncode == 1
-    assert "seed 0 has regressed" in done.stdout
+    assert (done.returncode, "[expectation-failed]" in done.stdout) == (1, True)
     assert "replay: leadersim run toy.yaml --seed 0 --protocol raft" in done.stdout
+    assert "**FAILED**" in (folder / "check.md").read_text("utf-8")
+
+
+def test_a_baseline_repeats_each_varied_setting(folder: Path) -> None:
+    """Nothing has changed, so the runs of both settings are identical."""
+    arguments = ("--save-baseline", "b.json", "--seeds", "3", "--vary", "protocol.nodes=3,5")
+    leadersim(folder, "run", "toy.yaml", *arguments)
+    found = json.loads(leadersim(folder, "run", "--baseline", "b.json", "--json").stdout)
+
+    assert [each["identical"] for each in found] == [True, True]
 
 
 def test_a_baseline_that_cannot_decide_is_inconclusive(folder: Path) -> None:
@@ -146,15 +174,19 @@ def test_a_baseline_that_cannot_decide_is_inconclusive(folder: Path) -> None:
     done, as_json = (leadersim(folder, "run", "--baseline", "b.json", flag) for flag in ("--quiet", "--json"))
 
     assert (done.returncode, done.stdout.split()[0]) == (3, "INCONCLUSIVE")
-    assert "cannot rule out a change beyond +10%" in done.stdout
-    assert (as_json.returncode, json.loads(as_json.stdout)[0]["verdict"]) == (3, "inconclusive")
+    assert "[regression-undecided]" in done.stdout
+    assert (as_json.returncode, json.loads(as_json.stdout)[0]["status"]) == (3, "inconclusive")
 
 
-def test_a_baseline_says_that_its_seeds_did_not_pass(folder: Path) -> None:
-    """The word ok alone would read as if they did."""
-    leadersim(folder, "run", "toy.yaml", "--save-baseline", "b.json", "--seeds=5", "--set=expect.same_term=1")
+@pytest.mark.parametrize("condition", ["same_term=1", "failover_time.p50=< 10ms"])
+def test_a_baseline_of_runs_that_fail_fails(condition: str, folder: Path) -> None:
+    """Also if the runs are identical, and if only a percentile over all of them shows it."""
+    expect = f"--set=expect.{condition}"
+    saved = leadersim(folder, "run", "toy.yaml", "--save-baseline", "b.json", "--seeds=5", expect)
+    checked = leadersim(folder, "run", "--baseline", "b.json")
 
-    assert "5 of its 5 seeds did not pass" in leadersim(folder, "run", "--baseline", "b.json").stdout
+    for done in (saved, checked):
+        assert (done.returncode, "[expectation-failed]" in done.stdout) == (1, True)
 
 
 @pytest.mark.parametrize(

@@ -262,7 +262,8 @@ def test_exit_code_is_the_worst_verdict(toy: Path) -> None:
 
     assert leadersim("run", toy, "--seeds", "2").returncode == 0
     assert (late.returncode, unreached.returncode) == (1, 3)
-    assert f"replay: leadersim run {toy} --seed 0 --set 'expect=" in late.stderr
+    assert f"replay: leadersim run {toy} --seed 0 --set 'expect=" in late.stdout
+    assert late.stderr == ""
 
 
 # A stand-in for a protocol with a bug: it kills or crashes the run of one seed, long after the probe.
@@ -299,7 +300,7 @@ def test_seed_that_crashes_is_named_and_stops_nothing(
     rows = content(tmp_path / "out")["runs"]
 
     assert done.returncode == code, done.stderr
-    assert f"replay: leadersim run {toy} --seed 134\n" in done.stderr
+    assert f"replay: leadersim run {toy} --seed 134\n" in done.stdout
     assert [row["seed"] for row in rows] == list(range(200))
     assert [row["seed"] for row in rows if row["verdict"] != "pass"] == [134]
     assert told in rows[134]["error"]
@@ -317,7 +318,13 @@ def test_json_is_one_object_with_every_configuration(toy: Path) -> None:
         {"protocol.nodes": "3"},
         {"protocol.nodes": "5"},
     ]
-    assert configuration["verdicts"] == {"pass": 20, "fail": 0, "inconclusive": 0, "crashed": 0}
+    assert configuration["verdicts"] == {
+        "pass": 20,
+        "unsafe_as_expected": 0,
+        "fail": 0,
+        "inconclusive": 0,
+        "crashed": 0,
+    }
     failover = configuration["distributions"][0]
     assert (failover["fault"], failover["runs"], failover["p90"]) == (0, 20, None)
     assert 0 < failover["p50"]["value"] <= failover["max"]["value"]

@@ -49,7 +49,8 @@ def test_compare_pairs_the_runs_of_two_protocols(toy: Path, tmp_path: Path) -> N
 
     assert (found["protocol"], found["to"]["protocol"]) == ("other:SPEC", "raft")
     assert found["means"]["downtime"] == {"value": 0.0, "interval": [None, None]}
-    assert shown.stdout.startswith("raft and other:SPEC tie")
+    assert [each["protocol"] for each in json.loads(done.stdout)["best"]] == ["raft", "other:SPEC"]
+    assert shown.stdout.count(", tie") == 2
 
 
 def test_compare_needs_two_protocols(toy: Path) -> None:
@@ -66,4 +67,4 @@ def test_compare_names_the_settings_left_out(tmp_path: Path, capsys: pytest.Capt
 
     status(["compare", str(file), "--protocol", "raft,etcd-cluster", "--seeds", "1", "--jobs", "1"])
 
-    assert "election_timeout cannot be applied to etcd-cluster" in capsys.readouterr().err
+    assert "election_timeout cannot be applied to etcd-cluster" in " ".join(capsys.readouterr().out.split())

@@ -53,6 +53,11 @@ class Screen:
         return _flat(f"{self.out} {self.err}")
 
     @property
+    def codes(self) -> set[str]:
+        """The codes of the serious findings, which a screen shows in brackets."""
+        return set(re.findall(r"\[([a-z-]+)]", self.out))
+
+    @property
     def json(self) -> Any:
         """The output of --json."""
         return json.loads(self.out)

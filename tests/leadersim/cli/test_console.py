@@ -8,7 +8,7 @@ from collections.abc import Mapping
 import pytest
 
 from leadersim._cli import status
-from leadersim._cli.output.console import look
+from leadersim._cli.output.console import look, warn
 from tests.support.cli_fakes import failing, install, words
 
 
@@ -83,3 +83,18 @@ def test_escape_codes_are_there_only_when_asked_for(
 
     status(words(arguments))
     assert ("\x1b[" in capsys.readouterr().out) is colored
+
+
+@pytest.mark.parametrize("kind", [Terminal, io.TextIOWrapper])
+def test_messages_are_wrapped_at_words_only_on_a_terminal(
+    kind: type[io.TextIOWrapper], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """In a pipe, an error stays on one line for editors and for grep."""
+    written, message = io.BytesIO(), "database-primary " * 9
+    monkeypatch.setenv("COLUMNS", "60")
+    monkeypatch.setattr("sys.stderr", kind(written, encoding="utf-8"))
+    warn(message)
+    lines = written.getvalue().decode().splitlines()
+
+    assert " ".join(lines).split() == ["leadersim:", *message.split()]
+    assert (max(map(len, lines)) <= 60) == (kind is Terminal)

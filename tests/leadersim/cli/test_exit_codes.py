@@ -111,7 +111,7 @@ def test_bug_is_shown_with_its_replay_and_the_rest_is_run(
     assert "ZeroDivisionError: a bug" in err
     assert "please report it" in err
     assert err.splitlines()[-1] == "replay: leadersim run 0-toy.yaml --seed 0"
-    assert out.splitlines()[-1] == "2 runs: 1 pass, 1 crashed"
+    assert {"  CRASHED", "  PASSED"} <= set(out.splitlines())
 
 
 def test_interruption_keeps_what_is_done(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
@@ -120,7 +120,8 @@ def test_interruption_keeps_what_is_done(monkeypatch: pytest.MonkeyPatch, capsys
 
     assert status(words("run toy")) == 130
     out, err = capsys.readouterr()
-    assert out.splitlines()[-1] == "4 runs: 1 pass, 1 fail, 2 not run"
+    assert {"  FAILED", "  PASSED"} <= set(out.splitlines())
+    assert "\nNOT FINISHED  Only 2 of 4 " in out
     assert err == "leadersim: interrupted: 2 of 4 runs finished\n"
 
 
@@ -263,7 +264,8 @@ def test_exception_in_code_of_users_fails_their_runs(
     monkeypatch.syspath_prepend(tmp_path)
 
     assert status(["run", "leader-crash", "--protocol", "broken:SPEC", "--seeds", "2", "--jobs", "1"]) == 1
-    assert f"ZeroDivisionError: oops (in your code, {tmp_path / 'broken.py'})" in capsys.readouterr().err
+    text = " ".join(capsys.readouterr().out.split())
+    assert f"ZeroDivisionError: oops (in your code, {tmp_path / 'broken.py'})" in text
 
 
 def test_scenario_that_a_protocol_cannot_run_is_skipped(capsys: pytest.CaptureFixture[str]) -> None:

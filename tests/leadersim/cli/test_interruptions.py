@@ -103,6 +103,7 @@ def test_a_run_shows_its_answer_although_the_disk_is_full(
         "explain toy.yaml --set expect.leader_changes=9 -o small.txt",
         "year frozen-vms --show worst -o toy.yaml/worst.yaml",
         "run toy.yaml --save-baseline toy.yaml/baseline.json",
+        "run toy.yaml --seeds 2 -o toy.yaml/report.html",
     ],
 )
 def test_a_useless_output_path_is_refused_before_the_work(
@@ -112,7 +113,7 @@ def test_a_useless_output_path_is_refused_before_the_work(
     too_late = raising(AssertionError("the work has begun"))
     monkeypatch.setattr(explanation, "diagnose", too_late)
     monkeypatch.setattr(Year, "simulate", too_late)
-    monkeypatch.setattr("leadersim._cli.sweep_runner.Sweep.run", too_late)
+    monkeypatch.setattr("leadersim._cli.sweep_runner.Runner.run", too_late)
     done = leadersim(*command.split(), folder=tmp_path)
 
     assert (done.returncode, len(done.stderr.splitlines())) == (2, 1), done.stderr
@@ -145,4 +146,5 @@ def test_an_interrupted_sweep_counts_its_runs_against_the_plan(
     done = leadersim("run", "toy.yaml", "--seeds", "400", "--jobs", "1", folder=tmp_path)
 
     assert done.returncode == 130
-    assert "NOT FINISHED  9 of 400 planned runs. So far: PASSED  9 of 9 runs" in done.stdout
+    assert "NOT FINISHED  Only 9 of 400 " in done.stdout
+    assert "PASSED" not in done.stdout

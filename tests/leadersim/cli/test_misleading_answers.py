@@ -13,7 +13,7 @@ import leadersim
 from leadersim._cli.output.console import Exit
 from tests.support import screens
 from tests.support.paths import ROOT
-from tests.support.screens import command, durations, ranked_first, recommended, says, shows
+from tests.support.screens import command, durations, shows
 from tests.support.years import first_round_only
 
 pytestmark = pytest.mark.slow
@@ -38,6 +38,11 @@ def values(metric: str, runs: list[leadersim.Result]) -> list[Any]:
     return [result.metrics[metric] for result in runs]
 
 
+def best(name: str, *arguments: object) -> list[Any]:
+    """Return the configurations that `compare` ranks first or that `tune` recommends."""
+    return list(command(name, *arguments, "--json").json["best"])
+
+
 def test_openshift_outage() -> None:
     """A holder that retries for 107 s survives 60 s without the API server, but mostly not 120 s."""
     name, longer = "02-openshift-outage", "faults.0.restart_after=120s"
@@ -57,11 +62,11 @@ def test_never_back() -> None:
     compared = command("compare", file, "--protocol", ",".join(THREE), "--seeds", 2)
 
     for screen in (swept, compared, command("explain", file)):
-        assert says(screen.head, screens.NOT_RECOVERED)
+        assert "not-recovered" in screen.codes
         assert not re.search(f"back in|{screens.REASSURANCE}", screen.text)
     assert swept.code is Exit.INCONCLUSIVE
     assert durations(swept.text, censored=True)
-    assert ranked_first(compared, THREE) == set()
+    assert best("compare", file, "--protocol", ",".join(THREE), "--seeds", 2) == []
     for protocol in THREE:
         metrics = command("run", file, "--protocol", protocol, "--json").json["metrics"]
         assert metrics["failover_time"] is None
@@ -72,8 +77,8 @@ def test_tune_never_back() -> None:
     """No run recovers, so neither lease duration is recommended."""
     screen = command("tune", case("a2-tune-never-back"), "--vary", "protocol.lease_duration=15s,30s")
 
-    assert recommended(screen, "lease_duration") is None
-    assert says(screen.head, screens.NOT_RECOVERED)
+    assert "\nNO RECOMMENDATION " in screen.out
+    assert "not-recovered" in screen.codes
     assert screen.code is not Exit.PASS
 
 
@@ -83,7 +88,7 @@ def test_never_a_leader() -> None:
     once, swept = command("run", file), command("run", file, "--seeds", 3)
 
     for screen in (once, swept, command("explain", file)):
-        assert says(screen.head, screens.NEVER_LED)
+        assert screen.codes & {"no-leader", "recovery-overdue"}
         assert not re.search(screens.REASSURANCE, screen.text)
     assert once.code is swept.code is Exit.FAIL
 
@@ -115,7 +120,7 @@ def test_store_stalls() -> None:
     assert metrics["downtime"] == pytest.approx(40, abs=1)
     assert metrics["availability"] == pytest.approx(50 / 90, abs=1 / 90)
     assert metrics["failover_time"] is None
-    assert shows(screen.head, metrics["downtime"])
+    assert shows(screen.text, metrics["downtime"])
 
 
 def test_bully_serves_without_a_majority() -> None:
@@ -124,7 +129,7 @@ def test_bully_serves_without_a_majority() -> None:
     metrics, screen = command("run", file, "--json").json["metrics"], command("run", file)
 
     assert (metrics["downtime"], metrics["availability"], metrics["failed_writes"]) == (0, 1, 0)
-    assert not says(screen.head, screens.NOT_RECOVERED)
+    assert "not-recovered" not in screen.codes
     assert screen.code is Exit.PASS
 
 
@@ -133,7 +138,7 @@ def test_paused_raft_leader_is_no_split_brain() -> None:
     file = case("c1-paused-is-two")
     metrics, screen = command("run", file, "--json").json["metrics"], command("run", file)
 
-    assert not says(screen.head, f"{screens.SPLIT_BRAIN}|two nodes led|two leaders")
+    assert "split brain none" in screen.text
     assert screen.code is Exit.PASS
     assert (metrics["split_brain_time"], metrics["split_brain_incidents"]) == (0, 0)
     assert 29 <= metrics["stale_leader_time"] <= 30
@@ -147,12 +152,13 @@ def test_split_brain_is_the_same_in_every_command() -> None:
     compared = command("compare", file, "--protocol", ",".join(protocols), "--seeds", 5)
 
     assert split_s == pytest.approx(10, abs=0.05)
-    assert shows(once.head, split_s)
+    assert shows(once.text, split_s)
     for screen in (once, swept, compared):
-        assert says(screen.head, screens.SPLIT_BRAIN)
+        assert "split-brain" in screen.codes
         assert shows(screen.text, split_s)
     assert once.code is swept.code is Exit.FAIL
-    assert "kubernetes" not in ranked_first(compared, protocols)
+    ranked = best("compare", file, "--protocol", ",".join(protocols), "--seeds", 5)
+    assert "kubernetes" not in [each["protocol"] for each in ranked]
 
 
 def test_bully_has_split_brain_in_a_partition() -> None:
@@ -162,8 +168,8 @@ def test_bully_has_split_brain_in_a_partition() -> None:
     screen = command("run", case(name), "--seeds", 5)
 
     assert all(23.5 <= time_s <= 25.5 for time_s in times_s)
-    assert says(screen.head, screens.SPLIT_BRAIN)
-    assert re.search(r"\b(5 of 5|all 5)\b", screen.head)
+    assert "split-brain" in screen.codes
+    assert re.search(r"\b(5 of 5|all 5)\b", screen.text)
     assert shows(screen.text, median(times_s))
     assert screen.code is Exit.FAIL
 
@@ -175,17 +181,17 @@ def test_deaf_leader() -> None:
 
     assert 29 <= metrics["split_brain_time"] <= 30.5
     assert metrics["stale_writes"] == pytest.approx(5 * metrics["split_brain_time"], abs=2)
-    assert says(screen.head, screens.STALE_WRITES)
-    assert says(screen.head, screens.SPLIT_BRAIN)
-    assert shows(screen.head, metrics["split_brain_time"])
+    assert "stale-write" in screen.codes
+    assert "split-brain" in screen.codes
+    assert shows(screen.text, metrics["split_brain_time"])
 
 
 def test_tune_recommends_fencing() -> None:
     """Both settings have the same downtime, but only one has no stale writes."""
     screen = command("tune", case("d1-tune-no-difference"), "--vary", "workload.fenced=false,true")
 
-    assert recommended(screen, "fenced") == "true"
-    assert says(screen.head, screens.STALE_WRITES)
+    assert re.search(r"recommended (only )?fenced=true", screen.text)
+    assert "stale-write" in screen.codes
     assert not re.search(screens.REASSURANCE, screen.text)
 
 
@@ -196,7 +202,7 @@ def test_missed_jobs_are_reported_and_fail_no_run() -> None:
     compared = command("compare", file, "--protocol", "kubernetes,raft", "--seeds", 3)
 
     for screen in (once, swept, compared, command("explain", file)):
-        assert says(screen.head, screens.MISSED_JOBS)
+        assert "missed-job" in screen.codes
     assert once.code is swept.code is Exit.PASS
 
 
@@ -216,8 +222,8 @@ def test_more_seeds_do_not_hide_split_brain() -> None:
     screen = command("run", case(name), "--seeds", 100)
 
     assert 80 <= affected < 100
-    assert says(screen.head, screens.SPLIT_BRAIN)
-    assert f"{affected} of 100" in screen.head
+    assert "split-brain" in screen.codes
+    assert f"{affected} of 100" in screen.text
     assert screen.code is Exit.FAIL
 
 
@@ -225,8 +231,8 @@ def test_stale_write_of_the_readme_is_no_bug_in_raft() -> None:
     """The pause causes it, and a fencing token prevents it."""
     screen = command("explain", case("readme-cluster"))
 
-    assert says(screen.head, screens.STALE_WRITES)
-    assert "pause" in screen.head
+    assert "stale-write" in screen.codes
+    assert "pause" in screen.text
     assert not re.search(r"\bis a bug in\b|\bhides? it\b", screen.text)
     assert "fenc" in screen.text
 
@@ -236,7 +242,7 @@ def test_tune_refuses_a_setting_without_effect() -> None:
     values = "protocol.election_timeout=[150ms,300ms],[1s,2s]"
     screen = command("tune", case("tune-without-effect"), "--vary", values, may_refuse=True)
 
-    assert recommended(screen, "election_timeout") is None
+    assert not screen.out
     assert screen.code is Exit.BAD_INPUT
     assert "election_timeout" in screen.text
 
@@ -246,7 +252,7 @@ def test_year_of_packet_loss() -> None:
     with first_round_only():
         screen = command("year", case("y2-packet-loss"))
 
-    assert pytest.approx(4 * 60, rel=0.1) in durations(screen.head)
+    assert pytest.approx(4 * 60, rel=0.1) in durations(screen.text)
     assert "not measured" in screen.text
     assert "no stale write" not in screen.text
 
@@ -267,48 +273,46 @@ def test_clients_that_are_not_served_decide_a_comparison(tmp_path: Path) -> None
     compared = command("compare", file, "--protocol", "lock-server,kubernetes", "--seeds", 2)
 
     assert leadersim.run(file).metrics["downtime"] == 15
-    assert "did not recover from isolation of clients" in command("run", file).out.splitlines()[0]
-    assert compared.out.startswith("No ranking")
+    assert "not-recovered" in command("run", file).codes
+    assert "\nNOT RANKED " in compared.out
 
 
 @pytest.mark.parametrize(
     ("fault", "objection"),
     [
-        ("{at: 25s, crash: servers}", "did not recover"),
-        ("{at: 5s, pause: leader, for: 1min}", "so split brain may follow"),
-        ("{at: 5s, crash: leader}", ""),
+        ("{at: 25s, crash: servers}", "not-recovered"),
+        ("{at: 5s, pause: leader, for: 1min}", "ended-too-early"),
+        ("{at: 5s, crash: leader}", None),
     ],
 )
 def test_a_scenario_that_ends_before_its_faults_have_played_out(
-    tmp_path: Path, fault: str, objection: str
+    tmp_path: Path, fault: str, objection: str | None
 ) -> None:
     """The lease outlasts the duration, or its old holder has yet to resume. A dead one is harmless."""
     summary = leadersim.run(
         scenario(tmp_path, f"duration: 30s\nprotocol: kubernetes\nfaults: [{fault}]")
     ).summary
 
-    assert objection in summary.headline
-    assert bool(summary.objection) == bool(objection)
+    assert (summary.objection and summary.objection.code) == objection
 
 
 def test_every_fault_that_may_have_prevented_the_recovery_is_named(tmp_path: Path) -> None:
     """The pause began the outage, but the crash is why it did not end."""
     faults = "[{at: 2s, pause: leader, for: 100ms}, {at: 2050ms, crash: contenders}]"
-    headline = leadersim.run(
-        scenario(tmp_path, f"duration: 3s\nprotocol: raft\nfaults: {faults}")
-    ).summary.headline
+    screen = command("run", scenario(tmp_path, f"duration: 3s\nprotocol: raft\nfaults: {faults}"))
 
-    assert "crash" in headline
+    assert ("paused" in screen.text, "killed" in screen.text) == (True, True)
 
 
-def test_a_failed_expectation_is_the_headline(tmp_path: Path) -> None:
+def test_a_failed_expectation_is_the_verdict(tmp_path: Path) -> None:
     """Raft cannot fail over within a millisecond."""
     text = (
         "duration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\nexpect: {failover_time.p50: < 1ms}"
     )
 
     for seeds in ((), ("--seeds", 3)):
-        assert command("run", scenario(tmp_path, text), *seeds).out.startswith("Failed: failover_time.p50 is")
+        verdict = command("run", scenario(tmp_path, text), *seeds).out.partition("\nFAILED ")[2]
+        assert "failover_time.p50" in verdict
 
 
 def test_a_leader_whose_clock_stands_still_does_not_serve(tmp_path: Path) -> None:
@@ -334,5 +338,6 @@ def test_servers_that_never_campaign_are_why_there_is_no_leader() -> None:
     protocol = {"name": "raft", "nodes": 3, "priorities": "1 0 0"}
     result = leadersim.run({"duration": "2s", "protocol": protocol, "faults": [{"at": "1s", "crash": "n1"}]})
 
-    assert result.summary.headline.endswith("No server that may lead is running (priority 0: n2, n3).")
+    (obstacle,) = (each for each in result.summary.findings if each.code == "failover-impossible")
+    assert "priority 0: n2, n3" in obstacle.text
     assert result.metrics["recovery_timeouts"] == 0

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import json
+import shlex
 from pathlib import Path
 
 import pytest
 
-from leadersim import run
+from leadersim import read, run
 from leadersim._cli import status
+from tests.support.program import leadersim
 
 Capture = pytest.CaptureFixture[str]
 
@@ -54,7 +56,7 @@ def test_perfetto_trace_may_be_a_window(folder: Path, tmp_path: Path, capsys: Ca
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
-        (["-o", "x.gif"], "-o x.gif: expected a name that ends in .csv, .html, .json, .pdf, .png, .svg"),
+        (["-o", "x.gif"], "-o x.gif: expected a name that ends in .csv, .html, .json, .md, .pdf, .png, .svg"),
         (["-o", "x.png", "--kind", "lanse"], "--kind lanse: expected one of lanes, "),
         (["-o", "x.png", "--by", "seed"], "lanes takes no options, not --by"),
         (["-o", "x.png", "--kind", "cdf", "--by", "nodes"], "the table has no column 'nodes'; choose from"),
@@ -81,3 +83,23 @@ def test_result_that_is_not_there_is_named(tmp_path: Path, capsys: Capture) -> N
     assert capsys.readouterr().err == (
         f"leadersim: {tmp_path}: neither a trace file nor a directory with trace.jsonl or trace.parquet\n"
     )
+
+
+def test_markdown_has_the_verdict(folder: Path, tmp_path: Path) -> None:
+    """It is what the saved result gives in Python."""
+    out = tmp_path / "report.md"
+
+    assert status(["report", str(folder), "-o", str(out)]) == 0
+    assert out.read_text("utf-8") == read(folder).as_markdown()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("out", ["x.html", "x.png"])
+def test_a_scenario_is_answered_with_commands_that_write_the_file(out: str, tmp_path: Path) -> None:
+    """They work as they are printed."""
+    (tmp_path / "my toy.yaml").write_text("duration: 1s\nprotocol: raft\n")
+    refused = leadersim("report", "my toy.yaml", "-o", out, folder=tmp_path)
+    for command in refused.stderr.splitlines()[1:]:
+        assert leadersim(*shlex.split(command)[1:], folder=tmp_path).returncode == 0
+
+    assert (refused.returncode, (tmp_path / out).is_file()) == (2, True)

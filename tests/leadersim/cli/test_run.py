@@ -42,7 +42,8 @@ def test_json_is_one_object_on_one_line(monkeypatch: pytest.MonkeyPatch, capsys:
             "evidence": "both led in term 2", "broken_assumption": None,
         }
     ]  # fmt: skip
-    assert err == "replay: leadersim run 0-toy.yaml --seed 7\n"
+    assert "[invariant-violated]" in err
+    assert err.endswith("\nreplay: leadersim run 0-toy.yaml --seed 7\n")
 
 
 def test_json_metrics_are_seconds_shares_or_null(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
@@ -67,31 +68,34 @@ def test_json_has_no_nan() -> None:
     assert json_of(found, indent=None) == '{"a": null, "b": [null, 1.5], "c": ["x", null, 3]}\n'
 
 
-def test_several_runs_are_a_line_each_and_a_sum(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
-    """The columns of all lines are the same."""
-    install(monkeypatch, passing, [FakeScenario(seed=seed) for seed in (9, 10, 11)])
+def test_several_scenarios_have_the_three_results_under_their_verdict(
+    monkeypatch: pytest.MonkeyPatch, capsys: Capture
+) -> None:
+    """The leader crashed at 5 s and its successor led from 7 s, so 6 s of 8 s were served."""
+    long_name = "a-name-with-thirty-characters0"
+    scenarios = [FakeScenario(long_name, seed=0), FakeScenario("short", seed=1)]
+    install(monkeypatch, lambda scenario, seed: (passing, inconclusive)[seed](scenario, seed), scenarios)
 
-    assert status(words("run toy")) == 0
-    lines = capsys.readouterr().out.splitlines()
-    figures = "failover 2s       available 75%      failed writes -"
-    assert lines == [
-        f"pass          toy  raft  seed 9   {figures}",
-        f"pass          toy  raft  seed 10  {figures}",
-        f"pass          toy  raft  seed 11  {figures}",
-        "3 runs: 3 pass",
-    ]
+    assert status(words("run toy")) == 3
+    out, err = capsys.readouterr()
+    figures = "2.0 s none 2.0 s 75%"
+    assert f"INCONCLUSIVE short {figures} PASSED {long_name} {figures}" in " ".join(out.split())
+    assert (max(map(len, out.splitlines())) <= 80, err) == (True, "")
 
 
-def test_line_of_a_failure_has_its_reason_and_replay(
+def test_each_scenario_that_fails_has_its_finding_and_replay(
     monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     """The command has every flag that changes what happens, quoted for a shell."""
-    install(monkeypatch, failing, toys(2))
+    install(monkeypatch, failing, toys(5))
 
     assert status(words("run toy --protocol raft --set 'expect={}'")) == 1
-    lines = capsys.readouterr().out.splitlines()
-    assert [line.split()[0] for line in lines] == ["fail", "election_safety", "replay:"] * 2 + ["2"]
-    assert lines[2] == "  replay: leadersim run 0-toy.yaml --seed 0 --protocol raft --set 'expect={}'"
+    out = capsys.readouterr().out
+    assert out.count("[invariant-violated]") == 5
+    assert out.splitlines()[-5:] == [
+        f"replay: leadersim run {seed}-toy.yaml --seed {seed} --protocol raft --set 'expect={{}}'"
+        for seed in range(5)
+    ]
 
 
 def test_scenarios_run_in_order_each_under_its_seed(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
@@ -108,16 +112,39 @@ def test_scenarios_run_in_order_each_under_its_seed(monkeypatch: pytest.MonkeyPa
 
 
 def test_quiet_prints_only_what_did_not_pass(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
-    """A pass is silence; a failure is a line, its reason and its replay."""
+    """A pass is silence; a failure is its verdict, the deciding finding and its replay."""
     install(monkeypatch, passing)
     assert status(words("run toy --quiet")) == 0
     assert capsys.readouterr() == ("", "")
 
     install(monkeypatch, failing)
     assert status(words("run toy --quiet")) == 1
-    assert [line.split()[0] for line in capsys.readouterr().out.splitlines()] == [
-        "fail", "election_safety", "replay:",
-    ]  # fmt: skip
+    out = capsys.readouterr().out
+    assert out.startswith("FAILED  toy raft: ")
+    assert out.endswith("[invariant-violated]\nreplay: leadersim run 0-toy.yaml --seed 7\n")
+
+
+@pytest.mark.parametrize("seeds", ["1", "2"])
+def test_quiet_is_silent_about_expected_harm_and_not_about_other_harm(seeds: str, capsys: Capture) -> None:
+    """The example expects its two leaders in one term."""
+    arguments = ["run", "zk-naive-create-crash", "--quiet", "--seeds", f"1..{seeds}", "--jobs", "1"]
+
+    assert (status(arguments), *capsys.readouterr()) == (0, "", "")
+    assert status([*arguments, "--set", "expect={}"]) == 1
+    out, err = capsys.readouterr()
+    assert ("[invariant-violated]" in out, out.count("replay: "), err) == (True, 1, "")
+
+
+@pytest.mark.parametrize("seeds", ["1", "2"])
+def test_rare_faults_that_never_struck_lead_to_the_year(seeds: str, tmp_path: Path, capsys: Capture) -> None:
+    """One crash a year does not fall into these two seconds."""
+    file = tmp_path / "rare.yaml"
+    file.write_text(
+        "{duration: 1s, protocol: raft, faults: [{rate: 1/year, crash: leader, restart_after: 1s}]}"
+    )
+
+    status(["run", str(file), "--seeds", seeds, "--jobs", "1", "--set", "protocol.nodes=3"])
+    assert f"leadersim year {file} --set protocol.nodes=3\n" in capsys.readouterr().out
 
 
 def test_files_of_one_run_are_in_the_directory_itself(
@@ -143,10 +170,10 @@ def test_parameters_left_out_are_named(tmp_path: Path, capsys: Capture) -> None:
     file.write_text("{duration: 1s, protocol: {name: raft, snapshot_entries: 10}}", "utf-8")
 
     status(["run", str(file), "--protocol", "bully", "--json"])
-    assert (
-        capsys.readouterr().err
-        == "leadersim: the scenario's snapshot_entries cannot be applied to bully; left out\n"
-    )
+    findings = json.loads(capsys.readouterr().out)["summary"]["findings"]
+    assert [each["fields"] for each in findings if each["code"] == "parameters-left-out"] == [
+        {"parameters": ["snapshot_entries"], "protocol": "bully"}
+    ]
 
 
 @dataclass(frozen=True)

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import pytest
 
+from analysis.answers.terminal import Look, render
 from leadersim import Result
-from leadersim._cli.output.console import Look
-from leadersim._cli.output.run_summary import expected, report, sections
+from leadersim._cli.output.screens import of_only_run
 from sim.trace.expectation import Condition
 from sim.trace.records import Violated
 from tests.support.cli_fakes import (
     BAD,
     NO_VIOLATION,
+    NODES,
     TWO_CHANGES,
-    FakeScenario,
     S,
     injected_crash,
     leader_crash,
@@ -26,26 +26,29 @@ REPLAY = "leadersim run toy.yaml --seed 7"
 
 def shown(of: Result, look: Look | None = None, verbose: bool = True) -> list[str]:
     """Return the lines of a report."""
-    return report(of, look or Look(), REPLAY, verbose).splitlines()
+    of.replay = REPLAY
+    return render(of_only_run(of, verbose), look or Look()).splitlines()
 
 
-def test_answer_comes_first_and_lanes_only_on_a_terminal() -> None:
+def squeezed(lines: list[str]) -> list[str]:
+    """Return lines without their alignment."""
+    return [" ".join(line.split()) for line in lines]
+
+
+def test_results_come_first_and_lanes_only_on_a_terminal() -> None:
     """n1 crashed at 5 s and n2 led from 7 s; what is piped has no picture."""
-    lines = shown(result(injected_crash(), expect=(NO_VIOLATION,)), verbose=False)
+    run = result(injected_crash(), expect=(NO_VIOLATION,))
+    lines, watched = shown(run, verbose=False), shown(run, Look(watched=True), verbose=False)
 
-    assert lines == [
-        "Election time after process crash: 2.0 s. Failover time: 2.0 s.",
-        "Downtime 2.0 s in 8.0 s (availability 75%).",
-        "",
-        "   5.0 s  n1 crashed  n2 elected after 2.0 s",
-        "",
-        "PASSED  raft, seed 7",
-        "No workload: only leadership was measured, not service, stale writes or lost writes.",
-        "This is one run. For typical and worst times: --seeds 100",
+    assert squeezed(lines[3:6]) == [
+        "election time 2.0 s",
+        "split brain none",
+        "downtime 2.0 s of 8.0 s (availability 75%)",
     ]
-    watched = shown(result(injected_crash(), expect=(NO_VIOLATION,)), Look(watched=True), verbose=False)
-    assert [line[:2] for line in watched[4:7]] == ["n1", "n2", "n3"]
-    assert watched[:3] + watched[9:] == lines
+    assert "5.0 s n1 crashed n2 elected after 2.0 s" in squeezed(lines)
+    assert (lines[-2].split()[0], "--seeds 100" in lines[-1]) == ("PASSED", True)
+    assert [line[:2] for line in watched if line.startswith(NODES)] == list(NODES)
+    assert not [line for line in lines if line.startswith(NODES)]
 
 
 def test_lanes_fill_the_width_and_fit_into_it() -> None:
@@ -58,12 +61,12 @@ def test_lanes_fill_the_width_and_fit_into_it() -> None:
     lane = next(line for line in lines if line.startswith("n1 "))
 
     assert lane[8:] == "─" * 7 + "?" * 8 + "█" * 20 + "\u00d7" * 36
-    assert max(map(len, lines[: lines.index("PASSED  raft, seed 7")])) <= 80
+    assert max(map(len, lines)) <= 80
 
 
 def test_plain_look_is_ascii() -> None:
     """For terminals that cannot show more."""
-    assert report(result(), Look(unicode=False), REPLAY, verbose=True).isascii()
+    assert "".join(shown(result(), Look(unicode=False))).isascii()
 
 
 @pytest.mark.parametrize("width", [30, 80, 200])
@@ -75,16 +78,12 @@ def test_every_width_works(width: int) -> None:
 
 
 def test_header_names_the_run_and_what_was_drawn() -> None:
-    """Scenario, protocol and seed, what it is about, and what the seed decided before the start."""
-    drawn = {"n1 clock drift": "+12 ppm", "n2 clock drift": "-3 ppm", "n1 clock offset": "+5 ms"}
-    lines = shown(result(drawn=drawn, scenario=FakeScenario(description="The leader\nis killed.")))
+    """Scenario, protocol and seed, and what the seed decided before the start."""
+    drawn = {"n1 clock drift": "+12 ppm", "n1 clock offset": "+5 ms"}
+    lines = squeezed(shown(result(drawn=drawn)))
 
-    assert lines[3:7] == [
-        "toy   raft, seed 7",
-        "The leader is killed.",
-        "drawn clock drift: n1 +12 ppm, n2 -3 ppm",
-        "drawn clock offset: n1 +5 ms",
-    ]
+    assert lines[:2] == ["toy", "raft; seed 7"]
+    assert {"n1 clock drift +12 ppm", "n1 clock offset +5 ms", f"digest {'d1' * 16}"} <= set(lines)
 
 
 def test_faults_stand_above_the_lanes_with_their_key() -> None:
@@ -103,76 +102,54 @@ def test_expectations_are_shown_with_what_was_measured() -> None:
         Condition("detail.latency.p50", "<", 1.0, "< 1s"),
     )
     of = result(injected_crash(), preconditions=(TWO_CHANGES,), expect=expect)
-    lines = [" ".join(line.split()) for line in shown(of)]
+    lines = squeezed(shown(of))
 
-    assert "preconditions leader_changes >= 2 1 FAILED" in lines
-    assert "expect detail.violations == 0 0 ok" in lines
-    assert "expect election_time < 1s 2s FAILED" in lines
-    assert "expect detail.latency.p50 < 1s not measured UNDECIDED" in lines
+    assert "preconditions: leader_changes >= 2 1 not met" in lines
+    assert "expect: detail.violations 0 0 met" in lines
+    assert "expect: election_time < 1s 2s not met" in lines
+    assert "expect: detail.latency.p50 < 1s not measured undecided" in lines
 
 
-def test_violation_is_shown_once_with_evidence_and_replay() -> None:
+def test_violation_is_shown_with_evidence_and_replay() -> None:
     """When, which property, which nodes, what was seen; and where on the lanes."""
     lines = shown(result(violated()))
 
     assert next(line for line in lines if line.strip() == "!").index("!") == 8 + 56  # 8 s * 7.1
     assert any(line.endswith("! invariant violated") for line in lines)
-    assert lines[-6:-4] == [
-        "FAILED  raft, seed 7",
-        "  election_safety violated at 8.0 s by n1, n2: both led in term 2",
-    ]
-    assert lines[-3:] == [
-        f"digest: {'d1' * 16}",
-        f"replay: {REPLAY}",
-        f"why:    {REPLAY.replace('run', 'explain')}",
-    ]
+    verdict = " ".join(squeezed(lines)).partition(" FAILED ")[2]
+    assert ("election_safety" in verdict, "both led in term 2" in verdict) == (True, True)
+    assert squeezed(lines[-2:]) == [f"replay: {REPLAY}", f"why: {REPLAY.replace('run', 'explain')}"]
 
 
 def test_violation_after_a_broken_assumption_says_which() -> None:
-    """It is no failure: the protocol promised nothing there."""
+    """It is no bug of the protocol, but it is unsafe."""
     lines = shown(result(violated(outside="clock rate beyond 200 ppm")), verbose=False)
+    verdict = " ".join(squeezed(lines)).partition(" FAILED ")[2]
 
-    assert lines[0] == "Invariant election_safety violated at 8.0 s, beyond the protocol's assumptions."
-    assert {"PASSED  raft, seed 7", "Broken assumption: clock rate beyond 200 ppm"} <= set(lines)
+    assert "clock rate beyond 200 ppm" in verdict
+    assert "[assumption-broken]" in verdict
 
 
-def test_many_violations_of_a_property_are_one_reason() -> None:
+def test_many_violations_of_a_property_are_one_finding() -> None:
     """The first one has what is needed to look into it."""
     records = leader_crash()
     more = [Violated(8 * S + n, BAD.property, BAD.nodes, f"case {n}", "") for n in range(13)]
-    lines = shown(result([*records[:-1], *more, records[-1]]), verbose=False)
+    text = " ".join(squeezed(shown(result([*records[:-1], *more, records[-1]]), verbose=False)))
 
-    assert [line for line in lines if line.startswith("  election_safety")] == [
-        "  election_safety violated 13 times, first at 8.0 s by n1, n2: case 0"
-    ]
+    assert (text.count("[invariant-violated]"), "case 0" in text, "case 1" in text) == (1, True, False)
 
 
-def test_sections_leave_out_what_was_not_measured() -> None:
-    """No client took part: nothing of theirs. The details have their names without `detail.`."""
-    found = {section.title.partition(":")[0]: section for section in sections(result().metrics)}
+def test_metrics_that_were_not_measured_are_left_out() -> None:
+    """No client took part, so there is nothing of theirs."""
+    lines = squeezed(shown(result()))
 
-    assert ("leaderships", "2") in found["Details"].facts
-    assert ("leader_changes", "1") in found["Metrics"].facts
-    assert "failed_writes" not in dict(found["Metrics"].facts)
-    assert "Clients" not in found
-    assert [row[0] for row in found["Gaps, including the start of the run"].table][1:] == [
-        "gaps.effective",
-        "gaps.claimed",
-    ]
+    assert {"detail.leaderships 2", "leader_changes 1"} <= set(lines)
+    assert not [line for line in lines if line.startswith("failed_writes")]
 
 
 def test_unfinished_election_is_shown_as_at_least() -> None:
     """The leader crashed at 5 s and nobody followed until the end at 10 s."""
     *records, end = injected_crash()
     before = [record for record in records if record.at_ns <= 5 * S]
-    headlines = sections(result([*before, end]).metrics)[0]
 
-    assert ("election_time", "> 5s") in headlines.facts
-
-
-@pytest.mark.parametrize(
-    ("text", "shown_as"), [("0", "m == 0"), ("< 1s", "m < 1s"), ("<1s", "m < 1s"), (">= 95%", "m >= 95%")]
-)
-def test_expectation_reads_as_a_phrase(text: str, shown_as: str) -> None:
-    """A bare value means equality."""
-    assert expected("m", text) == shown_as
+    assert "election_time > 5s" in squeezed(shown(result([*before, end])))

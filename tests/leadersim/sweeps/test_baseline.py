@@ -2,56 +2,61 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from analysis.confidence import Estimate
-from leadersim._sweeps import baseline
-from leadersim._sweeps.baseline import Collected, Recorded, change, compare, looks, read, write
+from analysis.measures.columns import rows_of
+from analysis.measures.metrics import METRICS
+from analysis.summary.summary import Summary
+from leadersim._sweeps.baseline import VERSION, Check, Recorded, change, read, write
 from leadersim._sweeps.grid import Configuration
-from leadersim._sweeps.store import COLUMNS, Row
+from leadersim._sweeps.store import Row
 from sim.errors import UserError
+from sim.trace.expectation import Condition
+from tests.support.cli_fakes import injected_crash, result
 
 CELL = Configuration("toy", "raft", {}, "toy.yaml", (), b"", "text")
 COST = "messages_per_second"
-
-
-def run_of(**values: object) -> Row:
-    """Return the row of a run in which nothing was counted but what is given."""
-    usual = {"verdict": "pass", "reason": "", "error": "", "availability": None}
-    return dict.fromkeys(COLUMNS["runs"], 0) | usual | values
+RUN = result(injected_crash())
+(USUAL,) = rows_of(RUN.metrics, RUN.verdict, METRICS, ())["runs"]
 
 
 def rows(values: list[float], verdict: str = "pass", digest: str = "d") -> list[Row]:
-    """Return a row for each run."""
+    """Return a row for each run. They differ in their cost."""
     return [
-        run_of(**{COST: value, "seed": seed, "verdict": verdict, "digest": f"{digest}{seed}"})
+        USUAL | {COST: value, "seed": seed, "verdict": verdict, "digest": f"{digest}{seed}"}
         for seed, value in enumerate(values)
     ]
 
 
-def kept(found: list[Row]) -> Recorded:
-    """Return the baseline of these runs."""
-    each = Collected(CELL, [COST], looks(len(found)))
-    each.add({"runs": found})
-    return Recorded.of(each, ())
+def summary(found: list[Row], *expect: Condition) -> Summary:
+    """Return the summary of these runs."""
+    return Summary("toy", "raft", expect=expect).add({"runs": found})
 
 
-def check(before: Recorded, found: list[Row], allowed: float = 0.1) -> baseline.Outcome:
+def kept(found: list[Row], metric: str = COST) -> Recorded:
+    """Return the baseline of these runs, for one metric."""
+    recorded = Recorded.of(CELL, summary(found), ())
+    return replace(
+        recorded, metrics={name: mean for name, mean in recorded.metrics.items() if name == metric}
+    )
+
+
+def check(before: Recorded, found: list[Row]) -> Check:
     """Return what these runs say against a baseline."""
-    each = Collected(CELL, [COST], looks(before.seeds))
-    each.add({"runs": found})
-    return compare(before, each, allowed)
+    return Check(before, summary(found), allowed=0.1)
 
 
 def test_the_same_runs_are_decided_at_once() -> None:
     """By their digests: nothing has to be compared."""
     values = [100.0 + seed % 7 for seed in range(100)]
 
-    outcome = check(kept(rows(values)), rows(values[:50]))
+    checked = check(kept(rows(values)), rows(values[:50]))
 
-    assert (outcome.same, outcome.decided, outcome.worse, outcome.seeds) == (True, True, False, 50)
+    assert (checked.is_identical, checked.is_decided, checked.status) == (True, True, "pass")
 
 
 @pytest.mark.parametrize(
@@ -61,60 +66,83 @@ def test_a_change_is_judged_by_its_interval(factor: float, decision: str) -> Non
     """Spread 2 %, so that 100 runs tell 5 % from 10 %: half intervals are below 1 %."""
     values = [100.0 + seed % 7 for seed in range(100)]
 
-    outcome = check(kept(rows(values)), rows([value * factor for value in values], digest="e"))
+    checked = check(kept(rows(values)), rows([value * factor for value in values], digest="e"))
 
-    assert [each.decision for each in outcome.changes] == [decision]
-    assert outcome.worse == (decision == "worse")
-    assert outcome.changes[0].change == pytest.approx(factor - 1)
-    assert outcome.decided
+    assert [each.decision for each in checked.changes] == [decision]
+    assert checked.status == ("fail" if decision == "worse" else "pass")
+    assert checked.changes[0].change == pytest.approx(factor - 1)
+    assert checked.is_decided
 
 
 def test_what_few_runs_cannot_tell_is_open() -> None:
     """Below a hundred runs no mean has an interval."""
     values = [10.0, 190.0, 50.0, 150.0, 100.0]
 
-    outcome = check(kept(rows(values)), rows([value * 1.08 for value in values], digest="e"))
+    checked = check(kept(rows(values)), rows([value * 1.08 for value in values], digest="e"))
 
-    assert [each.decision for each in outcome.changes] == ["open"]
-    assert not outcome.decided
-    assert not outcome.worse
+    assert [each.decision for each in checked.changes] == ["open"]
+    assert (checked.is_decided, checked.status) == (False, "inconclusive")
 
 
-def test_a_run_that_does_not_pass_any_more_shuts_the_gate() -> None:
-    """Unless it did not pass before either."""
+@pytest.mark.parametrize("before", ["pass", "fail"])
+def test_runs_that_fail_fail_the_check(before: str) -> None:
+    """It has the verdict of `run`, whatever the baseline had."""
     values = [100.0] * 10
-    failing = rows(values, verdict="fail", digest="e")
 
-    assert list(check(kept(rows(values)), failing).regressed_seeds) == list(range(10))
-    assert check(kept(rows(values)), failing).worse
-    assert not check(kept(rows(values, verdict="fail")), failing).worse
+    assert check(kept(rows(values, before)), rows(values, "fail")).status == "fail"
 
 
-@pytest.mark.parametrize("problem", ["split_brain_incidents", "stale_writes", "lost_writes", "not_recovered"])
-@pytest.mark.parametrize("verdict", ["pass", "fail"])
-def test_new_problem_is_a_regression_whatever_the_verdict(problem: str, verdict: str) -> None:
-    """The scenario may expect it, or the seed may have failed for another reason before."""
-    without, having = (rows([100.0] * 10, verdict, digest) for digest in "de")
-    having[7][problem] = 1
+@pytest.mark.parametrize("late", [{"verdict": "fail"}, {"detail.anomalies.jobs_missed": 1}])
+def test_the_first_seeds_do_not_hide_what_the_baseline_found_later(late: Row) -> None:
+    """The first 50 runs are identical and pass, but seed 70 did not, or had a warning."""
+    found = rows([100.0] * 100)
+    found[70] |= late
 
-    assert list(check(kept(without), having).regressed_seeds) == [7]
-    assert not check(kept(having), having).worse
+    assert not check(kept(found), found[:50]).is_decided
+
+
+def test_an_expected_percentile_needs_all_seeds() -> None:
+    """The largest cost of the first 50 runs says nothing about that of 100."""
+    found = rows([100.0] * 100)
+    first = summary(found[:50], Condition(COST, "<", 200, "< 200/s", percentile="max"))
+    checked = Check(kept(found), first, allowed=0.1)
+
+    assert (checked.status, checked.is_decided) == ("pass", False)
+
+
+@pytest.mark.parametrize(
+    "harm",
+    [
+        {"split_brain_incidents": 1, "split_brain_time": 2.0},
+        {"split_brain_incidents": 1, "split_brain_time": 2.0, "fencing": "fenced"},
+        {"stale_writes": 1},
+        {"lost_writes": 1},
+        {"not_recovered": 1},
+    ],
+)
+def test_new_harm_is_a_regression_although_the_runs_pass(harm: Row) -> None:
+    """The scenario may expect it, or it may be only a warning."""
+    without, having = (rows([100.0] * 10, digest=digest) for digest in "de")
+    having[7] |= harm
+    checked = check(kept(without), having)
+
+    assert checked.status == "fail"
+    assert [each.seed for each in checked.findings if each.code == "new-since-baseline"] == [7]
+    assert check(kept(having), having).status == "pass"
 
 
 def test_censored_failover_is_neither_an_improvement_nor_dropped() -> None:
     """The slow half of the failovers no longer ends, so the mean of the others falls from 5.5 s to 1 s."""
 
-    def collected(digest: str, slow: Row) -> Collected:
-        each = Collected(CELL, ["failover_time"], [200])
-        runs = rows([0.0] * 200, digest=digest)
-        each.add({"runs": [run | (slow if run["seed"] % 2 else {"failover_time": 1.0}) for run in runs]})
-        return each
+    def runs(digest: str, slow: Row) -> list[Row]:
+        found = rows([0.0] * 200, digest=digest)
+        return [run | (slow if run["seed"] % 2 else {"failover_time": 1.0}) for run in found]
 
-    before = collected("d", {"failover_time": 10.0})
-    after = collected("e", {"failover_time": None, "failover_time.at_least": 60.0})
+    before = runs("d", {"failover_time": 10.0})
+    after = runs("e", {"failover_time": None, "failover_time.at_least": 60.0})
 
-    assert compare(Recorded.of(before, ()), after, 0.1).verdict == "inconclusive"
-    assert Recorded.of(after, ()).censored == ("failover_time",)
+    assert check(kept(before, "failover_time"), after).status == "inconclusive"
+    assert kept(after).censored == ("failover_time",)
 
 
 def test_the_worst_pair_within_the_intervals_decides() -> None:
@@ -124,7 +152,6 @@ def test_the_worst_pair_within_the_intervals_decides() -> None:
 
     assert found.decision == "worse"
     assert [found.change, found.low, found.high] == pytest.approx([0.4, 13 / 11 - 1, 15 / 9 - 1])
-    assert str(found) == "downtime +40% (+18% to +67%) against baseline"
     assert change("downtime", before, after, allowed=0.2).decision == "open"
     assert change("downtime", before, after, allowed=0.7).decision == "within"
 
@@ -158,8 +185,8 @@ def test_a_baseline_comes_back_as_it_was(tmp_path: Path) -> None:
         ("{}", "leadersim run --save-baseline makes one"),
         ('{"format": "leadersim-baseline", "version": 9}', "version 9"),
         ('{"format": "leadersim-baseline", "version": 2}', "--save-baseline to renew it"),
-        ('{"format": "leadersim-baseline", "version": 5, "configurations": [{}]}', "damaged"),
-        ('{"format": "leadersim-baseline", "version": 5}', "damaged"),
+        (f'{{"format": "leadersim-baseline", "version": {VERSION}, "configurations": [{{}}]}}', "damaged"),
+        (f'{{"format": "leadersim-baseline", "version": {VERSION}}}', "damaged"),
     ],
 )
 def test_other_files_are_refused(text: str, message: str, tmp_path: Path) -> None:

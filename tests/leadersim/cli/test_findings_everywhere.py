@@ -1,0 +1,100 @@
+"""Every finding of a configuration under `run` appears under compare, tune, a baseline and pytest."""
+
+from __future__ import annotations
+
+import json
+import xml.etree.ElementTree as ET
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from leadersim import read, report, run, sweep
+from tests.e2e.test_pytest_plugin import pytest_in
+from tests.support.program import leadersim
+from tests.support.screens import visible
+
+WRITES = "workload: {name: database-primary, rate: 5/s}\n"
+CASES = {
+    # The protocol -> the rest of a scenario, and a finding that it must have.
+    "redis-sentinel": (
+        "duration: 20s\nnetwork: {latency: 1ms}\nfaults: [{at: 5s, power_off: leader}]\n" + WRITES,
+        "asynchronous-replication",
+    ),
+    "kubernetes": ("duration: 50s\nfaults: [{at: 5s, pause: leader, for: 30s}]\n" + WRITES, "stale-write"),
+    "etcd-election": (
+        "duration: 10s\nnetwork: {loss: 1%}\nfaults: [{at: 5s, slow: {of: leader, factor: 2}, for: 1s}]\n",
+        "notice",
+    ),
+}
+LOSSY = {"duration": "5s", "protocol": "etcd-election", "network": {"loss": "1%"}}
+
+
+def identities(findings: list[dict[str, Any]]) -> set[str]:
+    """Return what tells findings apart, whatever their place."""
+    return {json.dumps([each["code"], each["fields"]]) for each in findings}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("protocol", CASES)
+def test_no_command_drops_a_finding(protocol: str, tmp_path: Path) -> None:
+    """A caveat, harm, and notices of both severities."""
+    text, code = CASES[protocol]
+    (tmp_path / "it.yaml").write_text(f"schema: 2\nprotocol: {protocol}\n{text}")
+    (tmp_path / "pytest.ini").write_text("[pytest]\n")
+
+    def printed(*arguments: str) -> Any:
+        return json.loads(leadersim(*arguments, "--jobs=1", "--json", folder=tmp_path).stdout)
+
+    under_run = printed("run", "it.yaml", "--seeds=2")["findings"]
+    printed("run", "it.yaml", "--seeds=2", "--save-baseline=b.json")
+    others = [
+        printed("compare", "it.yaml", "--seeds=2", f"--protocol=raft,{protocol}"),
+        printed("tune", "it.yaml", "--seeds=2", "--vary=client_timeout=1s,2s"),
+        *printed("run", "--baseline=b.json"),
+    ]
+    pytest_in(tmp_path, "--seeds=0..0", "--junitxml=out.xml", "-o", "junit_family=xunit1")
+    properties = {
+        each.get("name"): each.get("value") for each in ET.parse(tmp_path / "out.xml").iter("property")
+    }
+    of_one_run = printed("run", "it.yaml", "--seed=0")["summary"]["findings"]
+
+    assert code in [each["code"] for each in under_run]
+    for other in others:
+        assert identities(under_run) <= identities(other["findings"])
+    assert str(properties["findings"]).split() == [each["code"] for each in of_one_run]
+
+
+def test_a_deviation_of_the_model_is_a_note_only_where_it_applies(tmp_path: Path) -> None:
+    """Datagrams instead of TCP matter under packet loss. The traits of clientv3 need --verbose."""
+    (tmp_path / "it.yaml").write_text(json.dumps(LOSSY))
+
+    def shown(*flags: str) -> tuple[bool, bool, str]:
+        done = leadersim("run", "it.yaml", *flags, folder=tmp_path)
+        return "datagrams" in done.stdout, "clientv3" in done.stdout, done.stderr
+
+    assert shown() == (True, False, "")
+    assert shown("--set=network.loss=0%") == (False, False, "")
+    assert shown("--verbose") == shown("--dry-run") == (True, True, "")
+
+
+@pytest.mark.slow
+def test_notices_are_saved_and_reach_the_page(tmp_path: Path) -> None:
+    """Reading a directory does not load its scenario."""
+    run(LOSSY).write(tmp_path / "one")
+    sweep(LOSSY, seeds=2, jobs=1, out=tmp_path / "many")
+
+    for folder in (tmp_path / "one", tmp_path / "many"):
+        assert {"notice", "model-remark"} <= {finding.code for finding in read(folder).summary.findings}
+        assert "datagrams" in visible(report(folder))
+
+
+@pytest.mark.parametrize(
+    ("at", "seeds", "is_said"), [("1s", 2, True), ("1s", 1, False), ("1s..2s", 2, False)]
+)
+def test_faults_at_a_fixed_time_are_noted_for_many_runs(at: str, seeds: int, is_said: bool) -> None:
+    """One run has no figures that it could bias."""
+    scenario = {"duration": "3s", "protocol": "raft", "faults": [{"at": at, "crash": "leader"}]}
+    findings = sweep(scenario, seeds=seeds, jobs=1).summary.findings
+
+    assert ("fixed-fault-times" in [finding.code for finding in findings]) == is_said
