@@ -12,7 +12,7 @@ from typing import Any
 
 import yaml
 
-from analysis.formatting import format_duration, format_value
+from analysis.formatting import format_duration, format_frequency, format_value
 from protocols.api import SECOND
 
 
@@ -104,6 +104,8 @@ class _Slots(Formatter):
                 return format_value(value, "fraction")
             case "share":
                 return format_value(_rounded_share(value), "fraction")
+            case "often":
+                return format_frequency(value)
             case "and" | "or":
                 return _listed(value, format_spec)
         return format(value, format_spec)

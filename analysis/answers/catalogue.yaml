@@ -5,6 +5,7 @@
 #   {duration:seconds}      0.24 s, from seconds
 #   {availability:percent}  99.98%, from a fraction
 #   {share:share}           72%, from a fraction, with two significant digits
+#   {per_year:often}        16 times a year, once in 12 years
 #   {count:write|writes}    1 write, 1,200 writes
 #   {nodes:and}             n1, n2 and n3, from a list; likewise {nodes:or}
 #   {runs:,}                1,200, and any other format of Python
@@ -514,6 +515,57 @@ findings:
 
   # Years ------------------------------------------------------------------------------------------------
 
+  fault-sometimes-missed:
+    severity: note
+    title: faults that sometimes hit nothing
+    one: "This fault found no node to hit in {count:,} of its {incidents:,} incidents, which count as harmless: {fault}."
+    about: >-
+      The target of a fault did not exist when it struck, as there is no leader while a lock is free. That
+      happens in a real year too, so the estimates include these incidents.
+  never-seen:
+    severity: note
+    title: harm that was never seen
+    one: No {figures:or} were seen. They may still occur, at most {at_most_per_year:often}.
+    about: >-
+      If none of n incidents had an outcome, its probability may still be as high as 3/n, with 95 % confidence.
+      The bound is that probability times the number of such incidents in a year.
+  rarely-seen:
+    severity: note
+    title: harm that was rarely seen
+    one: >-
+      Other kinds of incident may add to these rare figures, at most {at_most_per_year:often}: {figures:and}.
+    about: >-
+      A figure was above zero in only some kinds of incident. The other kinds were not simulated often enough
+      to rule it out, and the confidence interval does not include them.
+  imprecise-estimate:
+    severity: note
+    title: an imprecise estimate
+    one: The relative error is up to {error:.0%}. To reduce it, add --max-incidents {incidents}.
+    about: >-
+      Some confidence intervals are notably wider than `--relative-error` asks for. Four times as many
+      incidents halve their width.
+  uncertain-rates:
+    severity: note
+    title: uncertain fault rates
+    one: "The confidence intervals mostly reflect the uncertain rates of these faults: {faults:and}."
+    about: >-
+      A rate that comes from a small count, as in `seen: 4 in 18 months`, is itself an estimate. Only a longer
+      observation narrows these intervals; simulating more incidents does not.
+  coinciding-faults:
+    severity: note
+    title: coinciding faults
+    one: Up to {share:share} of a figure comes from faults that coincide. They are assumed to be independent.
+    about: >-
+      Real faults often have a common cause, and then coincide more often than by chance. Describe such a
+      failure as a fault of its own that hits several nodes.
+  expectations-not-applied:
+    severity: note
+    title: expectations that a year leaves out
+    one: The scenario's expectations apply to an ordinary run, and were not applied to the incidents.
+    about: >-
+      `expect:` describes one run of the scenario's duration. An incident has another duration and always has a
+      fault, so a year is judged as if the scenario expected nothing.
+
   # Explanations and the fuzzer --------------------------------------------------------------------------
 
 # All other text, by key.
@@ -705,6 +757,19 @@ phrases:
   # Explanations and the fuzzer --------------------------------------------------------------------------
 
   # Years ------------------------------------------------------------------------------------------------
+
+  year-system: "{system}; {count:simulated incident|simulated incidents}"
+  year-faults: "Faults: {faults:and}"
+  year-violations-label: incidents with a violation
+  year-not-recovered-label: failures to recover
+  year-overdue-label: overdue recoveries
+  year-unknown: unknown
+  year-availability: The mean availability is {availability:percent}.
+  year-censored: Some incidents did not end, so a total is unknown or has only a lower bound (">").
+  year-passed: Nothing unsafe happened in {count:simulated incident|simulated incidents}.
+  year-passed-with-warning: Nothing unsafe happened in {count:,} simulated incidents, but there are warnings.
+  year-how-often: Such incidents happen about {per_year:often}.
+  year-incident-saved: Incident {number} is now a scenario of its own.
 
   # Baselines, pytest and the command line ---------------------------------------------------------------
 

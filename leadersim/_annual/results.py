@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import asdict
 from functools import cached_property
@@ -11,20 +11,24 @@ from itertools import accumulate, pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from analysis.answers import LABELS, Answer, Conclusion, Displayed, Finding, Paragraph, Step, say
 from analysis.measures.columns import AT_LEAST
-from analysis.measures.metrics import anomaly_metric
-from analysis.summary.findings import ANOMALY_NOUNS
-from leadersim._annual import wording
+from analysis.measures.verdict import ACCEPTED
+from analysis.summary.runs import ANOMALY_CODES
 from leadersim._annual.estimator import Sample, Yearly, needed, prediction_interval, yearly
+from leadersim._annual.findings import of_estimates, of_incidents, of_missed_faults, verdict
 from leadersim._annual.runner import IncidentRunner
-from leadersim._annual.strata import Incidents, measure
+from leadersim._annual.strata import Incidents, measure, metric_of
+from leadersim._annual.table import table
 from leadersim._arguments import Overrides, Source, checked
-from leadersim._conclusions import Conclusions, preformatted
 from leadersim._loading import load
+from leadersim._replay_command import origin, quoted
 from leadersim._runner.notebook_progress import progress
 from leadersim._sweeps.grid import Span
 from leadersim._sweeps.store import Row
+from protocols.api import SECOND
 from sim.errors import UserError
+from sim.run import topology_of
 from sim.schema.trust import Trusted
 
 if TYPE_CHECKING:
@@ -84,7 +88,7 @@ def year(
             and returns a context manager. The default shows a bar in notebooks.
 
     Returns:
-        The estimate. Its `summary` has the findings, and its `table` has one row per figure.
+        The estimate. It has a `status` and `findings`, and its `table` has one row per figure.
 
     Raises:
         ScenarioError: The scenario or an override is invalid.
@@ -110,7 +114,7 @@ def year(
     return estimate
 
 
-class Year:
+class Year(Displayed):
     """The simulated incidents of a year and the estimates from them, as `year` returns them.
 
     `print` shows them as the command does. The figures are yearly totals of the metrics `outages`, `downtime`
@@ -120,8 +124,8 @@ class Year:
 
     Attributes:
         scenario: The scenario whose faults were simulated.
-        rows: One dictionary per simulated incident: its number (`seed`), its `cause`, its serious
-            `findings` and its figures. A figure is None if the incident did not end.
+        rows: One dictionary per simulated incident: its number (`seed`), its `cause`, its `verdict`, its
+            serious `findings` and its figures. A figure is None if the incident did not end.
         relative_error: The target of the simulation.
         has_figures: Whether every kind of incident has been sampled. From then on, even an interrupted
             simulation has figures.
@@ -152,23 +156,47 @@ class Year:
         return any(row[name] is None for row in self.rows)
 
     @cached_property
-    def summary(self) -> Conclusions:
-        """The `findings` in order of severity, and `headline`, `lines` and `notes`, as in `Summary`."""
-        return Conclusions([*wording.findings(self)], [*wording.notes(self)])
+    def findings(self) -> list[Finding]:
+        """What was found, the most severe first.
+
+        A finding of single incidents has the code that it has in a run. Its `seed` is the number of a typical
+        incident, which its fields describe, and the field `per_year` says how often such incidents occur.
+        """
+        causes = self.incidents.arrivals.causes
+        found = [
+            *of_incidents(self.rows, self.samples),
+            *of_missed_faults(self.rows),
+            *of_estimates(self.figures, causes, len(self.rows), self.relative_error),
+            *self._of_scenario(),
+        ]
+        return sorted(found, key=lambda finding: finding.severity.rank)
+
+    def _of_scenario(self) -> Iterator[Finding]:
+        start = topology_of(self.scenario).start_record
+        if "stale_writes" not in self.figures and "lost_writes" not in self.figures:
+            yield Finding("no-workload")
+        if start.replication and start.clients:
+            if start.health_check_ns:
+                yield Finding("health-check", {"interval": start.health_check_ns / SECOND})
+            else:
+                yield Finding("no-health-check")
+            if "lost_writes" in self.figures and not self.figures["lost_writes"].hits:
+                yield Finding("asynchronous-replication")
+        if self.scenario.expect:
+            yield Finding("expectations-not-applied")
 
     @property
-    def topics(self) -> list[str]:
-        """The subjects of the serious findings of all incidents, such as "stale writes"."""
-        found = (finding for row in self.rows for finding in row["findings"])
-        return [*dict.fromkeys(topic for finding in found for topic in finding.topics)]
+    def status(self) -> str:
+        """The worst verdict of any incident, however rare: "fail", "inconclusive" or "pass".
 
-    def is_serious(self, anomaly: str) -> bool:
-        """Return whether an anomaly that occurred is more than a delay that any election causes.
-
-        Args:
-            anomaly: The name of its figure.
+        Incidents are judged like runs without `expect:`. A fault that never hit a node is inconclusive.
         """
-        return wording.noun(anomaly) in self.topics or anomaly_metric(anomaly) not in ANOMALY_NOUNS
+        return verdict(self.rows, self.findings)[0]
+
+    @property
+    def ok(self) -> bool:
+        """Whether the year passed."""
+        return self.status in ACCEPTED
 
     @cached_property
     def prediction_intervals(self) -> dict[str, tuple[float, float]]:
@@ -203,15 +231,18 @@ class Year:
         """Return the estimate as `--json` prints it, with times in seconds.
 
         Returns:
-            A dict with the `headline`, `findings`, `notes` and `figures`.
+            A dict with the `status`, `figures` and `findings`. `deciding` is the code of the finding that
+            decides the status, and `text` has what the screen shows.
         """
+        status, deciding = verdict(self.rows, self.findings)
         return {
             "scenario": self.scenario.name,
             "protocol": self.scenario.protocol.name,
             "incidents": len(self.rows),
-            "headline": self.summary.headline,
-            **asdict(self.summary),
+            "status": status,
+            "deciding": deciding and deciding.code,
             "figures": {name: self._figure_as_dict(name) for name in self.figures},
+            **self._answer().as_dict(),
         }
 
     def _figure_as_dict(self, name: str) -> dict[str, Any]:
@@ -221,19 +252,44 @@ class Year:
             values |= {"mean": None, "high": None, "prediction_interval": None}
         return values
 
-    def __repr__(self) -> str:
-        return wording.screen(self) if self.has_figures else f"<Year of {self.scenario.name}, not simulated>"
+    def _answer(self) -> Answer:
+        scenario, start = self.scenario, topology_of(self.scenario).start_record
+        subject = [Paragraph(scenario.description)] if scenario.description else []
+        system = say("year-system", system=start.system or start.protocol, count=len(self.rows))
+        subject.append(Paragraph(system, minor=True))
+        if faults := [cause.name for cause in self.incidents.arrivals.causes]:
+            subject.append(Paragraph(say("year-faults", faults=faults), minor=True))
+        title = scenario.title or scenario.name
+        if not self.has_figures:
+            return Answer(title, subject)
+        figures = table(self.figures, self.prediction_intervals, bool(start.fenced and start.resources))
+        status, deciding = verdict(self.rows, self.findings)
+        conclusion = self._conclusion(status, deciding)
+        return Answer(title, subject, figures, (), self.findings, conclusion, self._steps(deciding))
 
-    def _repr_html_(self) -> str:
-        return preformatted(str(self))
+    def _conclusion(self, status: str, deciding: Finding | None) -> Conclusion:
+        if status == "pass":
+            key = "year-passed" if deciding is None else "year-passed-with-warning"
+            return Conclusion(status, LABELS[status], say(key, count=len(self.rows)))
+        text = ""
+        if deciding is not None and "per_year" in deciding.fields:
+            text = say("year-how-often", per_year=deciding.fields["per_year"])
+        return Conclusion(status, LABELS[status], text, deciding)
+
+    def _steps(self, deciding: Finding | None) -> list[Step]:
+        if deciding is None or not self.scenario._file:
+            return []
+        source, flags = origin(self.scenario)
+        command = quoted(["leadersim", "year", source, *flags, "--show", str(deciding.seed)])
+        return [Step("example", command=command)]
 
     def worst(self) -> Row:
         """Return the row of the incident with the most of the most severe figure that occurred.
 
         Fenced split brain does not count as severe. Ties go to the most split brain, then the most downtime.
         """
-        by_severity = ["violations", *filter(self.is_serious, self.incidents.anomalies)]
-        if "split brain" in self.topics:
+        by_severity = ["violations", *filter(_is_serious, self.incidents.anomalies)]
+        if any(finding.code == "split-brain" for finding in self.findings):
             by_severity.append("split_brain_time")
         by_severity += ["not_recovered", "recovery_timeouts"]
         most_severe = next((name for name in by_severity if self.figures[name].hits), "downtime")
@@ -326,3 +382,8 @@ class Year:
                     sample.add(self.incidents.fraction(position), figures)
                     self.rows.append({"cause": sample.kind.cause, "who": sample.kind.who, **row})
                 done += span.length
+
+
+def _is_serious(anomaly: str) -> bool:
+    """Return whether an anomaly is more than a delay that any election causes."""
+    return Finding(ANOMALY_CODES.get(metric_of(anomaly), "anomaly")).is_serious

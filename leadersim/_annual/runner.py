@@ -19,7 +19,7 @@ from heapq import merge
 from pathlib import Path
 from typing import Any
 
-from analysis.summary.findings import Finding
+from analysis.answers import Finding
 from leadersim._annual.strata import Incidents, measure
 from leadersim._sweeps.dispatch import Dispatch
 from leadersim._sweeps.grid import Span
@@ -122,7 +122,7 @@ class IncidentRunner:
         paths = self._out.glob(f"incidents/{stratum:04}-*.json") if self._out else ()
         rows = {int(position): row for path in paths for position, row in _read(path).items()}
         for row in rows.values():
-            row["findings"] = [Finding(**each | {"topics": (*each["topics"],)}) for each in row["findings"]]
+            row["findings"] = [Finding(**each) for each in row["findings"]]
         return rows
 
 

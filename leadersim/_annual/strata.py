@@ -10,11 +10,12 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
+from analysis.answers import Severity
 from analysis.measures.columns import AT_LEAST, rows_of
-from analysis.measures.metrics import HEADLINE_ANOMALIES, Metrics, anomaly_metric
+from analysis.measures.metrics import HEADLINE_ANOMALIES, METRICS, Metrics, anomaly_metric
 from analysis.measures.verdict import judge
-from analysis.summary.findings import ANOMALY_NOUNS
-from analysis.summary.summary import SUMMARY_METRICS, TABLES, Summary
+from analysis.summary.runs import ANOMALY_CODES, TABLES
+from analysis.summary.summary import SUMMARY_METRICS, Summary
 from leadersim._annual.arrivals import QUIET, SEVERAL, YEAR_S, Arrivals, Band, Strike, causes_of
 from leadersim._annual.slow_fsyncs import with_slow_fsyncs
 from leadersim._loading import from_dict
@@ -50,6 +51,8 @@ AFTER_ANOMALIES = (
     "leader_changes", "downtime",
 )  # fmt: skip
 """The figures that every incident has and that are less severe than anomalies, the most severe first."""
+VIOLATIONS = ("invariant-violated", "assumption-broken", "liveness-violated", "uncaught-exception")
+"""The codes of the findings for which an incident counts in the figure `violations`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -223,18 +226,14 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
     if missed and not who and incidents.kinds[(number - 1) % len(incidents.kinds)].who:
         # The fault strikes any contender, also while none leads, as between two runs of a scheduled job.
         return measure(incidents, number, ANYONE[0])
-    rows = rows_of(metrics, judge(run, (), (), metrics), SUMMARY_METRICS, TABLES)
-    summary = Summary(values["name"], metrics.facts.start.protocol).add(rows)
-    serious = [finding for finding in summary.findings if finding.is_serious and finding.kind != "untested"]
+    figures = dict.fromkeys(incidents.anomalies, 0) | figures_of(metrics, first_ns)
     row: Row = {
         "seed": number,
         "recovery_factor": recovery_factor,
-        "findings": serious,
         "missed": missed,
         **({"who": who} if who else {}),
-        "violations": int(any(finding.kind == "violation" for finding in serious)),
-        **dict.fromkeys(incidents.anomalies, 0),
-        **figures_of(metrics, first_ns),
+        **_judged(metrics, figures),
+        **figures,
     }
     censored = []
     if is_split:
@@ -246,6 +245,34 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
     for name in censored:
         row |= {name: None, name + AT_LEAST: row[name]}
     return {"runs": [row]}
+
+
+def _judged(metrics: Metrics, figures: Row) -> Row:
+    """Return the serious `findings` of an incident, its `verdict`, the `reason` for that, and `violations`.
+
+    Two kinds of findings do not count: those about the start-up, which the figures leave out, and doubts
+    about what the run tested, which only all incidents together can settle.
+    """
+    start, verdict = metrics.facts.start, judge(metrics.facts.run, (), (), metrics)
+    summary = Summary("incident", start.protocol).add(rows_of(metrics, verdict, SUMMARY_METRICS, TABLES))
+    absent = {metric_of(name) for name, value in figures.items() if not value}
+    serious = (finding for finding in summary.findings if finding.is_serious)
+    findings = [
+        each for each in serious if each.severity is not Severity.INCONCLUSIVE and each.metric not in absent
+    ]
+    codes = {finding.code for finding in findings}
+    reason = next((reason for reason in verdict.reasons if reason in codes), "")
+    return {
+        "findings": findings,
+        "verdict": verdict.status if reason else "pass",
+        "reason": reason,
+        "violations": int(not codes.isdisjoint(VIOLATIONS)),
+    }
+
+
+def metric_of(figure: str) -> str:
+    """Return the name of the metric of a run that a figure of a year sums up."""
+    return figure if figure in METRICS else anomaly_metric(figure)
 
 
 def figures_of(metrics: Metrics, since_ns: int) -> Row:
@@ -274,8 +301,8 @@ def figures_of(metrics: Metrics, since_ns: int) -> Row:
         anomalies["stale_writes"] = sum(write.at_ns >= since_ns for write in facts.stale_writes)
     if metrics["lost_writes"] is not None:
         anomalies["lost_writes"] = metrics["lost_writes"]
-    rank = {metric: position for position, metric in enumerate(ANOMALY_NOUNS)}
-    ordered = sorted(anomalies, key=lambda name: rank.get(name, rank.get(anomaly_metric(name), len(rank))))
+    rank = {metric: position for position, metric in enumerate(ANOMALY_CODES)}
+    ordered = sorted(anomalies, key=lambda name: rank.get(metric_of(name), len(rank)))
     return {name: anomalies[name] for name in ordered} | {
         "split_brain_incidents": len(splits),
         "split_brain_time": sum(split.to_ns - split.from_ns for split in splits) / SECOND,

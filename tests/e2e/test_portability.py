@@ -69,7 +69,7 @@ def test_the_other_commands_run(without_posix: Python) -> None:
         "report one -o page.html",
         "show protocols",
         "fuzz bully --cases 4 --jobs 2",
-        "year frozen-vms --max-incidents 92 --jobs 2",
+        "year frozen-vms --set workload.fenced=true --max-incidents 92 --jobs 2",
     )
     code = (
         "from pathlib import Path\nfrom leadersim._cli import status\n"

@@ -6,6 +6,7 @@ import re
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from threading import Event, Thread
 from typing import TYPE_CHECKING, Any
@@ -14,10 +15,12 @@ import click
 
 from leadersim._cli.options import Request
 from leadersim._cli.output.console import (
+    OF_VERDICT,
     Exit,
     color_option,
     json_of,
     read_percentage,
+    rendered,
     say,
     warn,
 )
@@ -82,7 +85,8 @@ def year(
     leadersim year my.yaml --show worst
 
     Each fault needs a rate, such as `rate: 24/year` or `seen: 4 in 18 months`. Only the incidents are
-    simulated, until the confidence intervals are narrow enough. Faults are assumed to be independent.
+    simulated, until the confidence intervals are narrow enough. Faults are assumed to be independent. The
+    verdict and the exit code are those of the worst incident.
     """
     from leadersim._annual import Year
     from leadersim._annual.runner import IncidentRunner
@@ -104,9 +108,9 @@ def year(
     if show is not None:
         estimate.simulate(relative_error, max_incidents)
         return _write(estimate, estimate.worst()["seed"], out)
-    code = Exit.PASS
     try:
         estimate.simulate(relative_error, max_incidents)
+        code = OF_VERDICT[estimate.status]
     except (KeyboardInterrupt, SweepLost) as stop:
         reason, code = (
             (str(stop), Exit.INCOMPLETE) if isinstance(stop, SweepLost) else ("interrupted", Exit.INTERRUPTED)
@@ -119,7 +123,7 @@ def year(
             say("finished incidents are saved; add --resume to the same command to continue")
         if not estimate.has_figures:
             return code
-    sys.stdout.write(json_of(estimate.as_dict()) if as_json else f"{estimate}\n")
+    sys.stdout.write(json_of(estimate.as_dict()) if as_json else rendered(estimate._answer()))
     return code
 
 
@@ -157,16 +161,18 @@ def _number(show: str) -> int:
 
 def _write(estimate: Year, number: int, out: Path | None) -> Exit:
     """Write an incident as a scenario file, and print what happened in it."""
+    from analysis import answers
     from leadersim._runner.single import run
     from sim.schema.yaml_document import to_yaml
 
     values = estimate.incident(number)
     target = out or Path(f"{estimate.scenario.name}-{number}.yaml")
-    sys.stdout.write("".join(f"{line}\n" for line in run(values).summary.lines))
     try:
         write_text(target, to_yaml(values))
     except UserError as error:
         raise UserError(f"{error}; to get this incident at once: --show {number} --out FILE") from None
-    command = quoted(["leadersim", "run", str(target)])
-    sys.stdout.write(f"Incident {number} is in {target}. Look at it: {command}\n")
+    saved = answers.say("year-incident-saved", number=number)
+    step = answers.Step("replay", saved, quoted(["leadersim", "run", str(target)]))
+    # The command was asked for a file and exits with 0, so it states no verdict.
+    sys.stdout.write(rendered(replace(run(values)._answer(), conclusion=None, steps=[step])))
     return Exit.PASS

@@ -14,11 +14,11 @@ from unittest.mock import patch
 import pytest
 
 import leadersim
+from analysis.formatting import format_estimate, format_frequency
 from leadersim._annual import Year
 from leadersim._annual.arrivals import YEAR_S, Arrivals, Cause, causes_of
 from leadersim._annual.estimator import Sample, prediction_interval, unseen, yearly
 from leadersim._annual.strata import Incidents, Kind
-from leadersim._annual.wording import count, often
 from leadersim._loading import from_dict, load
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential, Lognormal, Uniform
@@ -297,10 +297,10 @@ def test_lengths_of_all_kinds_can_be_drawn() -> None:
 
 
 def test_numbers_are_written_as_people_say_them() -> None:
-    assert [count(value) for value in (0.0312, 3.14, 15.9, 1234.5, 0, 9.96, 0.0996)] == [
+    assert [format_estimate(value) for value in (0.0312, 3.14, 15.9, 1234.5, 0, 9.96, 0.0996)] == [
         *("0.031", "3.1", "16", "1,234", "0", "10", "0.1")
     ]
-    assert [often(value) for value in (16, 1.0, 0.5, 0.01)] == [
+    assert [format_frequency(value) for value in (16, 1.0, 0.5, 0.01)] == [
         *("16 times a year", "once a year", "once in 2 years", "once in 100 years")
     ]
     assert [written_duration(ns, "s", 1_000_000) for ns in (31_234_567_891, 5 * S, 1_000_000)] == [

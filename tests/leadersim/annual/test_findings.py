@@ -10,8 +10,11 @@ from typing import Any
 import pytest
 
 import leadersim
+from analysis.answers import Finding
 from leadersim._annual import Year
-from leadersim._annual.strata import Incidents, measure
+from leadersim._annual.estimator import Sample
+from leadersim._annual.findings import of_incidents
+from leadersim._annual.strata import Incidents, Kind, measure
 from leadersim.errors import UserError
 from protocols import registry
 from tests.leadersim.fuzzing.test_fuzzing import MUTANT
@@ -34,11 +37,50 @@ def paused() -> Year:
     return year({"name": "kubernetes", "nodes": 2}, PAUSE, workload=STORE)
 
 
-def test_findings_are_in_order_of_severity(paused: Year) -> None:
-    assert [finding.kind for finding in paused.summary.findings] == ["anomaly", "split_brain", "outage"]
-    assert str(paused).splitlines()[:3] == paused.summary.lines
-    assert paused.summary.headline in paused._repr_html_()
-    assert "kubernetes" in paused.summary.notes[0]
+def codes(estimate: Year) -> list[str]:
+    """Return the codes of the serious findings."""
+    return [finding.code for finding in estimate.findings if finding.is_serious]
+
+
+def cells(estimate: Year) -> dict[str, list[str]]:
+    """Return the rows of the table on the screen, by their labels."""
+    return {label: others for label, *others in estimate.as_dict()["text"]["figures"][0]["rows"]}
+
+
+def test_a_year_has_the_findings_and_the_verdict_of_its_incidents(paused: Year) -> None:
+    """Every pause outlasts the lease, so each finding is as frequent as the fault."""
+    incident = leadersim.run(paused.incident(paused.findings[0].seed or 0))
+
+    assert codes(paused) == ["stale-write", "split-brain"] == list(incident.verdict.reasons)
+    assert paused.status == incident.verdict.status == "fail"
+    assert paused.as_dict()["deciding"] == "stale-write"
+    assert [each.fields["per_year"] for each in paused.findings[:2]] == pytest.approx([0.5, 0.5], rel=0.01)
+
+
+def test_the_results_stand_in_the_order_of_a_run(paused: Year) -> None:
+    labels = [label for label in cells(paused) if not label.startswith(" ")]
+
+    assert labels == ["leader changes", "split brain, unfenced", "downtime", "stale writes"]
+
+
+def test_fenced_split_brain_passes_and_the_words_of_the_scenario_are_shown() -> None:
+    words = {"title": "Our controllers", "description": "They share one host."}
+    fault = PAUSE | {"description": "a live migration of the virtual machine"}
+    fenced = year({"name": "kubernetes", "nodes": 2}, fault, workload=STORE | {"fenced": True}, **words)
+
+    assert (fenced.status, codes(fenced)) == ("pass", ["fenced-split-brain"])
+    assert max(map(len, str(fenced).splitlines())) <= 80
+    for shown in (str(fenced), fenced.as_markdown(), fenced._repr_html_()):
+        assert [text for text in (*words.values(), fault["description"]) if text not in shown] == []
+
+
+def test_the_example_of_a_finding_is_typical_and_its_frequency_is_weighted() -> None:
+    """The rare fault has as many incidents as the frequent one, and comes first."""
+    samples = [Sample(Kind("rare", 0.001), fractions=[0, 1]), Sample(Kind("frequent", 8), fractions=[0, 1])]
+    rows = [{"seed": n, "findings": [Finding("same-term", seed=n)] if n < 4 else []} for n in (1, 2, 3, 4)]
+    (finding,) = of_incidents(rows, samples)
+
+    assert (finding.seed, finding.fields["per_year"]) == (2, pytest.approx(0.001 + 8 / 2))
 
 
 def test_a_shorter_renew_deadline_halves_the_stale_writes(paused: Year) -> None:
@@ -56,7 +98,7 @@ def test_stalled_store_is_downtime_without_a_failover() -> None:
 
     assert stalled.figures["leader_changes"].mean == 0
     assert stalled.figures["downtime"].mean == pytest.approx(15, rel=0.1)
-    assert stalled.summary.headline.startswith("Downtime 15 s a year")
+    assert (stalled.status, cells(stalled)["downtime"][0]) == ("pass", "15 s")
 
 
 QUIET_RAFT = {"name": "raft", "nodes": 3, "election_timeout": ["2s", "4s"], "heartbeat_interval": "1s"}
@@ -89,7 +131,7 @@ def test_idle_lock_is_no_outage() -> None:
     idle = year({"name": "lock-server", "hold_for": "20s"}, {**PAUSE, "pause": "a follower", "for": "1ms"})
 
     assert idle.figures["downtime"].mean == 0
-    assert idle.summary.headline.startswith("No outage in")
+    assert [finding.code for finding in idle.findings] == ["never-seen", "no-workload"]
     assert "stale_writes" not in idle.figures
 
 
@@ -99,19 +141,21 @@ def test_incident_that_does_not_recover_has_no_downtime() -> None:
     dead = year(protocol, {"rate": "0.1/year", "pause": "s1", "for": "1min"}, nodes={"restart": "never"})
     downtime = json.loads(json.dumps(dead.as_dict(), allow_nan=False))["figures"]["downtime"]
 
-    assert dead.summary.headline.startswith("The cluster does not recover once in 10 years")
+    assert (dead.status, codes(dead)) == ("inconclusive", ["not-recovered"])
+    assert dead.findings[0].fields["per_year"] == pytest.approx(0.1, rel=0.01)
     assert (downtime["mean"], downtime["low"], downtime["censored"]) == (None, 0, True)
     assert math.isnan(dead.table["mean"]["downtime"])
     assert dead.worst()["downtime"] is None
 
 
-def test_violated_invariant_is_the_headline(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_violated_invariant_fails_the_year(monkeypatch: pytest.MonkeyPatch) -> None:
     """The mutant holds on to its lease for a second too long. It has no log and no workload."""
     monkeypatch.setitem(registry._registered, MUTANT.name, MUTANT)
     broken = year(MUTANT.name, {"rate": "0.5/year", "isolate": "leader", "for": "1min"})
 
-    assert broken.summary.findings[0].kind == "violation"
-    assert "exclusive_leadership" in broken.summary.headline
+    assert (broken.status, codes(broken)[0]) == ("fail", "invariant-violated")
+    assert broken.findings[0].fields["property"] == "exclusive_leadership"
+    assert broken.figures["violations"].hits
 
 
 def test_description_does_not_move_the_result() -> None:
@@ -131,7 +175,7 @@ JOB = {"name": "shedlock", "nodes": 1, "lock_at_most_for": "10min", "job_duratio
 def test_a_fault_of_any_node_also_hits_one_between_two_jobs() -> None:
     estimate = year(JOB, {"rate": "1/year", "crash": "each contender", "restart_after": "5s"})
 
-    assert [finding.kind for finding in estimate.summary.findings][:2] == ["anomaly", "outage"]  # missed jobs
+    assert codes(estimate) == ["missed-job"]
     assert not any(row["missed"] for row in estimate.rows)
     idle = next(row for row in estimate.rows if row["who"] == "a contender")
     assert leadersim.run(estimate.incident(idle["seed"])).metrics["detail.missed_faults"] == 0
@@ -139,13 +183,11 @@ def test_a_fault_of_any_node_also_hits_one_between_two_jobs() -> None:
 
 def test_a_fault_of_the_leader_tests_nothing_only_if_it_never_hits() -> None:
     fault = {"rate": "1/year", "crash": "leader", "restart_after": "5s"}
-    sometimes, never = (
-        year(JOB, fault).summary,
-        year(JOB | {"job_duration": "1s"}, fault | {"rate": "0.1/year"}).summary,
-    )
+    sometimes, never = year(JOB, fault), year(JOB | {"job_duration": "1s"}, fault | {"rate": "0.1/year"})
 
-    assert [finding.kind for finding in sometimes.findings] == ["anomaly", "outage", "margin"]
-    assert never.headline.startswith("The fault hit no node")
+    assert (sometimes.status, codes(sometimes)) == ("pass", ["missed-job"])
+    assert "fault-sometimes-missed" in [finding.code for finding in sometimes.findings]
+    assert (never.status, never.as_dict()["deciding"]) == ("inconclusive", "fault-missed")
 
 
 def test_the_limit_on_incidents_is_kept_or_refused() -> None:

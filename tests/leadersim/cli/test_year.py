@@ -44,6 +44,15 @@ def file(tmp_path: Path) -> str:
     return str(path)
 
 
+@pytest.mark.usefixtures("first_round")
+@pytest.mark.parametrize(("fenced", "verdict"), [("false", (1, "fail")), ("true", (0, "pass"))])
+def test_the_exit_code_is_the_verdict(run: Run, file: str, fenced: str, verdict: tuple[int, str]) -> None:
+    changes = ("faults=[{rate: 0.05/year, pause: leader, for: 40s}]", f"workload.fenced={fenced}")
+    code, text, _ = run(file, "--jobs", "1", "--json", *(f"--set={change}" for change in changes))
+
+    assert (code, json.loads(text)["status"]) == verdict
+
+
 def test_a_folder_of_scenarios_is_refused(run: Run, file: str, tmp_path: Path) -> None:
     (tmp_path / "other.yaml").write_text(Path(file).read_text("utf-8"), "utf-8")
     code, _, errors = run(str(tmp_path))
@@ -56,8 +65,8 @@ def test_an_incident_is_written_as_a_file_that_runs(run: Run, file: str, tmp_pat
     code, text, _ = run(file, "--show", "1", "-o", out)
 
     assert code == 0
-    assert text.startswith(leadersim.run(out).summary.headline)
-    assert text.endswith(f"Look at it: leadersim run {out}\n")
+    assert text.split("\n\n")[:2] == str(leadersim.run(out)).split("\n\n")[:2]
+    assert text.endswith(f"leadersim run {out}\n")
     assert status(["run", out, "--dry-run"]) == 0
 
 
@@ -123,5 +132,5 @@ def test_an_interrupted_year_is_resumed_without_repeating_an_incident(
     assert (code, "add --resume" in errors) == (130, True)
     assert "holds a year already" in run(*saving)[2]
     assert "cannot be resumed" in run(*saving, "--resume", "--set", "protocol.nodes=2")[2]
-    assert run(*saving, "--resume")[:2] == (0, whole)
+    assert run(*saving, "--resume")[:2] == (1, whole)
     assert len(simulated) == json.loads(whole)["incidents"] + 1

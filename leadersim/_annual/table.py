@@ -1,0 +1,95 @@
+"""The table of a year: its figures in the order, and with the names, that they have for runs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from analysis.answers import Block, Column, Paragraph, Table, say
+from analysis.formatting import format_estimate
+from analysis.measures.metrics import HEADLINE_ANOMALIES
+from analysis.summary.runs import ANOMALY_CODES, anomaly_title
+from leadersim._annual.arrivals import YEAR_S
+from leadersim._annual.estimator import Yearly
+from leadersim._annual.strata import AFTER_ANOMALIES, metric_of
+
+_DURATIONS = ("downtime", "split_brain_time")
+_OTHER_LABELS = {
+    "violations": "year-violations-label",
+    "not_recovered": "year-not-recovered-label",
+    "recovery_timeouts": "year-overdue-label",
+}
+_COLUMNS = (
+    Column("in a year"),
+    Column("mean", "number"),
+    Column("95% confidence\ninterval", "number"),
+    Column("in 90%\nof years", "number"),
+    Column("main cause"),
+)
+
+
+def table(
+    figures: Mapping[str, Yearly], predictions: Mapping[str, tuple[float, float]], is_fenced: bool
+) -> list[Block]:
+    """Return the table of the figures with their prediction intervals, and its legend."""
+    rows = [
+        [label, *_cells(figure, predictions[figure.name])] for label, figure in _lines(figures, is_fenced)
+    ]
+    legend = []
+    if not figures["downtime"].censored:
+        legend.append(say("year-availability", availability=max(0.0, 1 - figures["downtime"].mean / YEAR_S)))
+    if figures["split_brain_incidents"].hits and not is_fenced:
+        legend.append(say("legend-split-brain"))
+    if any(figure.censored for figure in figures.values()):
+        legend.append(say("year-censored"))
+    return [Table(_COLUMNS, rows), Paragraph(" ".join(legend), minor=True)]
+
+
+def _lines(figures: Mapping[str, Yearly], is_fenced: bool) -> Iterator[tuple[str, Yearly]]:
+    """Yield the label and the figure of each row. A year counts its elections, and does not time them."""
+    yield "leader changes", figures["leader_changes"]
+    if figures["split_brain_incidents"].hits:
+        yield say("fenced-label" if is_fenced else "unfenced-label"), figures["split_brain_time"]
+        yield "  incidents", figures["split_brain_incidents"]
+    else:
+        yield "split brain", figures["split_brain_time"]
+    yield "downtime", figures["downtime"]
+    if figures["outages"].hits:
+        yield "  outages", figures["outages"]
+    for name, figure in figures.items():
+        is_anomaly = name not in (*AFTER_ANOMALIES, *_OTHER_LABELS)
+        if is_anomaly and (figure.hits or name in HEADLINE_ANOMALIES.values()):
+            yield _anomaly_label(name), figure
+    yield from ((say(key), figures[name]) for name, key in _OTHER_LABELS.items() if figures[name].hits)
+
+
+def _anomaly_label(name: str) -> str:
+    metric = metric_of(name)
+    return anomaly_title(metric) if metric in ANOMALY_CODES else name.replace("_", " ")
+
+
+def _cells(figure: Yearly, prediction: tuple[float, float]) -> list[str]:
+    if figure.censored:
+        return [f"> {_amounts(figure, figure.low)}" if figure.low else say("year-unknown"), "", "", ""]
+    if not figure.hits:
+        return [say("none"), "", "", ""]
+    return [
+        _amounts(figure, figure.mean),
+        _amounts(figure, figure.low, figure.high),
+        _amounts(figure, *prediction),
+        next(iter(figure.causes)),
+    ]
+
+
+def _amounts(figure: Yearly, *values: float) -> str:
+    """Format an estimate, or the limits of an interval, with one unit: `160`, `5.9 to 6.5 min`."""
+    size, unit = 1, ""
+    if figure.name in _DURATIONS:
+        size, unit = _unit(max(values))
+    return " to ".join(format_estimate(value / size) for value in values) + unit
+
+
+def _unit(seconds: float) -> tuple[int, str]:
+    for size, unit in ((3600, " h"), (60, " min")):
+        if seconds >= 2 * size:
+            return size, unit
+    return 1, " s"
