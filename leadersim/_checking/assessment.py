@@ -169,4 +169,4 @@ class Assessment:
 
 def trade_off(system: System) -> list[str]:
     """Return the figures that show what a change of the timeout gains and costs."""
-    return ["failover.p99", *(f"survives.{name}" for name in system.concerns)]
+    return ["failover_time.p99", *(f"survives.{name}" for name in system.concerns)]

@@ -20,7 +20,7 @@ ALIKE_RUNS = 30
 """Two ways to lose the leader that take exactly as long in this many runs are measured only once."""
 STATISTICS = ("p50", "p99", "max")
 LIMITS: dict[str, Kind] = {"survives": "survives", "no_split_brain": "stale"}
-TIMES = ("failover", "graceful_stop")
+TIMES = ("failover_time", "graceful_stop")
 
 
 class Figure(NamedTuple):
@@ -154,4 +154,4 @@ def _source(system: System, figure: str) -> tuple[str, Kind | None]:
     group, _, name = figure.partition(".")
     if group in LIMITS:
         return name, LIMITS[group]
-    return battery.probes(system)[0].name if group == "failover" else group, None
+    return battery.probes(system)[0].name if group == "failover_time" else group, None

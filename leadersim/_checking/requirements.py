@@ -15,7 +15,7 @@ from protocols.api import MS, SECOND
 from sim.errors import UserError
 from sim.schema.quantities import positive_duration
 
-FORMS = "'failover.p99 < 20s', 'survives.pause >= 5s' or 'lost_writes.partition <= 0'"
+FORMS = "'failover_time.p99 < 20s', 'survives.pause >= 5s' or 'lost_writes.partition <= 0'"
 COSTS = (*TIMES, "outage", "lost_writes", "lost_write_period")
 """The groups of figures of which less is better."""
 BOUND_MAX_NS = 3600 * SECOND
@@ -35,7 +35,7 @@ class Requirement:
 
     @classmethod
     def parse(cls, text: str) -> Requirement:
-        """Return the requirement in a text such as `failover.p99 < 20s`, or raise UserError."""
+        """Return the requirement in a text such as `failover_time.p99 < 20s`, or raise UserError."""
         match = re.fullmatch(r"\s*((\w+)\.\w+)\s*(<=?|>=?|==(?= *0s?\s*$))\s*(\S+)\s*", text)
         if not match or match[2] not in (LIMITS if ">" in match[3] else COSTS):
             raise UserError(f"found the requirement {text!r}, expected one such as {FORMS}")

@@ -119,7 +119,7 @@ def check(
     Args:
         files: Manifests or configuration files of a Kubernetes controller, etcd, ZooKeeper, Consul, Vault,
             Nomad, Patroni or Redis Sentinel, and scrapes of etcd's `/metrics`. "-" is standard input.
-        require: Requirements such as "failover.p99 < 20s" or "survives.pause >= 5s". If one is not met, the
+        require: Requirements such as "failover_time.p99 < 20s" or "survives.pause >= 5s". If one is not met, the
             result recommends timers.
         before: Earlier versions of the files, to compare with.
         members: The number of replicas or voting servers, instead of that in the files.
@@ -144,7 +144,7 @@ def check(
         >>> with tempfile.TemporaryDirectory() as folder:
         ...     file = pathlib.Path(folder, "etcd.conf.yml")
         ...     _ = file.write_text("election-timeout: 400")
-        ...     result = leadersim.check(file, require="failover.p99 < 5s")
+        ...     result = leadersim.check(file, require="failover_time.p99 < 5s")
         >>> result.status, result.as_dict()["elections"][0]["status"]
         ('fail', 'invalid')
     """

@@ -60,7 +60,7 @@ def headline(found: Assessment) -> list[str]:
     if isinstance(found, DatabaseAssessment):
         return database_screen.headline(found)
     system, figures = found.system, found.figures()
-    times = f"{figures['failover.p50'].text} (p99 {figures['failover.p99'].text})"
+    times = f"{figures['failover_time.p50'].text} (p99 {figures['failover_time.p99'].text})"
     limits = {
         PROBES[name].noun.format(system.coordinator): figures[f"survives.{name}"] for name in system.concerns
     }

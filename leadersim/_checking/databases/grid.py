@@ -41,7 +41,7 @@ FAULTS: dict[str, tuple[str, dict[str, Any]]] = {
 """The label and the entry of `faults:` of the faults that all systems have. `$x` is the size."""
 MEASURES = {"outage": "seconds", "lost_writes": "count", "lost_write_period": "seconds"}
 _UNITS = MEASURES | {"failover": "seconds"}
-_TIMED = {"failover": "machine_dead", "graceful_stop": "graceful_stop"}
+_TIMED = {"failover_time": "machine_dead", "graceful_stop": "graceful_stop"}
 """The groups of figures that are percentiles of a failover time, and the fault of each."""
 _FAILOVERS = ("machine_dead", "replication_lag", "shared_machine_dead", "graceful_stop")
 _IDLE = ("machine_dead", "shared_machine_dead")
@@ -245,7 +245,7 @@ def figure_names(system: Database) -> list[str]:
     """Return the figures that requirements and comparisons can name, such as `lost_writes.partition`."""
     names = [*dict.fromkeys(case.name for case in system.cases())]
     return [
-        *(f"failover.{statistic}" for statistic in statistics(system.failover_runs)),
+        *(f"failover_time.{statistic}" for statistic in statistics(system.failover_runs)),
         *(f"graceful_stop.{statistic}" for statistic in statistics(system.runs)),
         *(f"survives.{name}" for name in names if name in ("pause", "partition", "coordinator_outage")),
         *(

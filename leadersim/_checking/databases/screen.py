@@ -61,7 +61,7 @@ def headline(found: DatabaseAssessment) -> list[str]:
     """Return the answers: the failover time, what the primary survives, and which faults lose writes."""
     system, primary = found.system, found.system.primary_noun
     longest = {case.name: case for case in found.cases}
-    median, worst = found.figure("failover.p50"), found.figure("failover.max")
+    median, worst = found.figure("failover_time.p50"), found.figure("failover_time.max")
     lines = [
         system.caveat(),
         f"When the {primary}'s machine dies, writes resume after {median.text} "

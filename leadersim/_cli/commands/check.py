@@ -24,7 +24,7 @@ def _duration(text: str) -> str:
 @click.argument("files", metavar="FILE...", nargs=-1, required=True)
 @click.option(
     "--require", metavar="CONDITION", multiple=True,
-    help="Fail unless this holds, and recommend timers: 'failover.p99 < 20s', 'survives.pause >= 5s' or "
+    help="Fail unless this holds, and recommend timers: 'failover_time.p99 < 20s', 'survives.pause >= 5s' or "
     "'lost_writes.partition <= 0'. May be repeated.",
 )  # fmt: skip
 @click.option(
@@ -83,7 +83,7 @@ def check(
     \b
     leadersim check etcd.conf.yml metrics.txt
     kubectl get deploy -o yaml | leadersim check -
-    leadersim check manager.yaml --require 'failover.p99 < 20s'
+    leadersim check manager.yaml --require 'failover_time.p99 < 20s'
 
     FILE is a manifest or configuration of a Kubernetes controller, etcd, ZooKeeper, Consul, Vault, Nomad,
     Patroni or Redis Sentinel, or a scrape of etcd's /metrics. The exit code is 1 if a requirement is not met

@@ -95,7 +95,7 @@ def test_each_row_replays_and_no_output_has_a_secret(run: Run) -> None:
 
 @pytest.mark.slow
 def test_the_recommended_values_meet_the_requirements(run: Run) -> None:
-    wanted = ("--require", "survives.coordinator_latency >= 7s", "--require", "failover.p99 < 40s")
+    wanted = ("--require", "survives.coordinator_latency >= 7s", "--require", "failover_time.p99 < 40s")
     code, text, _ = run("a.yaml", *wanted, "--json")
     (election,) = json.loads(text)["elections"]
 
@@ -109,13 +109,15 @@ def test_the_recommended_values_meet_the_requirements(run: Run) -> None:
     code, text, _ = run("b.yaml", *wanted, "--before", "a.yaml", "--markdown")
     assert code == 0
     assert "| survives.coordinator_latency | 4.9 s | 7.4 s | better |" in text
-    assert any(line.startswith("| failover.p99") and line.endswith("worse |") for line in text.splitlines())
+    assert any(
+        line.startswith("| failover_time.p99") and line.endswith("worse |") for line in text.splitlines()
+    )
 
 
 def test_conflicting_requirements_get_no_recommendation(run: Run) -> None:
     # A lease of 20 s cannot be taken over in 20 s.
     code, text, _ = run(
-        "a.yaml", "--require", "survives.coordinator_latency >= 7s", "--require", "failover.p50<20s"
+        "a.yaml", "--require", "survives.coordinator_latency >= 7s", "--require", "failover_time.p50<20s"
     )
 
     assert (code, "None of the values" in text, "These values" in text) == (1, True, False)
@@ -145,7 +147,7 @@ def test_a_shared_report_says_to_which_election_a_note_applies(run: Run) -> None
 
 def test_a_configuration_that_would_not_start_is_a_verdict(run: Run) -> None:
     Path("b.yaml").write_text(deployment("shop", "10s"))
-    code, text, errors = run("b.yaml", "--require", "failover.p99 < 1min")
+    code, text, errors = run("b.yaml", "--require", "failover_time.p99 < 1min")
 
     assert (code, "This would not start" in text, errors) == (1, True, "")
 
@@ -154,13 +156,13 @@ def test_a_cluster_of_two_has_no_failover(run: Run) -> None:
     arguments = (str(CONFIGS / "etcd.conf.yml"), "--members", "2")
 
     assert (run(*arguments)[0], "There is no failover" in run(*arguments)[1]) == (0, True)
-    assert run(*arguments, "--require", "failover.p99 < 1min")[0] == 1
+    assert run(*arguments, "--require", "failover_time.p99 < 1min")[0] == 1
 
 
 @pytest.mark.slow
 def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run: Run) -> None:
     Path("etcd.conf.yml").write_text("heartbeat-interval: 100\nelection-timeout: 500")
-    code, text, _ = run("etcd.conf.yml", "--rtt", "10s", "--require", "failover.p99 < 1min")
+    code, text, _ = run("etcd.conf.yml", "--rtt", "10s", "--require", "failover_time.p99 < 1min")
 
     assert (code, "no stable leader" in text) == (1, True)
 
@@ -172,9 +174,10 @@ def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run: Run
         ([str(CONFIGS / "helm-template.yaml")], "helm template"),
         ([str(CONFIGS / "broken-secret.yml")], "broken-secret.yml"),
         ([str(CONFIGS / "etcd-metrics.txt")], "pass its configuration too"),
-        (["a.yaml", "--require", "failover.p99 > 1s"], "expected one such as"),
+        (["a.yaml", "--require", "failover_time.p99 > 1s"], "expected one such as"),
+        (["a.yaml", "--require", "failover.p99 < 1s"], "expected one such as 'failover_time.p99"),
         (["a.yaml", "--require", "survives.paus >= 1s"], "did you mean 'survives.pause'"),
-        (["a.yaml", "--require", "failover.p99 < 20"], "20"),
+        (["a.yaml", "--require", "failover_time.p99 < 20"], "20"),
         (["a.yaml", "--session-timeout", "10s"], "only to ZooKeeper"),
         (["a.yaml", "--rtt", "1h"], "--rtt"),
         (["a.yaml", "--json", "--markdown"], "exclude each other"),
@@ -225,7 +228,7 @@ def test_a_recommendation_for_ingress_nginx_holds_when_its_only_flag_is_set(run:
         spec = {"replicas": 2, "template": {"spec": {"containers": [container]}}}
         Path("a.yaml").write_text(json.dumps({"kind": "Deployment", "spec": spec}))
 
-    arguments = ("a.yaml", "--require", "failover.p99 < 20s", "--json")
+    arguments = ("a.yaml", "--require", "failover_time.p99 < 20s", "--json")
     write("/nginx-ingress-controller")
     [flag] = json.loads(run(*arguments)[1])["elections"][0]["recommended"]
     write("/nginx-ingress-controller", flag)

@@ -66,7 +66,7 @@ def test_sentinel_loses_a_whole_partition_unless_min_replicas_bounds_it(sentinel
     (election,) = json.loads(sentinel("--json")[1])["elections"]
     guarded = alternative(election, "min-replicas")
 
-    assert 2 < election["figures"]["failover.p50"]["value"] < 5
+    assert 2 < election["figures"]["failover_time.p50"]["value"] < 5
     # The old master confirms writes for the 60 s, and until a sentinel has seen it for 8 s.
     assert 68 <= worst(election, "partition", "lost_write_period") <= 80
     assert guarded["changes"] == ["min-replicas-to-write 1"]
@@ -103,7 +103,7 @@ def test_the_failover_figures_are_the_failover_time_of_their_replays(sentinel: R
     (election,) = json.loads(sentinel("--json", "--out", "out")[1])["elections"]
     dead, stopped = (leadersim.run(f"out/{name}.yaml").metrics for name in ("machine-dead", "graceful-stop"))
 
-    assert election["figures"]["failover.max"]["value"] == dead["failover_time"]
+    assert election["figures"]["failover_time.max"]["value"] == dead["failover_time"]
     assert election["figures"]["graceful_stop.max"]["value"] == stopped["failover_time"]
     assert worst(election, "graceful_stop", "outage") == stopped["longest_outage"] != stopped["failover_time"]
 
@@ -122,14 +122,14 @@ def test_a_failed_requirement_gets_the_setting_that_meets_it(sentinel: Run) -> N
 
 
 def test_a_quorum_that_cannot_be_reached_has_no_failover(sentinel: Run) -> None:
-    code, text, _ = sentinel("--members", "1", "--require", "failover.p50 < 1min")
+    code, text, _ = sentinel("--members", "1", "--require", "failover_time.p50 < 1min")
 
     assert (code, "cannot reach a quorum of 2" in text) == (1, True)
 
 
 def test_without_patroni_one_line_says_how_to_install_it(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(patroni, "is_installed", lambda: False)
-    code, text, errors = run(str(CONFIGS / "patroni.yml"), "--require", "failover.max < 1min")
+    code, text, errors = run(str(CONFIGS / "patroni.yml"), "--require", "failover_time.max < 1min")
 
     assert (code, text, errors.count("\n"), "[patroni]" in errors) == (2, "", 1, True)
 
@@ -146,10 +146,10 @@ def test_a_dcs_that_is_not_simulated_is_named() -> None:
 @pytest.mark.parametrize(
     ("store", "required", "code", "oks"),
     [
-        ("etcd3", ["failover.max < 40s"], 0, [True]),
-        ("kubernetes", ["failover.max < 40s", "failover.max < 1s"], 3, [None, None]),
+        ("etcd3", ["failover_time.max < 40s"], 0, [True]),
+        ("kubernetes", ["failover_time.max < 40s", "failover_time.max < 1s"], 3, [None, None]),
         ("consul", ["survives.coordinator_outage >= 5s", "outage.process_killed < 40s"], 3, [None, True]),
-        ("consul", ["failover.max < 40s", "lost_writes.replication_lag <= 0"], 1, [None, False]),
+        ("consul", ["failover_time.max < 40s", "lost_writes.replication_lag <= 0"], 1, [None, False]),
     ],
 )
 def test_a_requirement_that_depends_on_a_dcs_that_is_not_simulated_is_inconclusive(
