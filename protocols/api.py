@@ -11,6 +11,7 @@ the order of two lines.
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from dataclasses import Field, dataclass, field, fields
@@ -45,6 +46,10 @@ def message(cls: type[T]) -> type[T]:
 
     Instances must not be mutated, because sender and receiver share them. `python -X dev` enforces this.
 
+    `explain` and the message diagrams call a message by its `label`: a few words for the operation, such as
+    "request vote". It is a class attribute without an annotation, or a property if it depends on the
+    content. Without one, the name of the class is put into words.
+
     Args:
         cls: A class with annotated fields.
 
@@ -56,13 +61,22 @@ def message(cls: type[T]) -> type[T]:
         >>> @message
         ... class Heartbeat:
         ...     term: int
+        ...     label = "still leading"
         >>> Heartbeat(3)
         Heartbeat(term=3)
     """
     return dataclass(slots=True, frozen=_FROZEN)(cls)
 
 
-@dataclass_transform(frozen_default=True)
+def label_of(message: Any) -> str:
+    """Return the label of a message, or else the name of its class in words."""
+    label = getattr(message, "label", None)
+    if isinstance(label, str):
+        return label
+    return re.sub("(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", " ", type(message).__name__).lower()
+
+
+@dataclass_transform(frozen_default=True, field_specifiers=(field,))
 def record(cls: type[T]) -> type[T]:
     """Class decorator for values passed to `Host.save`. Instances must not be mutated.
 
@@ -293,6 +307,26 @@ class Storage(Protocol):
 
     def copy(self) -> Storage:
         """Return an independent copy, which a restarted process may keep and change."""
+
+
+class EmptyStorage:
+    """The storage of a role that persists nothing.
+
+    Example:
+        >>> from leadersim.protocol import EmptyStorage
+        >>> EmptyStorage().apply("a record")
+    """
+
+    def apply(self, record: Any) -> None:
+        """Discard a record.
+
+        Args:
+            record: What the process saved.
+        """
+
+    def copy(self) -> EmptyStorage:
+        """Return this object itself, since it has no state."""
+        return self
 
 
 class VotingStorage(Storage, Protocol):
@@ -569,7 +603,8 @@ class Role:
         count: A function from the protocol's parameters to the number of nodes.
         create: Called at every start as `create(host, group, parameters, image)`, where `image` is a copy of
             the node's `Storage`. It returns the process.
-        storage: A function that returns an empty disk image.
+        storage: A function that returns an empty disk image. Leave it out, or pass None, if the processes
+            keep nothing on disk; whatever they save is then discarded.
         create_lossless: Replaces `create` in scenarios without packet loss and connection resets. Its
             processes may leave out TCP, which more than doubles the cost of a message.
     """
@@ -578,8 +613,13 @@ class Role:
     prefix: str
     count: Callable[[Any], int]
     create: Callable[[Host, Group, Any, Any], Process]
-    storage: Callable[[], Storage]
+    storage: Callable[[], Storage] = EmptyStorage
     create_lossless: Callable[[Host, Group, Any, Any], Process] | None = None
+
+    def __post_init__(self) -> None:
+        storage: object = self.storage  # users may pass None, which readers then need not handle
+        if storage is None:
+            object.__setattr__(self, "storage", EmptyStorage)
 
 
 @dataclass(frozen=True, slots=True)
@@ -818,6 +858,11 @@ class Request:
     oldest: int
     command: tuple[Any, ...]
 
+    @property
+    def label(self) -> str:
+        """The operation and its key."""
+        return " ".join(map(str, self.command[:2]))
+
 
 @message
 class Reply:
@@ -840,6 +885,11 @@ class Reply:
     leader: NodeId | None
     term: int
 
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return {"ok": "ok", "not_leader": "not the leader", "unknown": "outcome unknown"}[self.outcome]
+
 
 @message
 class Refused:
@@ -854,6 +904,7 @@ class Refused:
     target: NodeId
 
     kind: ClassVar[str] = "refused"
+    label = "connection refused"
 
 
 # Events that protocols report -------------------------------------------------------------------
@@ -906,6 +957,8 @@ class TransferLeadership:
 
     to: NodeId | None = None
 
+    label = "transfer leadership"
+
 
 @message
 class ChangeMembers:
@@ -921,6 +974,8 @@ class ChangeMembers:
     learners: tuple[NodeId, ...] = ()
     removed: tuple[NodeId, ...] = ()
 
+    label = "change members"
+
 
 @message
 class Stop:
@@ -935,6 +990,8 @@ class Stop:
     """
 
     done: Callable[[], None]
+
+    label = "SIGTERM"
 
 
 # Presets ----------------------------------------------------------------------------------------

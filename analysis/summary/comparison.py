@@ -222,7 +222,7 @@ class Comparison(Displayed):
             yield Finding("outage-outlasts-duration")
 
     def _on_the_advice(self, best: Summary) -> Iterator[Finding]:
-        """Yield what a short timeout costs, or that the scenario cannot show it, and the limits of the runs."""
+        """Yield what a short timeout costs, or that the scenario cannot show it, and what was not tried."""
         ranked = [summary for summary in self.summaries if self.is_ranked(summary)]
         most_stable = min(ranked, key=lambda summary: _LEADERS_LOST.value(summary) or 0)
         varies_timer = any(_TIMER.fullmatch(f"{path}={value}") for path, value in best.varied.items())
@@ -272,7 +272,7 @@ class Comparison(Displayed):
     def _marks(self) -> dict[Summary, str]:
         if self.purpose == "sweep":
             return {}
-        marks = {s: say("not-ranked") for s in self.summaries if not self.is_ranked(s)}
+        marks = {s: say("not-ranked") for s in self.summaries if s.status == "pass" and not self.is_ranked(s)}
         for group in self._groups:
             best = [summary for summary in group if summary in self.best]
             marks |= dict.fromkeys(best, say("tie") if len(best) > 1 else say("best"))
