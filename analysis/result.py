@@ -23,6 +23,7 @@ from analysis.summary.events import events_table
 from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
 from sim.errors import TraceError
+from sim.file_kinds import FileKind, mismatch
 from sim.files import write_text
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Condition
@@ -373,6 +374,8 @@ def read_run(path: Path, leave_out: Collection[str] = ()) -> Result:
     """
     from sim.trace.files import read as read_records
 
+    if wrong := mismatch(path, FileKind.RESULT):
+        raise TraceError(f"{path}: {wrong}")
     traces = [path] if path.is_file() else [path / name for name in TRACES if (path / name).is_file()]
     if not traces:
         raise TraceError(f"{path}: neither a trace file nor a directory with {' or '.join(TRACES)}")

@@ -35,6 +35,7 @@ from leadersim._sweeps.pools import pool_for
 from protocols import registry
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
+from sim.file_kinds import instead_of_protocol
 from sim.files import check_writable
 from sim.invariants import PROPERTIES
 from sim.run import EXCEPTION
@@ -175,7 +176,8 @@ def fuzz_target(protocol: str, keep: Sequence[str], ignore: Sequence[str]) -> Fu
     try:
         spec = registry.get(protocol)
     except KeyError as error:
-        raise UserError(str(error)) from None
+        wrong = instead_of_protocol(protocol)
+        raise UserError(f"{protocol}: {wrong}" if wrong else str(error)) from None
     known = [parameter.name for parameter in fields(spec.parameters)]
     for name in keep:
         if name not in known:

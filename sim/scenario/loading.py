@@ -15,6 +15,7 @@ from pydantic import TypeAdapter, ValidationError
 from protocols import registry as protocols
 from protocols.registry import BUILT_IN
 from sim.errors import Problem, ScenarioError
+from sim.file_kinds import FileKind, mismatch
 from sim.files import read_file
 from sim.scenario.components import known_keys, specification
 from sim.scenario.hardware import Clocks, Disk
@@ -43,6 +44,8 @@ def read_document(path: str | FilePath, trust: Trust) -> Document:
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else str(error)
         raise ScenarioError([Problem(name, 1, 1, "", f"cannot be read: {reason}")]) from None
+    if wrong := mismatch(path, FileKind.SCENARIO):
+        raise ScenarioError([Problem(name, 1, 1, "", wrong)])
     return documents.parse(documents.decode(data, name), name)
 
 
@@ -315,7 +318,7 @@ def _find(path: FilePath) -> list[FilePath]:
     if path.is_dir():
         files = _without_configs(_yaml_files(path))
         if not files:
-            raise ValueError("is a directory without scenarios (*.yaml)")
+            raise ValueError(mismatch(path, FileKind.SCENARIO) or "is a directory without scenarios (*.yaml)")
         return files
     if path.exists():
         return [path]

@@ -22,6 +22,7 @@ from leadersim._checking.readers.documents import (
 )
 from leadersim._checking.readers.draft import Draft, merged
 from leadersim._checking.readers.processes import Process, processes
+from sim.file_kinds import FileKind, mismatch
 from sim.files import read_file
 
 READERS = (etcd.read, kubernetes.read, zookeeper.read, hashicorp.read, patroni.read, sentinel.read)
@@ -66,6 +67,8 @@ def read(paths: Iterable[str | os.PathLike[str]]) -> Configuration:
 
 
 def _text(path: str, file: str) -> str:
+    if path != "-" and (wrong := mismatch(path, FileKind.CONFIGURATION, FileKind.MANIFEST)):
+        raise Unreadable(f"{file}: {wrong}")
     try:
         if path == "-":
             data = sys.stdin.buffer.read(SIZE_MAX + 1)

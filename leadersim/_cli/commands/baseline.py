@@ -16,6 +16,7 @@ from leadersim._cli.sweep_runner import Sweep
 from leadersim._sweeps import baseline as baselines
 from leadersim._sweeps.baseline import Collected, Outcome, Recorded
 from sim.errors import UserError
+from sim.file_kinds import FileKind, mismatch
 from sim.files import check_writable
 
 SEEDS = range(400)
@@ -68,6 +69,8 @@ def check(request: Request, file: Path, allow: float) -> Exit:
     """
     if request.protocols or request.overrides or request.vary:
         raise UserError(f"{file} says which protocols and settings to run; leave them out")
+    if wrong := mismatch(file, FileKind.BASELINE):
+        raise UserError(f"{file}: {wrong}")
     recorded = _wanted(baselines.read(file), request.paths, file)
     if not request.paths and request.trusted is not True:
         _check_sources(recorded, file)

@@ -1,0 +1,131 @@
+"""Tell what kind of file a command was given, so that it can name the right command for a wrong one.
+
+Only plain signs count. A file without any is of no known kind, and its reader says what is wrong with it.
+"""
+
+from __future__ import annotations
+
+import codecs
+import os
+import re
+from enum import Enum
+from pathlib import Path
+
+from sim.files import read_file
+
+
+class FileKind(Enum):
+    """The kinds of file that users pass to commands, each with its name in a sentence."""
+
+    SCENARIO = "a scenario"
+    MANIFEST = "a Kubernetes manifest"
+    CONFIGURATION = "a configuration file"
+    RESULT = "a saved result"
+    PART_OF_RESULT = "one part of a saved result"
+    BASELINE = "a baseline"
+    PYTHON = "a Python file"
+    PAGE = "an HTML page"
+
+
+_ADVICE = {
+    FileKind.SCENARIO: "use: leadersim run {path}",
+    FileKind.MANIFEST: "use: leadersim check {path}",
+    FileKind.CONFIGURATION: "use: leadersim check {path}",
+    FileKind.RESULT: "use: leadersim report {path}",
+    FileKind.PART_OF_RESULT: "use: leadersim report {folder}",
+    FileKind.BASELINE: "use: leadersim run --baseline {path}",
+    FileKind.PYTHON: "if it defines a protocol SPEC, use: leadersim run SCENARIO --protocol {module}:SPEC",
+    FileKind.PAGE: "open it in a browser",
+}
+_ADVICE_OF_FUZZ = {
+    FileKind.SCENARIO: "use: leadersim fuzz PROTOCOL {path}",
+    FileKind.PYTHON: "if it defines a protocol SPEC, use: leadersim fuzz {module}:SPEC",
+}
+_SIZE_MAX = 1 << 20
+_TRACES = ("trace.jsonl", "trace.parquet")
+_PARTS = ("result.json", "sweep.json", "close-up.json")
+_OWN_FORMAT = re.compile(r'\s*\{\s*"format":\s*"leadersim-(\w+)"')
+_SCENARIO_KEY = re.compile(r"""^["']?(schema|duration|protocol|faults|workload|expect)["']?:""", re.MULTILINE)
+_INLINE_SCENARIO = re.compile(r"""\s*\{(?=.*\bduration["']?:)(?=.*\bprotocol["']?:)""", re.DOTALL)
+_PAGE = re.compile(r"\s*<(!doctype html|html)", re.IGNORECASE)
+_MANIFEST = re.compile(r'^(apiVersion|[ \t{]*"apiVersion"):', re.MULTILINE)
+_CONFIGURATION = re.compile(
+    r"""^[ \t"]*(
+        (tickTime|server\.\d+)\ *=  # ZooKeeper
+        | (initial-cluster|election-timeout|heartbeat-interval):  # etcd
+        | (-\ )?ETCD_ | etcd(-arg|_server|_disk)  # its variables, its arguments in k3s, and its metrics
+        | (storage|ha_storage)[ ":]+[\[{"] | bootstrap_expect | raft_multiplier  # Consul, Vault and Nomad
+        | (restapi|loop_wait|dcs): | patroni_  # Patroni
+        | sentinel\ monitor | min-(replicas|slaves)- | appendonly\b  # Redis
+        | ExecStart= | services:$ | leader[_-]?[Ee]lect  # systemd, Compose and the values of Helm charts
+    )""",
+    re.MULTILINE | re.VERBOSE,
+)
+
+
+def mismatch(path: str | Path, *expected: FileKind) -> str:
+    """Return what a file is and what to do with it, if it is plainly of another kind, and otherwise "".
+
+    The text follows the name of the file in a message, and names the first of the `expected` kinds.
+    """
+    kind = kind_of(Path(path))
+    if kind is None or kind in expected:
+        return ""
+    return _told(path, kind, expected[0].value, _ADVICE)
+
+
+def instead_of_protocol(path: str) -> str:
+    """Return the same for a file that `fuzz` was given in place of the name of a protocol."""
+    kind = kind_of(Path(path))
+    return "" if kind is None else _told(path, kind, "the name of a protocol", _ADVICE | _ADVICE_OF_FUZZ)
+
+
+def _told(path: str | Path, kind: FileKind, expected: str, advice: dict[FileKind, str]) -> str:
+    slots = {"path": _quoted(path), "folder": _quoted(Path(path).parent), "module": Path(path).stem}
+    return f"is {kind.value}, not {expected}; {advice[kind].format(**slots)}"
+
+
+def _quoted(path: str | Path) -> str:
+    """Quote a path with spaces in the one way that all shells understand."""
+    return f'"{path}"' if " " in str(path) else str(path)
+
+
+def kind_of(path: Path) -> FileKind | None:
+    """Return the kind of a file or directory, or None if it is unknown or cannot be read."""
+    if os.path.isdir(path):
+        is_saved = any(os.path.isfile(path / name) for name in (*_TRACES, *_PARTS))
+        return FileKind.RESULT if is_saved or any(path.glob("*/result.json")) else None
+    if not os.path.isfile(path):  # opening a pipe could end the program that writes to it
+        return None
+    try:
+        data = read_file(path, _SIZE_MAX)
+    except OSError:
+        return None
+    text = data.decode("utf-16" if data.startswith(codecs.BOM_UTF16_LE) else "utf-8-sig", "replace")
+    return _of_output(path, text) or _of_input(path, text.replace("\r\n", "\n"))
+
+
+def _of_output(path: Path, text: str) -> FileKind | None:
+    """Return the kind of a file that leadersim may have written."""
+    if own := _OWN_FORMAT.match(text):
+        kinds = {"baseline": FileKind.BASELINE, "trace": FileKind.RESULT, "sweep": FileKind.PART_OF_RESULT}
+        return kinds.get(own[1])
+    if path.name in _TRACES:
+        return FileKind.RESULT
+    if path.name in _PARTS and any(os.path.isfile(path.with_name(name)) for name in _TRACES):
+        return FileKind.PART_OF_RESULT
+    return FileKind.PAGE if _PAGE.match(text) else None
+
+
+def _of_input(path: Path, text: str) -> FileKind | None:
+    """Return the kind of a file that a user has written."""
+    if path.suffix == ".py":
+        return FileKind.PYTHON
+    keys = set(_SCENARIO_KEY.findall(text))
+    if keys:  # one key may be a faulty scenario, or a coincidence in a configuration
+        return FileKind.SCENARIO if len(keys) > 1 else None
+    if _MANIFEST.search(text):
+        return FileKind.MANIFEST
+    if _INLINE_SCENARIO.match(text):
+        return FileKind.SCENARIO
+    return FileKind.CONFIGURATION if _CONFIGURATION.search(text) else None

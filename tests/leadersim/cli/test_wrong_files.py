@@ -1,0 +1,103 @@
+"""A command that is given the wrong kind of file says what it is, and names the right command."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+import leadersim
+from leadersim._cli import status
+from leadersim._sweeps import baseline
+from leadersim.errors import ScenarioError
+from sim.file_kinds import FileKind, kind_of
+from sim.scenario.loading import library
+
+DATA = Path(__file__).parents[2] / "data"
+RIGHT = {
+    "scenario.yaml": "leadersim run scenario.yaml",
+    "deploy.yaml": "leadersim check deploy.yaml",
+    "zoo.cfg": "leadersim check zoo.cfg",
+    "out": "leadersim report out",
+    "out/trace.jsonl": "leadersim report out/trace.jsonl",
+    "out/trace.parquet": "leadersim report out/trace.parquet",
+    "out/result.json": "leadersim report out",
+    "baseline.json": "leadersim run --baseline baseline.json",
+    "mine.py": "--protocol mine:SPEC",
+    "page.html": "open it in a browser",
+}
+SCENARIO = ("scenario.yaml",)
+ACCEPTED = {
+    "run {}": SCENARIO,
+    "run {} --seeds 2": SCENARIO,
+    "compare {} --protocol raft,bully": SCENARIO,
+    "tune {} --vary protocol.nodes=3,5": SCENARIO,
+    "explain {}": SCENARIO,
+    "fuzz bully {}": SCENARIO,
+    "year {}": SCENARIO,
+    "play {} --no-browser": SCENARIO,
+    "check {}": ("deploy.yaml", "zoo.cfg"),
+    "report {}": (*SCENARIO, "out", "out/trace.jsonl", "out/trace.parquet"),
+    "run --baseline {}": ("baseline.json",),
+}
+
+
+@pytest.fixture(scope="module")
+def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return a folder with one file of each kind."""
+    folder = tmp_path_factory.mktemp("files")
+    (folder / "scenario.yaml").write_text("duration: 1s\nprotocol: raft\n")
+    shutil.copy(DATA / "configs" / "k8s-operator-bundle.yaml", folder / "deploy.yaml")
+    shutil.copy(DATA / "configs" / "zoo.cfg", folder)
+    leadersim.examples.split_brain().write(folder / "out")
+    baseline.write(folder / "baseline.json", [])
+    (folder / "mine.py").write_text("import leadersim\n")
+    (folder / "page.html").write_text("<!DOCTYPE html>\n<title>A report</title>\n")
+    return folder
+
+
+@pytest.fixture(autouse=True)
+def _in_folder(files: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(files)
+
+
+@pytest.mark.parametrize("command", ACCEPTED)
+def test_each_command_names_the_right_one(command: str, capsys: pytest.CaptureFixture[str]) -> None:
+    for file in RIGHT.keys() - ACCEPTED[command]:
+        code = status(command.format(file).split())
+        text, errors = capsys.readouterr()
+
+        assert (code, text, errors.count("\n")) == (2, "", 1), (file, text, errors)
+        assert errors.endswith(f"{RIGHT[file]}\n")
+
+
+@pytest.mark.parametrize(
+    ("file", "right"), [("mine.py", "fuzz mine:SPEC"), ("scenario.yaml", "fuzz PROTOCOL scenario.yaml")]
+)
+def test_fuzz_takes_a_protocol_first(file: str, right: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert status(["fuzz", file]) == 2
+    assert capsys.readouterr().err.endswith(f"leadersim {right}\n")
+
+
+def test_load_has_one_problem() -> None:
+    with pytest.raises(ScenarioError, match=r"leadersim check deploy\.yaml") as raised:
+        leadersim.load("deploy.yaml")
+
+    assert len(raised.value.problems) == 1
+
+
+def test_all_scenarios_and_configurations_are_recognised() -> None:
+    configurations = (FileKind.MANIFEST, FileKind.CONFIGURATION)
+
+    assert [path.name for path in library() if kind_of(path) is not FileKind.SCENARIO] == []
+    assert [path.name for path in (DATA / "configs").iterdir() if kind_of(path) not in configurations] == []
+
+
+@pytest.mark.parametrize(
+    "text", ["", "protocl: raft", "protocol:\n  name: etcd-cluster\n  election-timeout: 1s", "{duration: 1s}"]
+)
+def test_a_faulty_scenario_is_left_to_the_loader(text: str, tmp_path: Path) -> None:
+    (tmp_path / "faulty.yaml").write_text(text)
+
+    assert kind_of(tmp_path / "faulty.yaml") is None
