@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import cached_property, partial
@@ -250,7 +251,15 @@ class Result(Run):
         if self.metrics["stale_writes"] and not started(self.records).fenced:
             is_hosted = self.scenario is not None and self.scenario.protocol.spec.is_hosted
             steps.insert(0, Step("fix", say("until-when" if is_hosted else "fence-it")))
+        if self.replay and self._waits_for_faults():
+            steps.append(Step("next", say("simulate-a-year"), _as_year(self.replay)))
         return replace(answer, blocks=blocks, steps=steps)
+
+    def _waits_for_faults(self) -> bool:
+        """Return whether all faults have a rate, and none of them struck."""
+        if self.scenario is None or not any(each.code == "no-fault-struck" for each in self.summary.findings):
+            return False
+        return all(fault.rate or fault.seen for fault in self.scenario.faults)
 
     def as_markdown(self) -> str:
         """Return what `print` shows as Markdown, for a ticket or a pull request."""
@@ -343,6 +352,11 @@ class Result(Run):
         write_text(directory / CLOSE_UP, json.dumps(self.close_up, default=str) + "\n")
         write_jsonl(directory / "trace.jsonl", records)
         write_parquet(directory / "trace.parquet", records)
+
+
+def _as_year(replay: str) -> str:
+    """Turn a `leadersim run` command into the `leadersim year` command for the same scenario."""
+    return re.sub(r" --seed \d+", "", replay.replace("leadersim run", "leadersim year", 1), count=1)
 
 
 def _constant(command: str, seed: int) -> str:

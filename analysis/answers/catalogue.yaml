@@ -840,6 +840,7 @@ phrases:
   year-passed: Nothing unsafe happened in {count:simulated incident|simulated incidents}.
   year-passed-with-warning: Nothing unsafe happened in {count:,} simulated incidents, but there are warnings.
   year-how-often: Such incidents happen about {per_year:often}.
+  simulate-a-year: Rare faults seldom strike in one run. Estimate what they do in a year.
   year-incident-saved: Incident {number} is now a scenario of its own.
 
   # Baselines, pytest and the command line ---------------------------------------------------------------
