@@ -6,6 +6,8 @@ import json
 import re
 from collections.abc import Iterable, Iterator
 from inspect import isfunction
+from itertools import groupby
+from operator import itemgetter
 from pathlib import Path
 from textwrap import dedent, indent
 from types import ModuleType
@@ -43,7 +45,7 @@ LINKS = {  # from where the repository has a page to where the site has it
 def setup(app: Sphinx) -> dict[str, bool]:
     """Write the pages, and copy the notebooks beside them. Sphinx calls this before it looks for pages."""
     pages = {"commands": commands, "scenarios": scenarios, "protocols": protocols, "metrics": metrics}
-    for name, lines in (pages | {"python": python}).items():
+    for name, lines in (pages | {"findings": findings, "python": python}).items():
         _write(HERE / "reference" / f"{name}.md", "\n".join(lines()).encode() + b"\n")
     for copy in (HERE / "notebooks").glob("*.ipynb"):
         if not (HERE.parent / "notebooks" / copy.name).exists():  # renamed or deleted since the last build
@@ -251,6 +253,9 @@ def metrics() -> Iterator[str]:
     yield "[How results are measured](../measure.md) explains how they relate to each other."
     for heading, detailed in (("Main metrics", False), ("Detailed metrics", True)):
         yield f"\n## {heading}\n"
+        if detailed:
+            yield "These are unstable: their names and definitions may change in any version. DataFrames have"
+            yield "them only on request, as in `leadersim.runs(sweep, details=True)`.\n"
         yield _header("metric", "unit", "meaning")
         for each in TOPICS["metrics"].items():
             if each["name"].startswith("detail.") == detailed:
@@ -259,6 +264,17 @@ def metrics() -> Iterator[str]:
     yield _header("property", "meaning")
     for each in TOPICS["properties"].items():
         yield f"| `{each['name']}` | {_cell(each['doc'])} |"
+
+
+def findings() -> Iterator[str]:
+    """Yield the paragraph on each code of findings, by severity."""
+    yield "# Findings\n"
+    yield "Each finding of a result has a code. Codes are stable, and appear in `--json` output. The"
+    yield "wording of a finding may change. `leadersim show CODE` prints the same paragraphs as this page."
+    for severity, group in groupby(TOPICS["findings"].items(), itemgetter("severity")):
+        yield f"\n## Severity: {severity}"
+        for each in group:
+            yield f"\n### {each['name']}\n\n{each['doc']}"
 
 
 # Python ---------------------------------------------------------------------------------------------

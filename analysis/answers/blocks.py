@@ -31,11 +31,12 @@ class Column:
     Attributes:
         title: Its heading. A line break in it shows where a terminal should break it.
         kind: "text" is aligned left and may be wrapped, "number" is aligned right, and "bars" is a histogram
-            in block characters, which a narrow terminal leaves out.
+            in block characters, which a narrow terminal leaves out. "brief" is text that a terminal cuts off
+            instead of wrapping it, and that a pipe gets in full on one line.
     """
 
     title: str = ""
-    kind: Literal["text", "number", "bars"] = "text"
+    kind: Literal["text", "number", "bars", "brief"] = "text"
 
 
 @dataclass(frozen=True, slots=True)

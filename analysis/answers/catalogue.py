@@ -96,7 +96,8 @@ class _Slots(Formatter):
         """Format a value as `str.format` does, with the further formats of the catalogue."""
         if "|" in format_spec:
             singular, plural = format_spec.split("|")
-            return f"{value:,} {singular if value == 1 else plural}"
+            noun = singular if value == 1 else plural
+            return f"{value:,} {noun}"
         match format_spec:
             case "seconds":
                 return format_duration(value * SECOND)

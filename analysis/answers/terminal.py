@@ -25,6 +25,9 @@ _SEVERITY_STYLES = {
     Severity.WARNING: "yellow",
 }
 _INDENT = _GAP = 2
+_FLEXIBLE = ("text", "brief")
+"""The kinds of column that give way if a table is too wide."""
+_CUT = " ..."
 _NARROWEST_TEXT = 24
 """A table is split rather than have a column of text wrapped to less than this."""
 _PROSE_MAX = 100
@@ -108,7 +111,7 @@ class _Writer:
                 case Code():
                     yield "".join(map(self._code, block.text.splitlines()))
                 case Table() if block.rows:
-                    yield from map(self._table, _split(block, self._look.width))
+                    yield from map(self._table, _split(block, self._room(block)))
                 case Lanes() if self._look.watched or block.with_faults:
                     yield self._lanes(block)
                 case Section():
@@ -131,6 +134,11 @@ class _Writer:
                 lines.append(self._line(*line))
         return "".join(lines)
 
+    def _room(self, table: Table) -> int:
+        """Return the width that a table may have. In a pipe, brief text is not cut off."""
+        is_brief = any(column.kind == "brief" for column in table.columns)
+        return self._console.width if is_brief and not self._look.watched else self._look.width
+
     def _table(self, table: Table) -> str:
         from rich import table as rich_table
         from rich.padding import Padding
@@ -142,7 +150,7 @@ class _Writer:
             padding=(0, _GAP, 0, 0),
             pad_edge=False,
         )
-        widths = _widths(table, self._look.width)
+        widths = _widths(table, self._room(table))
         for column, width in zip(table.columns, widths, strict=True):
             title = "\n".join(_cell(line, column, width) for line in column.title.split("\n"))
             drawn.add_column(title, justify="right" if column.kind == "number" else "left", no_wrap=True)
@@ -219,8 +227,10 @@ def _wrapped(text: str, width: int) -> list[str]:
 
 
 def _cell(text: str, column: Column, width: int) -> str:
-    if column.kind != "text" or _width(text) <= width:
+    if column.kind not in _FLEXIBLE or _width(text) <= width:
         return text
+    if column.kind == "brief":
+        return _wrapped(_tied(text), width - len(_CUT))[0] + _CUT
     indent = " " * (len(text) - len(text.lstrip()))
     return "\n".join(indent + line for line in _wrapped(_tied(text), width - len(indent)))
 
@@ -236,7 +246,7 @@ def _natural_width(table: Table, index: int) -> int:
 def _least_width(table: Table, index: int) -> int:
     """Return the narrowest that a column may become."""
     natural = _natural_width(table, index)
-    if table.columns[index].kind != "text":
+    if table.columns[index].kind not in _FLEXIBLE:
         return natural
     words = (_width(word) + _INDENT for text in _texts(table, index) for word in _tied(text).split())
     return min(natural, max([_NARROWEST_TEXT, *words]))

@@ -1,13 +1,12 @@
 """`leadersim show`: list a topic, describe one item by name, or search all of them.
 
 Each topic is a list of plain dictionaries, which is what --json prints and what the reference pages are
-built from, together with the functions that format them as text.
+built from, together with the functions that turn them into the blocks of an `Answer`.
 """
 
 from __future__ import annotations
 
 import sys
-import textwrap
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import MISSING, Field
 from difflib import get_close_matches
@@ -17,11 +16,13 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple, get_args, get_origin
 
 import click
 
+from analysis.answers import Answer, Block, Code, Column, Paragraph, Section, Step, Table
+from analysis.answers.catalogue import catalogue
 from analysis.measures.metrics import METRICS, anomaly_metric
-from leadersim._cli.output.console import Exit, color_option, current_look, json_of, say
+from leadersim._cli.output.console import Exit, color_option, json_of, rendered, say
 from protocols.api import SECOND, ParameterKind, has_effect, listed_fields
 from sim.errors import UserError
-from sim.trace.expectation import VIOLATION_PREFIX
+from sim.trace.expectation import DETAIL, VIOLATION_PREFIX
 
 if TYPE_CHECKING:
     from pydantic.fields import FieldInfo
@@ -29,27 +30,15 @@ if TYPE_CHECKING:
 Item = dict[str, Any]
 Row = tuple[str, str]
 
-NAME_WIDTH_MAX = 34
 MATCHES_MAX = 8
 NODE_COUNTS = ("nodes", "servers", "contenders")
 TOPIC_ALIASES = {"examples": "scenarios", "invariants": "properties", "property": "properties"}
-OVERVIEW = """\
-Usage: leadersim show TOPIC, NAME or WORD
-
-  scenarios    {scenarios} examples that can be run by name
-  protocols    {protocols} election protocols, with their settings and presets
-  faults       {faults} faults to inject, such as crashes and partitions
-  workloads    {workloads} kinds of work for the leader, and their anomalies
-  metrics      the measurements of a run, for expect: and tables
-  properties   {properties} invariants and liveness properties
-  rates        {rates} published fault rates, with their sources
-  schema       the JSON Schema of scenario files, for editors
-
-  leadersim show leader-crash     an example file, to copy and edit
-  leadersim show kubernetes       the settings of a protocol
-  leadersim show crash            the keys of a fault, with an example
-  leadersim show split brain      search names and descriptions
-"""
+EXAMPLES = (
+    ("leadersim show leader-crash", "an example file, to copy and edit"),
+    ("leadersim show kubernetes", "the settings of a protocol"),
+    ("leadersim show crash", "the keys of a fault, with an example"),
+    ("leadersim show split brain", "search names and descriptions"),
+)
 
 
 @click.command()
@@ -58,7 +47,7 @@ Usage: leadersim show TOPIC, NAME or WORD
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @color_option
 def show(words: tuple[str, ...], verbose: bool, as_json: bool) -> Exit:
-    """Look up examples, protocols, faults, workloads, metrics and invariants.
+    """Look up examples, protocols, faults, workloads, metrics and findings.
 
     \b
     leadersim show                  list the topics
@@ -66,12 +55,13 @@ def show(words: tuple[str, ...], verbose: bool, as_json: bool) -> Exit:
     leadersim show kubernetes       the settings of a protocol
     leadersim show crash            the keys of a fault, with an example
     leadersim show leader-crash     an example file, to copy and edit
+    leadersim show stale-write      what a finding means
     leadersim show faults ring      a name within one topic
     leadersim show split brain      search names and descriptions
     """
     if not words:
         counts = {name: len(topic.items()) for name, topic in TOPICS.items()}
-        sys.stdout.write(json_of(counts) if as_json else OVERVIEW.format(**counts))
+        sys.stdout.write(json_of(counts) if as_json else rendered(_overview(counts)))
         return Exit.PASS
     topic = next((name for name in TOPICS if TOPIC_ALIASES.get(words[0], words[0]) in (name, name[:-1])), "")
     if words == ("schema",):
@@ -87,16 +77,38 @@ def show(words: tuple[str, ...], verbose: bool, as_json: bool) -> Exit:
     return Exit.PASS
 
 
+def _overview(counts: Mapping[str, int]) -> Answer:
+    rows = [(name, topic.about.format(count=counts[name])) for name, topic in TOPICS.items()]
+    rows.append(("schema", "the JSON Schema of scenario files, for editors"))
+    return Answer(
+        blocks=[Section("Usage: leadersim show TOPIC, NAME or WORD", [_table(rows), _table(EXAMPLES)])]
+    )
+
+
 def _list(topic: Topic, verbose: bool, as_json: bool) -> None:
     """Print a row for each item of a topic; with `verbose`, its full description."""
     items = topic.items()
     if as_json:
         sys.stdout.write(json_of(items))
     elif verbose and topic.details:
-        sys.stdout.write("\n".join(topic.details(item, True) for item in items))
+        sys.stdout.write("\n".join(_details(topic, item, verbose) for item in items))
     else:
-        # Where `show NAME` has the rest, a row may be shortened to one line.
-        sys.stdout.write(_table(map(topic.row, items), indent=0, wrap=not topic.details) + topic.footer())
+        sys.stdout.write(
+            rendered(Answer(blocks=[*_listing(topic, items), *topic.footer()], steps=topic.steps))
+        )
+
+
+def _listing(topic: Topic, items: Sequence[Item]) -> Iterator[Block]:
+    # Where `show NAME` has the rest, a row may be shortened to one line.
+    columns = [Column(), Column(kind="brief" if topic.details else "text")]
+    for heading in dict.fromkeys(map(topic.heading, items)):
+        table = Table(columns, [topic.row(item) for item in items if topic.heading(item) == heading])
+        yield Section(heading, [table]) if heading else table
+
+
+def _details(topic: Topic, item: Item, verbose: bool) -> str:
+    details = topic.details(item, verbose) if topic.details else Answer(blocks=[_table([topic.row(item)])])
+    return details if isinstance(details, str) else rendered(details)
 
 
 def _describe(name: str, topics: Iterable[str], verbose: bool, as_json: bool) -> bool:
@@ -110,12 +122,7 @@ def _describe(name: str, topics: Iterable[str], verbose: bool, as_json: bool) ->
         return False
     first, *others = matches
     topic, items = TOPICS[first], matches[first]
-    if as_json:
-        sys.stdout.write(json_of(items))
-    else:
-        sys.stdout.write(
-            topic.details(items[0], verbose) if topic.details else _table(map(topic.row, items), 0)
-        )
+    sys.stdout.write(json_of(items) if as_json else _details(topic, items[0], verbose))
     sys.stdout.flush()
     for other in others:
         say(f"See also: leadersim show {other} {name}")  # on stderr, so that an example can be redirected
@@ -153,13 +160,15 @@ def _search(words: Sequence[str], verbose: bool, as_json: bool) -> None:
             json_of([{"kind": topic, "name": name, "doc": text} for topic, name, text in matches])
         )
         return
-    groups: dict[str, list[Row]] = {}
-    for topic, name, text in matches:
-        groups.setdefault(topic, []).append((name, text))
-    for topic, rows in groups.items():
-        shown = rows if verbose else rows[:MATCHES_MAX]
-        more = f"  and {len(rows) - len(shown)} more: -v\n" if len(rows) > len(shown) else ""
-        sys.stdout.write(f"{topic}\n{_table(shown)}{more}")
+    sys.stdout.write(rendered(Answer(blocks=list(_by_topic(matches, verbose)))))
+
+
+def _by_topic(matches: Sequence[tuple[str, str, str]], verbose: bool) -> Iterator[Section]:
+    for topic in dict.fromkeys(topic for topic, _, _ in matches):
+        rows = [(name, text) for other, name, text in matches if other == topic]
+        if len(rows) > MATCHES_MAX and not verbose:
+            rows[MATCHES_MAX:] = [("...", f"and {len(rows) - MATCHES_MAX} more, which -v shows")]
+        yield Section(topic, [_table(rows)])
 
 
 def _search_index() -> Iterator[tuple[str, str, str]]:
@@ -182,49 +191,17 @@ def _search_index() -> Iterator[tuple[str, str, str]]:
         yield group, name, f"{text} ({', '.join(owners)})"
 
 
-# Layout ---------------------------------------------------------------------------------------------
+# Blocks ---------------------------------------------------------------------------------------------
 
 
-def _table(rows: Iterable[Row], indent: int = 2, wrap: bool = True) -> str:
-    """Return names and their descriptions in two columns. A description starts below a name that is too long.
-
-    Without `wrap`, each row is one line: shortened to fit a terminal, and complete in a pipe or file.
-    """
-    look, rows = current_look(), [(" " * indent + name, text) for name, text in rows]
-    column = 2 + max((len(name) for name, _ in rows if len(name) <= NAME_WIDTH_MAX), default=NAME_WIDTH_MAX)
-    lines = []
-    for name, text in rows:
-        painted = click.style(name, bold=True) if look.color else name
-        if wrap:
-            gap = " " * (column - len(name)) if len(name) <= NAME_WIDTH_MAX else "\n" + " " * column
-            parts = textwrap.wrap(text, max(30, look.width - column), break_on_hyphens=False)
-            text = ("\n" + " " * column).join(parts)
-        else:
-            gap = " " * max(2, column - len(name))
-            if look.watched:
-                text = textwrap.shorten(text, max(30, look.width - len(name + gap)), placeholder=" ...")
-        lines.append(f"{painted}{gap}{text}".rstrip() + "\n")
-    return "".join(lines)
+def _table(rows: Iterable[Row]) -> Table:
+    """Return names and their descriptions."""
+    return Table([Column(), Column()], list(rows))
 
 
-def _paragraph(text: str, indent: str = "") -> str:
-    """Wrap text to the terminal. Lines do not break at a no-break space, which is printed as a space."""
-    width = current_look().width
-    filled = textwrap.fill(
-        text, width, initial_indent=indent, subsequent_indent=indent, break_on_hyphens=False
-    )
-    return filled.replace("\N{NO-BREAK SPACE}", " ") + "\n"
-
-
-def _heading(name: str, summary: str) -> str:
-    if current_look().color:
-        name = click.style(name, bold=True)
-    return f"{name}\n{_paragraph(summary, '  ')}"
-
-
-def _inline(phrases: Iterable[str]) -> str:
-    """Return an indented, comma-separated list whose lines break only between phrases."""
-    return _paragraph(", ".join(phrase.replace(" ", "\N{NO-BREAK SPACE}") for phrase in phrases), "  ")
+def _indented(text: str) -> Table:
+    """Return text that is aligned with the tables around it."""
+    return Table([Column()], [[text]])
 
 
 def _one_line(text: str) -> str:
@@ -324,49 +301,52 @@ def _has_effect(setting: Item, parameters: Iterable[Item]) -> bool:
     return has_effect(setting["requires"], defaults.get)
 
 
-def _protocol_details(protocol: Item, verbose: bool) -> str:
-    """Describe the node counts and the parameters that have a kind and an effect, then list the rest."""
-    name, parameters = protocol["name"], protocol["parameters"]
+def _protocol_details(protocol: Item, verbose: bool) -> Answer:
+    name, presets = protocol["name"], protocol["presets"]
+    main = _main_settings(protocol["parameters"])
+    others = _setting_rows(setting for setting in protocol["parameters"] if setting not in main)
+    blocks = [Section("Main settings, with their defaults", [_table(_setting_rows(main))])]
+    if others:
+        listed = _table(others) if verbose else _indented(", ".join(label for label, _ in others))
+        blocks.append(Section("Other settings", [listed]))
+    if presets:
+        blocks.append(Section("Presets (--set protocol.preset=NAME)", [_table(map(_summary_row, presets))]))
+    if verbose:
+        blocks += map(_preset_details, presets)
+    if "accuracy" in protocol:
+        blocks.append(Section("Accuracy", [_indented(protocol["accuracy"])]))
+    if verbose and protocol.get("deviations"):
+        blocks.append(Section("Known deviations", [_table(("-", each) for each in protocol["deviations"])]))
+    steps = [Step("use it", command=f"leadersim run SCENARIO --protocol {name} --set protocol.KEY=VALUE")]
+    if not verbose and (others or presets or "accuracy" in protocol):
+        steps.append(Step("details", command=f"leadersim show {name} -v"))
+    return Answer(name, [Paragraph(protocol["summary"])], blocks=blocks, steps=steps)
+
+
+def _main_settings(parameters: list[Item]) -> list[Item]:
+    """Return the node counts, and the parameters that have a kind and an effect."""
     counts = [setting for setting in parameters if setting["name"] in NODE_COUNTS]
     main = [setting for setting in parameters if setting["kind"] and _has_effect(setting, parameters)]
     main.sort(key=lambda setting: get_args(ParameterKind).index(setting["kind"]))
     main = main or parameters  # without kinds, any setting may matter
-    main = counts + [setting for setting in main if setting not in counts]
-    others = _setting_rows(setting for setting in parameters if setting not in main)
-    text = _heading(name, protocol["summary"])
-    text += f"\nMain settings, with their defaults\n{_table(_setting_rows(main))}"
-    if others:
-        text += "\nOther settings\n" + (_table(others) if verbose else _inline(label for label, _ in others))
-    if presets := protocol["presets"]:
-        text += "\nPresets (--set protocol.preset=NAME)\n"
-        if verbose:
-            text += "".join(map(_preset_details, presets))
-        else:
-            text += _table(map(_summary_row, presets))
-    if "accuracy" in protocol:
-        text += f"\nAccuracy\n{_paragraph(protocol['accuracy'], '  ')}"
-        if verbose:
-            text += "\nKnown deviations\n" + _table(("-", each) for each in protocol["deviations"])
-    text += f"\nUse it:   leadersim run SCENARIO --protocol {name} --set protocol.KEY=VALUE\n"
-    has_details = others or presets or "accuracy" in protocol
-    return text + (f"Details:  leadersim show {name} -v\n" if has_details and not verbose else "")
+    return counts + [setting for setting in main if setting not in counts]
 
 
-def _preset_details(preset: Item) -> str:
+def _preset_details(preset: Item) -> Section:
     rows = [
         (f"{setting['name']}: {_yaml(setting['value'])}", setting["source"]) for setting in preset["settings"]
     ]
-    accuracy = _paragraph(preset["accuracy"], "    ") if "accuracy" in preset else ""
-    return _paragraph(f"{preset['name']}: {preset['summary']}", "  ") + accuracy + _table(rows, indent=4)
+    accuracy = [_indented(preset["accuracy"])] if "accuracy" in preset else []
+    return Section(f"Preset {preset['name']}", [_table(rows), *accuracy])
 
 
-def _workload_details(workload: Item, verbose: bool) -> str:
-    return (
-        _heading(workload["name"], workload["summary"])
-        + f"\nSettings, with their defaults\n{_table(_setting_rows(workload['parameters']))}"
-        + f"\nMetrics\n{_inline(workload['metrics'])}"
-        + f"\nIn a scenario:  workload: {{name: {workload['name']}}}\n"
-    )
+def _workload_details(workload: Item, verbose: bool) -> Answer:
+    blocks = [
+        Section("Settings, with their defaults", [_table(_setting_rows(workload["parameters"]))]),
+        Section("Metrics", [_indented(", ".join(workload["metrics"]))]),
+        Section("In a scenario", [Code(f"  workload: {{name: {workload['name']}}}")]),
+    ]
+    return Answer(workload["name"], [Paragraph(workload["summary"])], blocks=blocks)
 
 
 # Faults ---------------------------------------------------------------------------------------------
@@ -429,15 +409,18 @@ def _key_rows(keys: Iterable[Item], indent: str = "") -> Iterator[Row]:
         yield from _key_rows(key["keys"], indent + "  ")
 
 
-def _fault_details(fault: Item, verbose: bool) -> str:
-    return (
-        _heading(fault["name"], f"{fault['summary']} {fault['doc']}")
-        + f"\nExample\n  faults:\n    - {fault['example']}\n\nKeys\n{_table(_key_rows(fault['keys']))}"
-        + "\nTimings and node selectors: leadersim show faults\n"
+def _fault_details(fault: Item, verbose: bool) -> Answer:
+    blocks = [
+        Section("Example", [Code(f"  faults:\n    - {fault['example']}")]),
+        Section("Keys", [_table(_key_rows(fault["keys"]))]),
+    ]
+    steps = [Step("timings and node selectors", command="leadersim show faults")]
+    return Answer(
+        fault["name"], [Paragraph(f"{fault['summary']} {fault['doc']}")], blocks=blocks, steps=steps
     )
 
 
-def _faults_footer() -> str:
+def _faults_footer() -> list[Block]:
     """Return what all faults have in common: the timings and the node selectors."""
     from sim.faults.base import TIMING_OPTIONS, TIMINGS, Fault
     from sim.schema.base import keys_of
@@ -449,11 +432,11 @@ def _faults_footer() -> str:
         rows.append(
             (timing, f"{keys_of(Fault)[timing].description}" + (f" (also: {options})" if options else ""))
         )
-    return (
-        f"\nEach fault has exactly one timing\n{_table(rows)}"
-        f"\nNodes are selected by name (n1), by a list, or by one of\n{_inline((*WORDS, *ROLES))}"
-        "\nKeys and an example of one fault: leadersim show crash\n"
-    )
+    selectors = _indented(", ".join((*WORDS, *ROLES)))
+    return [
+        Section("Each fault has exactly one timing", [_table(rows)]),
+        Section("Nodes are selected by name (n1), by a list, or by one of", [selectors]),
+    ]
 
 
 # Other topics ---------------------------------------------------------------------------------------
@@ -479,6 +462,23 @@ def _metrics() -> list[Item]:
     return [*items, {"name": VIOLATION_PREFIX + "<property>", "unit": "count", "doc": doc}]
 
 
+def _metric_heading(metric: Item) -> str:
+    return "Detailed metrics, which are unstable" if metric["name"].startswith(DETAIL) else "Main metrics"
+
+
+def _findings() -> list[Item]:
+    entries = sorted(catalogue().findings.items(), key=lambda pair: pair[1].severity.rank)
+    return [
+        {"name": code, "severity": entry.severity.value, "title": entry.title, "doc": entry.about}
+        for code, entry in entries
+    ]
+
+
+def _finding_details(finding: Item, verbose: bool) -> Answer:
+    subject = [Paragraph(f"Severity: {finding['severity']}", minor=True)]
+    return Answer(f"{finding['name']}: {finding['title']}", subject, blocks=[Paragraph(finding["doc"])])
+
+
 def _properties() -> list[Item]:
     from sim.invariants import PROPERTIES
 
@@ -499,41 +499,79 @@ class Topic(NamedTuple):
     """One topic of `show`.
 
     Attributes:
+        about: Its description in the overview, in which `{count}` is the number of its items.
         items: Returns the items, each with at least a "name".
         row: Returns the name and the description of an item, for lists and for the search.
-        details: Returns the text for `show NAME`, given the item and --verbose. None: the row is everything.
-        footer: Returns the text below the list.
+        details: Returns what `show NAME` prints, given the item and --verbose. Text is printed as it is, so
+            that a file can be copied. None: the row is everything.
+        steps: The commands that are suggested below the list.
+        heading: Returns the heading under which the list has an item, or "".
+        footer: Returns the blocks below the list.
     """
 
+    about: str
     items: Callable[[], list[Item]]
     row: Callable[[Item], Row]
-    details: Callable[[Item, bool], str] | None = None
-    footer: Callable[[], str] = lambda: ""
+    details: Callable[[Item, bool], Answer | str] | None = None
+    steps: Sequence[Step] = ()
+    heading: Callable[[Item], str] = lambda item: ""
+    footer: Callable[[], list[Block]] = list
 
 
 TOPICS = {
     "scenarios": Topic(
+        "{count} examples that can be run by name",
         _scenarios,
         _summary_row,
         lambda scenario, _: Path(scenario["file"]).read_text("utf-8"),
-        lambda: "\nPrint one: leadersim show leader-crash    Filter: leadersim show scenarios WORD\n",
+        [
+            Step("print one", command="leadersim show leader-crash"),
+            Step("filter", command="leadersim show scenarios WORD"),
+        ],
     ),
     "protocols": Topic(
+        "{count} election protocols, with their settings and presets",
         _protocols,
         _summary_row,
         _protocol_details,
-        lambda: "\nSettings and presets of one: leadersim show raft\n",
+        [Step("settings and presets of one", command="leadersim show raft")],
     ),
-    "faults": Topic(_faults, _summary_row, _fault_details, _faults_footer),
+    "faults": Topic(
+        "{count} faults to inject, such as crashes and partitions",
+        _faults,
+        _summary_row,
+        _fault_details,
+        [Step("keys and an example of one fault", command="leadersim show crash")],
+        footer=_faults_footer,
+    ),
     "workloads": Topic(
+        "{count} kinds of work for the leader, and their anomalies",
         _workloads,
         _summary_row,
         _workload_details,
-        lambda: "\nSettings of one: leadersim show external-store\n",
+        [Step("settings of one", command="leadersim show external-store")],
     ),
-    "metrics": Topic(_metrics, lambda metric: (metric["name"], f"{metric['unit']}: {metric['doc']}")),
-    "properties": Topic(_properties, lambda checked: (checked["name"], checked["doc"])),
+    "metrics": Topic(
+        "the measurements of a run, for expect: and tables",
+        _metrics,
+        lambda metric: (metric["name"], f"{metric['unit']}: {metric['doc']}"),
+        heading=_metric_heading,
+    ),
+    "findings": Topic(
+        "{count} codes of what a result can report, such as stale-write",
+        _findings,
+        lambda finding: (finding["name"], f"{finding['title']}: {finding['doc']}"),
+        _finding_details,
+        [Step("what one means", command="leadersim show stale-write")],
+        heading=lambda finding: f"Severity: {finding['severity']}",
+    ),
+    "properties": Topic(
+        "{count} invariants and liveness properties",
+        _properties,
+        lambda checked: (checked["name"], checked["doc"]),
+    ),
     "rates": Topic(
+        "{count} published fault rates, with their sources",
         _rates,
         lambda rate: (rate["name"], f"{rate['rate']}: {rate['description']}. Source: {rate['source']}"),
     ),

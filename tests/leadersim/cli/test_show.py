@@ -9,8 +9,11 @@ from pathlib import Path
 import pytest
 from pydantic import Field
 
+from analysis.answers.catalogue import catalogue
+from analysis.answers.terminal import Look
 from analysis.measures.metrics import METRICS
 from leadersim._cli import status
+from leadersim._cli.commands.show import TOPICS
 from protocols import registry
 from protocols.api import MS, Preset, ProtocolSpec, Setting, parameter
 from sim.errors import Problem, ScenarioError
@@ -212,6 +215,35 @@ def test_a_violation_can_be_looked_up(capsys: Capture) -> None:
     """Safety and liveness properties are both found by the name that a failed run prints."""
     for name in ("election_safety", "convergence"):
         assert " ".join(shown(name, capsys)) == f"{name} {PROPERTIES[name]}"
+
+
+def test_every_finding_is_listed_and_has_its_paragraph(capsys: Capture) -> None:
+    """No example or protocol may hide a code, because a screen prints only the code."""
+    listed = {line.split()[0] for line in shown("findings", capsys)}
+    others = {item["name"] for name, topic in TOPICS.items() if name != "findings" for item in topic.items()}
+
+    assert listed >= catalogue().findings.keys()
+    assert others.isdisjoint(catalogue().findings)
+    assert " ".join(shown("stale-write", capsys)).endswith(catalogue().findings["stale-write"].about)
+
+
+def test_the_search_finds_findings(capsys: Capture) -> None:
+    matches = json.loads(" ".join(shown("stale writes --json", capsys)))
+
+    assert ("findings", "stale-write") in [(match["kind"], match["name"]) for match in matches]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("topic", TOPICS)
+def test_every_screen_fits_a_terminal(topic: str, monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
+    """Only example files are printed as they are."""
+    monkeypatch.setattr("leadersim._cli.output.console.current_look", lambda: Look(width=80, watched=True))
+    screens = [[], [topic], [topic, "a"]]
+    if topic != "scenarios":
+        screens.append([topic, "-v"])
+    for arguments in screens:
+        assert status(["show", *arguments]) == 0
+        assert [line for line in capsys.readouterr().out.splitlines() if len(line) > 80] == []
 
 
 def test_dry_run_names_good_and_bad_files(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
