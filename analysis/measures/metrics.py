@@ -163,6 +163,8 @@ class Metrics(Mapping[str, Value]):
         if not name.startswith(VIOLATION_PREFIX):
             raise KeyError(f"unknown metric '{name}'")
         count = sum(VIOLATION_PREFIX + violation.property == name for violation in self.facts.of(Violated))
+        if not count and not _is_property(name.removeprefix(VIOLATION_PREFIX)):
+            raise KeyError(f"unknown metric '{name}'; `leadersim show properties` lists the properties")
         if self.facts.run.level == "off" and not count:  # no invariant has watched the run
             return None
         if name == linearizability.METRIC and not count:
@@ -171,6 +173,12 @@ class Metrics(Mapping[str, Value]):
                 return None
             return int(isinstance(self.facts.client_history, linearizability.Conflict))
         return count
+
+
+def _is_property(name: str) -> bool:
+    from sim.invariants import PROPERTIES  # imported late: nothing else here needs the checkers
+
+    return name in PROPERTIES
 
 
 def _longest(observations: Iterable[Observed | None]) -> Measurement:
