@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, get_args
 
 from analysis import sweep_files
 from analysis.answers import Answer, Conclusion, Displayed, say
-from analysis.measures.columns import KEY, TABLES, rows_of, series, with_columns
+from analysis.measures.columns import KEY, TABLES, rows_of, series, shown, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.measures.verdict import judge
 from analysis.result import Result, read_run, run_folders
@@ -123,12 +123,12 @@ class Sweep(Displayed):
     def runs(self) -> pd.DataFrame:
         """A DataFrame with one row per run.
 
-        The metrics, which `leadersim.runs` lists, follow these columns:
+        The main metrics follow these columns. `leadersim.runs` lists them, and adds the others on request.
 
         {columns of key}
         {columns of outcome}
         """
-        return self.table("runs")
+        return shown(self.table("runs"))
 
     @cached_property
     @with_columns
@@ -171,7 +171,8 @@ class Sweep(Displayed):
 
         Args:
             name: "runs", "outages", "split_brain", "leader_changes", "leaderships", "faults",
-                "violations", "exceptions", "assumptions" or "expectations".
+                "violations", "exceptions", "assumptions" or "expectations". This table of "runs" has every
+                column that is stored. Those that the attribute `runs` lacks may change in any version.
 
         Raises:
             UserError: A sweep does not keep this table.

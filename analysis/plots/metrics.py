@@ -139,7 +139,7 @@ def heat_map(
         >>> ax.get_xlabel(), ax.get_ylabel()
         ('seed', 'protocol')
     """
-    table = tables.runs(source)
+    table = tables.runs(source, details=True)
     if not len(table):
         return placeholder(axes_or_new(ax), "no runs")
     varied = sorted(configuration_columns(table), key=lambda name: not name.startswith("vary."))

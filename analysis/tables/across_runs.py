@@ -113,8 +113,8 @@ def durations(source: Source, metric: str = "failover_time") -> pd.DataFrame:
 
 
 _DISTRIBUTIONS = {
-    "quantity": "string", "unit": "string", "metric": "string", "fault": "Int64", "runs": "int64",
-    "count": "int64", "censored": "int64",
+    "quantity": "string", "unit": "string", "metric": "string", "fault": "Int64", "cause": "string",
+    "runs": "int64", "count": "int64", "censored": "int64",
     **{name + bound: "float64" for bound in ("", AT_LEAST) for name in PERCENTILES},
 }  # fmt: skip
 
@@ -129,9 +129,10 @@ def distributions(source: Source) -> pd.DataFrame:
         A DataFrame with one row per configuration and quantity, and these columns:
 
         - `scenario`, `protocol` (string): the configuration, with a column `vary.<path>` per varied setting.
-        - `quantity`, `unit` (string): what was measured, such as "election time after crash of the leader".
+        - `quantity`, `unit` (string): what was measured, such as "election time", and its unit.
         - `metric` (string): for leader changes, "election_time", "failover_time" or "handover_time".
         - `fault` (integer): for leader changes and outages, the index of their cause in `faults:`.
+        - `cause` (string): the description or name of that fault, or why there is none; empty in other rows.
         - `runs`, `count` (integer): the runs with an observation, and the number of observations.
         - `censored` (integer): the observations that had not ended with their run.
         - `p50`, `p90`, `p99`, `max` (in `unit`): percentiles; NaN if they are censored, or if there are too
@@ -325,7 +326,7 @@ def differences(
           other  pairs  difference  lower_fraction
         0     b      2        0.06             0.0
     """
-    rows = runs(source)
+    rows = runs(source, details=True)
     by = ["protocol", *configuration_columns(rows)][-1] if by is None else by
     metrics = group_columns(rows, metrics)
     require(rows, [by])

@@ -9,7 +9,7 @@ from typing import Any
 
 import pandas as pd
 
-from analysis.measures.columns import KEY, TABLES, frame, rows_of, series, with_columns
+from analysis.measures.columns import KEY, TABLES, frame, rows_of, series, shown, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.result import Result, read_run, run_folders
 from analysis.sweep import STORED, Sweep, gather, is_sweep, read, read_sweep
@@ -247,13 +247,15 @@ def events(source: Source) -> pd.DataFrame:
 
 
 @with_columns
-def runs(source: Source) -> pd.DataFrame:
-    """Return the verdict and all metrics of each run.
+def runs(source: Source, *, details: bool = False) -> pd.DataFrame:
+    """Return the verdict and the main metrics of each run.
 
     A metric is NaN or <NA> if the run had nothing to measure, or ended before the measured interval did.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `runs`.
+        details: Whether to add the metrics `detail.*`, which `leadersim show metrics` lists. They are
+            unstable: their names and definitions may change in any version.
 
     Returns:
         A DataFrame with one row per run, and these columns:
@@ -272,19 +274,20 @@ def runs(source: Source) -> pd.DataFrame:
           scenario  seed  leader_changes  split_brain_time
         0  example     1               1              2.76
     """
-    return table(source, "runs")
+    return shown(table(source, "runs"), details)
 
 
 # One run -----------------------------------------------------------------------------------------
 
 
 def _of_run(run: Result, name: str) -> pd.DataFrame:
-    return _run(run) if name == "runs" else frame(run.metrics.facts, name)
-
-
-def _run(run: Result) -> pd.DataFrame:
-    (row,) = rows_of(run.metrics, run.verdict, METRICS, ())["runs"]
-    return pd.DataFrame({name: series([row[name]], kind) for name, kind in TABLES["runs"].items()})
+    if name == "runs":
+        rows = rows_of(run.metrics, run.verdict, METRICS, ())[name]
+    elif name == "expectations":  # these come from the verdict, and not from the records
+        rows = rows_of(run.metrics, run.verdict, (), [name])[name]
+    else:
+        return frame(run.metrics.facts, name)
+    return pd.DataFrame({key: series((row[key] for row in rows), kind) for key, kind in TABLES[name].items()})
 
 
 # Many runs ---------------------------------------------------------------------------------------

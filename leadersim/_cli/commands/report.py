@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -39,7 +39,7 @@ PLOT_FORMATS = (".png", ".svg", ".pdf")
 )  # fmt: skip
 @click.option(
     "--kind", metavar="NAME",
-    help=f"The plot: {', '.join(KINDS)}. For .csv, the table: runs, leader_changes, outages ...",
+    help=f"The plot: {', '.join(KINDS)}. For .csv, the table: runs, details, leader_changes ...",
 )  # fmt: skip
 @click.option("--by", metavar="COLUMN", help="Draw a curve or bar per value of this column.")
 @click.option("--metric", metavar="NAME", help="The metric of a heatmap, or the duration for cdf and tail.")
@@ -109,10 +109,11 @@ def report(
 
 def _write_table(sources: Sequence[Any], out: Path, name: str) -> None:
     from analysis.measures.columns import TABLES
-    from analysis.tables import distributions
+    from analysis.tables import distributions, runs
     from analysis.tables.per_run import table
 
-    tables = {each: partial(table, name=each) for each in TABLES} | {"distributions": distributions}
+    tables: dict[str, Callable[..., Any]] = {each: partial(table, name=each) for each in TABLES}
+    tables |= {"runs": runs, "details": partial(runs, details=True), "distributions": distributions}
     if name not in tables:
         raise UserError(f"--kind {name}: expected one of {', '.join(tables)}")
     frame = tables[name](sources)

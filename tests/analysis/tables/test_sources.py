@@ -9,10 +9,13 @@ import pandas as pd
 import pandas.testing
 import pytest
 
+import leadersim
 from analysis import sweep_files, tables
 from analysis.examples import three_elections
+from analysis.measures.metrics import METRICS
 from analysis.result import Result, read_run
 from analysis.sweep import Sweep
+from analysis.tables import per_run
 from leadersim import read, run
 from leadersim._sweeps import sweep
 from sim.errors import TraceError, UserError
@@ -52,13 +55,15 @@ def test_tables_are_alike_whatever_they_come_from(
     table = getattr(tables, name)
     from_memory = table(results)
     # A sweep weighs no messages; what a run is told by a full trace beside that is the same.
-    strip = ["detail.bytes"] if name == "runs" else []
 
     pandas.testing.assert_frame_equal(from_memory, table(folder))
     pandas.testing.assert_frame_equal(
         from_memory, table([folder / "leader-crash-raft-0", str(folder / "leader-crash-raft-1")])
     )
-    pandas.testing.assert_frame_equal(from_memory.drop(columns=strip), table(swept).drop(columns=strip))
+    pandas.testing.assert_frame_equal(from_memory, table(swept))
+    if name == "runs":
+        detailed = (table(each, details=True).drop(columns="detail.bytes") for each in (folder, swept))
+        pandas.testing.assert_frame_equal(*detailed)
 
 
 @pytest.mark.parametrize("ending", ["jsonl", "parquet"])
@@ -94,7 +99,7 @@ def test_trace_alone_does_not_say_what_was_expected(folder: Path, tmp_path: Path
     copy.write_bytes((folder / "leader-crash-raft-1" / copy.name).read_bytes())
     found = read_run(copy).verdict
 
-    assert (found.status, found.reasons) == ("inconclusive", ("the expectations of this run are unknown",))
+    assert (found.status, found.reasons) == ("inconclusive", ("expectations-unknown",))
 
 
 def test_table_passes_through(results: list[Result]) -> None:
@@ -217,3 +222,38 @@ def test_equal_runs_do_not_differ(results: list[Result]) -> None:
     assert found["difference"].tolist() == [0, 0]
     assert found["lower_fraction"].tolist() == [0.5, 0.5]
     assert found["low"].isna().all()
+
+
+def test_runs_have_the_main_metrics_unless_details_are_asked_for() -> None:
+    sweep = leadersim.sweep({"duration": "1s", "protocol": "raft"}, seeds=1, jobs=1)
+    main, detailed = tables.runs(sweep), tables.runs(sweep, details=True)
+
+    assert list(main) == list(sweep.runs) == list(tables.runs(three_elections()))
+    assert {name for name in main if name in METRICS} == {n for n in METRICS if not n.startswith("detail.")}
+    assert set(detailed) >= METRICS.keys()
+    assert {"waiting", "acts_alone", "health_check_s", "obstacle", "timeout_s"}.isdisjoint(detailed)
+
+
+def test_detailed_metrics_can_be_compared() -> None:
+    sweep = leadersim.compare({"duration": "1s", "protocol": "raft"}, ["raft", "bully"], seeds=1, jobs=1)
+
+    assert tables.differences(sweep, metrics=["detail.leaderships"])["pairs"].tolist() == [1]
+
+
+def test_expectations_and_the_causes_of_distributions_are_tables() -> None:
+    fault = {"at": "1s", "crash": "leader", "description": "power cut"}
+    result = leadersim.run(
+        {"duration": "3s", "protocol": "raft", "faults": [fault], "expect": {"outages": 0}}
+    )
+    (row,) = per_run.table(result, "expectations").itertuples()
+
+    assert (row.name, row.outcome, row.measured) == ("outages", "not met", 1)
+    assert tables.distributions(result).query("metric == 'election_time'")["cause"].tolist() == ["power cut"]
+
+
+def test_a_misspelt_property_has_no_count() -> None:
+    metrics = three_elections().metrics
+
+    assert metrics["detail.violations.election_safety"] == 0
+    with pytest.raises(KeyError, match="electoin_safety"):
+        metrics["detail.violations.electoin_safety"]

@@ -169,7 +169,7 @@ def test_parts_give_back_what_was_written(tmp_path: Path) -> None:
 
 def test_frame_is_the_dataset(tmp_path: Path) -> None:
     """`sweep` returns the rows that it leaves, in the same order."""
-    frame = sweep(TOY, seeds=[3, 1], vary={"network.loss": ["0%", "1%"]}, out=tmp_path, jobs=1).runs
+    frame = sweep(TOY, seeds=[3, 1], vary={"network.loss": ["0%", "1%"]}, out=tmp_path, jobs=1).table("runs")
     stored = pq.read_table(tmp_path / "runs").to_pandas()
 
     assert list(frame["seed"]) == [3, 1, 3, 1]
