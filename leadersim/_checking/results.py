@@ -119,8 +119,8 @@ def check(
     Args:
         files: Manifests or configuration files of a Kubernetes controller, etcd, ZooKeeper, Consul, Vault,
             Nomad, Patroni or Redis Sentinel, and scrapes of etcd's `/metrics`. "-" is standard input.
-        require: Requirements such as "failover_time.p99 < 20s" or "survives.pause >= 5s". If one is not met, the
-            result recommends timers.
+        require: Requirements such as "failover_time.p99 < 20s" or "survives.pause >= 5s". If one is not met,
+            the result recommends timers.
         before: Earlier versions of the files, to compare with.
         members: The number of replicas or voting servers, instead of that in the files.
         rtt: The round-trip time between nodes, such as "30ms". The default is the metrics' or 1 ms.

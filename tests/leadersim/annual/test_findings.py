@@ -63,6 +63,7 @@ def test_the_results_stand_in_the_order_of_a_run(paused: Year) -> None:
     assert labels == ["leader changes", "split brain, unfenced", "downtime", "stale writes"]
 
 
+@pytest.mark.slow
 def test_fenced_split_brain_passes_and_the_words_of_the_scenario_are_shown() -> None:
     words = {"title": "Our controllers", "description": "They share one host."}
     fault = PAUSE | {"description": "a live migration of the virtual machine"}

@@ -47,7 +47,7 @@ def file(tmp_path: Path) -> str:
 @pytest.mark.usefixtures("first_round")
 @pytest.mark.parametrize(("fenced", "verdict"), [("false", (1, "fail")), ("true", (0, "pass"))])
 def test_the_exit_code_is_the_verdict(run: Run, file: str, fenced: str, verdict: tuple[int, str]) -> None:
-    changes = ("faults=[{rate: 0.05/year, pause: leader, for: 40s}]", f"workload.fenced={fenced}")
+    changes = ("faults=[{rate: 0.2/year, pause: leader, for: 40s}]", f"workload.fenced={fenced}")
     code, text, _ = run(file, "--jobs", "1", "--json", *(f"--set={change}" for change in changes))
 
     assert (code, json.loads(text)["status"]) == verdict
