@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import cached_property, partial
@@ -23,6 +24,7 @@ from analysis.summary.events import events_table
 from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
 from sim.errors import TraceError
+from sim.file_kinds import FileKind, mismatch
 from sim.files import write_text
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Condition
@@ -256,6 +258,7 @@ class Result(Run):
         if self.metrics["stale_writes"] and not started(self.records).fenced:
             is_hosted = self.scenario is not None and self.scenario.protocol.spec.is_hosted
             steps.insert(0, Step("fix", say("until-when" if is_hosted else "fence-it")))
+        steps += year_steps(self.summary, self.scenario)
         return replace(answer, blocks=blocks, steps=steps)
 
     def as_markdown(self) -> str:
@@ -352,6 +355,21 @@ class Result(Run):
         write_parquet(directory / "trace.parquet", records)
 
 
+def year_steps(summary: Summary, scenario: Scenario | None) -> list[Step]:
+    """Return the `leadersim year` command if all faults have a rate, and none of them struck."""
+    if scenario is None or not any(finding.code == "no-fault-struck" for finding in summary.findings):
+        return []
+    replay = summary.replay(summary.worst_seed)
+    if not replay or not all(fault.rate or fault.seen for fault in scenario.faults):
+        return []
+    return [Step("next", say("simulate-a-year"), _as_year(replay))]
+
+
+def _as_year(replay: str) -> str:
+    """Turn a `leadersim run` command into the `leadersim year` command for the same scenario."""
+    return re.sub(r" --seed \d+", "", replay.replace("leadersim run", "leadersim year", 1), count=1)
+
+
 def _constant(command: str, seed: int) -> str:
     return command
 
@@ -381,6 +399,8 @@ def read_run(path: Path, leave_out: Collection[str] = ()) -> Result:
     """
     from sim.trace.files import read as read_records
 
+    if wrong := mismatch(path, FileKind.RESULT):
+        raise TraceError(f"{path}: {wrong}")
     traces = [path] if path.is_file() else [path / name for name in TRACES if (path / name).is_file()]
     if not traces:
         raise TraceError(f"{path}: neither a trace file nor a directory with {' or '.join(TRACES)}")

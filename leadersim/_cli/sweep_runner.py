@@ -10,6 +10,7 @@ from typing import Any
 
 from analysis.answers import Answer
 from analysis.measures.verdict import ACCEPTED
+from analysis.result import year_steps
 from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
@@ -17,7 +18,7 @@ from leadersim._cli.options import Request, is_several, say_skipped
 from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, say_answer, warn, worst
 from leadersim._cli.output.documents import check_out, write_document
 from leadersim._cli.output.progress import Progress
-from leadersim._cli.output.screens import verdict_of, year_steps
+from leadersim._cli.output.screens import verdict_of
 from leadersim._sweeps import SweepPlan, plan, run_sweep
 from leadersim._sweeps.grid import split_vary
 from leadersim.errors import SweepLost

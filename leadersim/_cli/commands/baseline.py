@@ -19,6 +19,7 @@ from leadersim._cli.sweep_runner import Runner
 from leadersim._sweeps import baseline as baselines
 from leadersim._sweeps.baseline import Check, Recorded
 from sim.errors import UserError
+from sim.file_kinds import FileKind, mismatch
 from sim.files import check_writable
 
 
@@ -59,6 +60,8 @@ def check(request: Request, file: Path, allow: float) -> Exit:
     check_out(request.out)
     if request.folder is not None:
         raise UserError(f"--out {request.out}: the check of a baseline can be saved only as .html or .md")
+    if wrong := mismatch(file, FileKind.BASELINE):
+        raise UserError(f"{file}: {wrong}")
     recorded = _wanted(baselines.read(file), request.paths, file)
     if not request.paths and request.trusted is not True:
         _check_sources(recorded, file)

@@ -4,41 +4,23 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from analysis.answers import LABELS, Answer, Column, Conclusion, Paragraph, Step, Table, say
 from analysis.measures.distribution import Distribution
+from analysis.result import Result, year_steps
 from analysis.summary.goal import Goal
 from analysis.summary.side_by_side import merged
 from analysis.summary.summary import Summary
 from analysis.sweep import not_finished
-from leadersim import _replay_command as replay_command
 from leadersim._sweeps.grid import settings
-
-if TYPE_CHECKING:
-    from analysis.result import Result
-    from sim.scenario import Scenario
 
 
 def of_only_run(result: Result, verbose: bool) -> Answer:
     """Return the answer of a run, and if it passes, how to learn more than one run can tell."""
     answer = result._answer(verbose)
-    steps = year_steps(result.summary, result.scenario)
-    if result.verdict.status == "pass" and not steps:
-        steps = [Step("next", say("more-seeds"))]
-    return replace(answer, steps=[*answer.steps, *steps])
-
-
-def year_steps(summary: Summary, scenario: Scenario | None) -> list[Step]:
-    """Return the `leadersim year` command if the scenario has faults with a rate, and no fault struck."""
-    if scenario is None or not any(finding.code == "no-fault-struck" for finding in summary.findings):
-        return []
-    if not any(fault.rate or fault.seen for fault in scenario.faults):
-        return []
-    source, flags = replay_command.origin(scenario)
-    return [
-        Step("next", say("simulate-a-year"), replay_command.quoted(["leadersim", "year", source, *flags]))
-    ]
+    if result.verdict.status != "pass" or year_steps(result.summary, result.scenario):
+        return answer
+    return replace(answer, steps=[*answer.steps, Step("next", say("more-seeds"))])
 
 
 def verdict_of(summary: Summary) -> Answer:

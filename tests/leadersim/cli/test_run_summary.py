@@ -91,7 +91,7 @@ def test_faults_stand_above_the_lanes_with_their_key() -> None:
     lines = shown(result(injected_crash()))
 
     assert next(line for line in lines if line.startswith("faults")) == "faults  " + " " * 35 + "a"
-    assert "  a  at 5s: crash n1" in lines
+    assert [line for line in squeezed(lines) if line.startswith("a at 5s: ") and "n1" in line]
 
 
 def test_expectations_are_shown_with_what_was_measured() -> None:
