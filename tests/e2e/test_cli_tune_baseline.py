@@ -50,7 +50,7 @@ def test_tune_finds_the_fastest_timeout_that_passes(folder: Path) -> None:
     text = " ".join(done.stdout.split())
 
     assert (done.returncode, done.stderr) == (0, "")
-    assert "RECOMMENDED election_timeout=[100ms,200ms] " in text
+    assert "election_timeout=[100ms,200ms]" in text.partition(" RECOMMENDED ")[2].partition("replay:")[0]
     assert [line.split()[0] for line in done.stdout.splitlines() if line.endswith(" best")] == [
         "election_timeout=[100ms,200ms]"
     ]

@@ -190,7 +190,7 @@ def test_tune_recommends_fencing() -> None:
     """Both settings have the same downtime, but only one has no stale writes."""
     screen = command("tune", case("d1-tune-no-difference"), "--vary", "workload.fenced=false,true")
 
-    assert re.search(r"recommended (only )?fenced=true", screen.text)
+    assert "fenced=true" in screen.out.partition("\nRECOMMENDED ")[2].partition("replay:")[0]
     assert "stale-write" in screen.codes
     assert not re.search(screens.REASSURANCE, screen.text)
 
@@ -301,7 +301,7 @@ def test_every_fault_that_may_have_prevented_the_recovery_is_named(tmp_path: Pat
     faults = "[{at: 2s, pause: leader, for: 100ms}, {at: 2050ms, crash: contenders}]"
     screen = command("run", scenario(tmp_path, f"duration: 3s\nprotocol: raft\nfaults: {faults}"))
 
-    assert ("paused" in screen.text, "killed" in screen.text) == (True, True)
+    assert ("paused" in screen.text, "crashed" in screen.text) == (True, True)
 
 
 def test_a_failed_expectation_is_the_verdict(tmp_path: Path) -> None:
