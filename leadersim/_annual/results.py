@@ -21,7 +21,7 @@ from leadersim._annual.runner import IncidentRunner
 from leadersim._annual.strata import Incidents, measure, metric_of
 from leadersim._annual.table import table
 from leadersim._arguments import Overrides, Source, checked
-from leadersim._loading import load
+from leadersim._loading import load, notices_of
 from leadersim._replay_command import origin, quoted
 from leadersim._runner.notebook_progress import progress
 from leadersim._sweeps.grid import Span
@@ -168,6 +168,7 @@ class Year(Displayed):
             *of_missed_faults(self.rows),
             *of_estimates(self.figures, causes, len(self.rows), self.relative_error),
             *self._of_scenario(),
+            *notices_of(self.scenario),
         ]
         return sorted(found, key=lambda finding: finding.severity.rank)
 

@@ -114,14 +114,15 @@ def _refuse_unused_options(out: Path, options: Mapping[str, Any]) -> None:
 def _refuse_scenario(path: Path, out: Path) -> None:
     """Raise UserError, with the command that runs it, for a scenario file or the name of an example."""
     from leadersim._replay_command import quoted
+    from sim.file_kinds import FileKind, kind_of
     from sim.scenario import find
 
-    if path.exists() and (path.is_dir() or path.suffix.lower() not in (".yaml", ".yml")):
-        return
     try:
-        find([path])
+        files = [path] if path.exists() else find([path])
     except UserError:
         return  # reading it will say that it is missing
+    if kind_of(files[0]) is not FileKind.SCENARIO:
+        return
     commands = [["run", str(path), "-o", str(out)]]
     if out.suffix.lower() not in DOCUMENTS:
         commands = [["run", str(path), "-o", "results"], ["report", "results", "-o", str(out)]]

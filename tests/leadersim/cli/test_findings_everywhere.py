@@ -23,7 +23,7 @@ CASES = {
     ),
     "kubernetes": ("duration: 50s\nfaults: [{at: 5s, pause: leader, for: 30s}]\n" + WRITES, "stale-write"),
     "etcd-election": (
-        "duration: 10s\nnetwork: {loss: 1%}\nfaults: [{at: 5s, slow: leader, factor: 2, for: 1s}]\n",
+        "duration: 10s\nnetwork: {loss: 1%}\nfaults: [{at: 5s, slow: leader, factor: 2x, for: 1s}]\n",
         "notice",
     ),
 }
