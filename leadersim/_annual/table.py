@@ -39,6 +39,8 @@ def table(
         legend.append(say("year-availability", availability=max(0.0, 1 - figures["downtime"].mean / YEAR_S)))
     if figures["split_brain_incidents"].hits and not is_fenced:
         legend.append(say("legend-split-brain"))
+    if "stale_writes" not in figures and "lost_writes" not in figures:
+        legend.append(say("legend-no-writes"))
     if any(figure.censored for figure in figures.values()):
         legend.append(say("year-censored"))
     return [Table(_COLUMNS, rows), Paragraph(" ".join(legend), minor=True)]

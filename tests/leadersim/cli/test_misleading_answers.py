@@ -253,7 +253,7 @@ def test_year_of_packet_loss() -> None:
         screen = command("year", case("y2-packet-loss"))
 
     assert pytest.approx(4 * 60, rel=0.1) in durations(screen.text)
-    assert "not measured" in screen.text
+    assert "not checked" in screen.text
     assert "no stale write" not in screen.text
 
 
