@@ -33,10 +33,11 @@ def test_everybody_says_the_same_of_the_same_runs(tmp_path: Path, capsys: pytest
     for row, told in zip(notebook.to_dict("records"), configuration["distributions"], strict=False):
         numbers = [row["p50"], row["max"]]
         assert numbers == [told["p50"]["value"], told["max"]["value"]]
-        texts = [format_duration(number * SECOND) for number in numbers]
-        (line,) = [each for each in terminal.splitlines() if each.startswith(f"  {row['quantity']}")]
-        assert [text in line for text in texts] == [True, True]
-        assert "".join(f"<td>{text}</td>" for text in texts) in page
+        if row["metric"] == "election_time":  # a failover that takes hardly longer has no row
+            texts = [format_duration(number * SECOND) for number in numbers]
+            (line,) = [each for each in terminal.splitlines() if each.startswith(f"    {told['cause']}")]
+            assert [text in line for text in texts] == [True, True]
+            assert "".join(f'<td class="number">{text}</td>' for text in texts) in page
     downtime_s = leadersim.availability(runs)["downtime_s"].item()
     (kept,) = json.loads(baseline.read_text())["configurations"]
     assert configuration["means"]["downtime"]["value"] == pytest.approx(downtime_s)
