@@ -43,6 +43,11 @@ def best(name: str, *arguments: object) -> list[Any]:
     return list(command(name, *arguments, "--json").json["best"])
 
 
+def explained_code(file: Path) -> str:
+    """Return the code of the finding that `explain` explains."""
+    return str(command("explain", file, "--json").json["finding"]["code"])
+
+
 def test_openshift_outage() -> None:
     """A holder that retries for 107 s survives 60 s without the API server, but mostly not 120 s."""
     name, longer = "02-openshift-outage", "faults.0.restart_after=120s"
@@ -61,9 +66,10 @@ def test_never_back() -> None:
     swept = command("run", file, "--seeds", 10)
     compared = command("compare", file, "--protocol", ",".join(THREE), "--seeds", 2)
 
-    for screen in (swept, compared, command("explain", file)):
+    for screen in (swept, compared):
         assert "not-recovered" in screen.codes
         assert not re.search(f"back in|{screens.REASSURANCE}", screen.text)
+    assert explained_code(file) == "not-recovered"
     assert swept.code is Exit.INCONCLUSIVE
     assert durations(swept.text, censored=True)
     assert best("compare", file, "--protocol", ",".join(THREE), "--seeds", 2) == []
@@ -87,7 +93,8 @@ def test_never_a_leader() -> None:
     file = case("a3-never-a-leader")
     once, swept = command("run", file), command("run", file, "--seeds", 3)
 
-    for screen in (once, swept, command("explain", file)):
+    assert explained_code(file) in ("no-leader", "recovery-overdue")
+    for screen in (once, swept):
         assert screen.codes & {"no-leader", "recovery-overdue"}
         assert not re.search(screens.REASSURANCE, screen.text)
     assert once.code is swept.code is Exit.FAIL
@@ -201,7 +208,8 @@ def test_missed_jobs_are_reported_and_fail_no_run() -> None:
     once, swept = command("run", file), command("run", file, "--seeds", 5)
     compared = command("compare", file, "--protocol", "kubernetes,raft", "--seeds", 3)
 
-    for screen in (once, swept, compared, command("explain", file)):
+    assert explained_code(file) == "missed-job"
+    for screen in (once, swept, compared):
         assert "missed-job" in screen.codes
     assert once.code is swept.code is Exit.PASS
 
@@ -229,12 +237,12 @@ def test_more_seeds_do_not_hide_split_brain() -> None:
 
 def test_stale_write_of_the_readme_is_no_bug_in_raft() -> None:
     """The pause causes it, and a fencing token prevents it."""
-    screen = command("explain", case("readme-cluster"))
+    explained = command("explain", case("readme-cluster"), "--json").json
 
-    assert "stale-write" in screen.codes
-    assert "pause" in screen.text
-    assert not re.search(r"\bis a bug in\b|\bhides? it\b", screen.text)
-    assert "fenc" in screen.text
+    assert explained["finding"]["code"] == "stale-write"
+    assert ["pause" in row["names"][0] for row in explained["faults"] if row["necessary"]] == [True]
+    assert explained["blame"] != "bug"
+    assert "workload.fenced=true" in [each["set"] for each in explained["mitigations"]]
 
 
 def test_tune_refuses_a_setting_without_effect() -> None:
