@@ -128,6 +128,7 @@ class AnomalyChecker:
         self._counts = {name: 0 for name in self._anomalies if "." not in name}
         self._durations: dict[str, tuple[int, int, int]] = {}  # (count, sum, maximum)
         self._highest_term = -1
+        self.made_at = ""  # the line of the user's code that made the write being checked, if it is known
         world.finalizers.append(self._finish)
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
@@ -158,7 +159,7 @@ class AnomalyChecker:
         self._counts[anomaly] += amount
         now = self.world.now
         self.world.trace.add_event(
-            AnomalyDetected(now, anomaly, resource, node, term, amount, detail, since_ns)
+            AnomalyDetected(now, anomaly, resource, node, term, amount, detail, since_ns, self.made_at)
         )
 
     def measure(self, name: str, duration_ns: int) -> None:
