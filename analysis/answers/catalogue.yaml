@@ -516,6 +516,28 @@ findings:
 
   # Explanations and the fuzzer --------------------------------------------------------------------------
 
+  longest-outage:
+    severity: note
+    title: the longest outage
+    one: Nothing failed. The longest outage lasted {duration:seconds}.
+    about: >-
+      If a run has no serious finding, `explain` explains its longest outage. Another run counts as having the
+      same outage if it has one of at least 80 % of that length.
+  longest-outage-ongoing:
+    severity: note
+    title: an outage at the end
+    one: Nothing failed. The longest outage had lasted {duration:seconds} when the run ended.
+    about: >-
+      As for `longest-outage`, but some clients were still not served at the end, so the length is only a lower
+      bound.
+  exception-after-violation:
+    severity: error
+    title: an exception after the violation
+    one: "After the violation, an exception ends the run: {message}"
+    about: >-
+      The fuzzer stops a test case at its first violation. `leadersim run` goes on, and so shows a traceback.
+      The exception may be only a consequence of the violation.
+
 # All other text, by key.
 phrases:
 
@@ -774,6 +796,109 @@ phrases:
   chain-raw-save: "{node} saved {type}({content})"
 
   # Explanations and the fuzzer --------------------------------------------------------------------------
+
+  heading-faults: Which faults are needed
+  heading-conditions: What else is needed
+  heading-prevention: What prevents it
+  heading-hiding: What hides it
+  heading-raw-steps: The steps with their messages and timers
+  nothing-to-explain-label: NOTHING TO EXPLAIN
+  nothing-to-explain: Nothing failed in this run, and it had no outage.
+  allowed-by-scenario: The scenario allows for this, so the run does not fail.
+  violated-property: "The property {property} demands: {meaning}"
+  chain-unavailable: "The steps of this run cannot be shown: {problem}"
+
+  reruns: With the scenario unchanged, this happens in {failures:,} of {runs:run|runs}, each with another seed.
+  reruns-outage: >-
+    With the scenario unchanged, an outage of {threshold:seconds} or more happens in {failures:,} of {runs:run|runs}, each
+    with another seed.
+  column-fault: fault
+  column-without: "without it,\nhappens in"
+  column-change: if
+  column-setting: setting
+  column-happens: happens in
+  column-cost: cost
+  count-of-runs: "{count:,} of {runs:run|runs}"
+  by-liveness: by liveness.{key}
+  fault-row: "{name} ({timing})"
+  fault-group-row: faults {numbers:and} together
+  fault-needed: needed
+  fault-perhaps-needed: may be needed
+  fault-group-needed: one is needed
+  fault-in-group: one of a group
+  fault-not-needed: not needed
+  fault-undecided: may contribute
+
+  without-restarts: nodes are isolated instead of being restarted
+  without-clocks: all clocks are accurate
+  without-disks: disk writes take no time
+  without-pauses: nodes are isolated instead of being paused
+  without-duplicates: no message is duplicated
+  without-reordering: each link delivers its messages in order
+  without-loss: the network loses no message
+  without-latency: the network is {speedup} times as fast
+  classes-not-needed: "It still happens if any one of these is taken away: {names:and}."
+  classes-no-time: "There was no time to test these conditions: {names:and}."
+  classes-too-rare: "It happened in too few runs to test these conditions: {names:and}."
+
+  cost-messages: more messages
+  cost-gives-up-sooner: a shorter loss of contact makes a healthy leader give up
+  cost-elects-sooner: a shorter delay starts an election
+  cost-replaced-later: a dead leader is replaced later
+  cost-shorter-lease: the holder counts on its lease for a shorter time
+  cost-fencing: the store has to check the term of each write; split brain remains
+  cost-none: none; the present value breaks a rule
+  cost-unknown: not known
+  no-mitigation: No change of a single setting was found that prevents it and leaves no other harm ({tried:,} tried).
+  no-mitigation-tried: No change of a setting was tested.
+  mitigations-untried: There was no time to try {untried:further change|further changes}.
+
+  conclusion-label: CONCLUSION
+  tentative-label: TENTATIVE
+  fault-numbered: "{name} (fault {number})"
+  caused-by-one: "One fault caused this: {faults:and}."
+  caused-by-all: "These faults together caused this: {faults:and}."
+  caused-by-any: "Any one of these faults is enough to cause this: {faults:or}."
+  needs-one: "This needs the following fault: {faults:and}."
+  needs-all: "This needs all of these faults: {faults:and}."
+  needs-some: "This needs at least one of these faults: {faults:or}."
+  also-needs-some: "It also needs at least one of these: {faults:or}."
+  happens-without-faults: This also happens without any of the faults, in {count:,} of {runs:run|runs}.
+  no-fault-singled-out: No fault could be singled out as the cause.
+  has-no-faults: This happens although the scenario has no faults.
+  may-be-chance: It happened in {failures:,} of {runs:run|runs}, which is too few to rule out chance.
+  prevented-by: "This setting prevents it: {setting}."
+  shortened-by: "This setting keeps outages below {threshold:seconds}: {setting}."
+  blame-bug: All assumptions of {protocol} held, so this is a bug in {protocol}.
+  blame-assumption: The run broke an assumption of {protocol}, so this is not a bug in the protocol.
+  blame-extension: Your own fault or workload may have raised the exception. `leadersim run` shows the traceback.
+  blame-unsafe-settings: >-
+    The settings break a rule of {protocol}, which only `unsafe: true` allows, so this does not show a bug in the
+    protocol.
+  blame-deadline: >-
+    The deadline in `liveness.within` is too short for these settings. The same run meets a longer one, so this
+    does not show a bug in {protocol}.
+  blame-settings-or-bug: >-
+    A longer deadline does not help. Either the timeouts do not suit the network and the disks, or {protocol} has a
+    bug.
+
+  fuzz-title: Fuzzing {protocol}
+  fuzz-progress: "{cases:test case|test cases} with {elections:election|elections}"
+  fuzz-ignored: "Ignored: {properties:and}."
+  fuzz-exception-ignored: An exception still ends its test case.
+  fuzz-no-cases: No test case was finished.
+  fuzz-passed: >-
+    No counterexample was found in {cases:test case|test cases}. Only the guarantees of {protocol} were checked,
+    within its fault model.
+  fuzz-found: Test case {number} is a counterexample.
+  fuzz-found-in-file: The file {file} is a counterexample.
+  fuzz-copy: Copy the scenario above into a FILE.
+  fuzz-coverage: The test cases took {taken:,} of the {count:,} branches in the protocol's code.
+  fuzz-unmeasured: The protocol's source code cannot be measured, so there is no report of coverage.
+  fuzz-left-out: These are the first {shown} of {count:,}. --json lists all.
+  heading-counterexample: The scenario that fails
+  heading-never-taken: What never happened
+  heading-skipped: Skipped
 
   # Years ------------------------------------------------------------------------------------------------
 

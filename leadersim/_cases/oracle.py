@@ -225,7 +225,13 @@ def with_extended_deadline(case: Case) -> dict[str, Any]:
     """Return the case with a much longer recovery deadline: at least three times the longest timer."""
     within = duration(case["liveness"]["within"])
     longer = max(DEADLINE_FACTOR * within, 3 * longest_timer(from_dict(case).protocol.parameters))
-    liveness = {**case["liveness"], "within": written_duration(longer)}
+    return with_deadline(case, longer)
+
+
+def with_deadline(case: Case, within_ns: int) -> dict[str, Any]:
+    """Return the case with a longer recovery deadline, and a duration that is longer by as much."""
+    added_ns = within_ns - duration(case["liveness"]["within"])
+    liveness = {**case["liveness"], "within": written_duration(within_ns)}
     # The draws of a recurring fault depend on how often it recurs, so a longer run would be a different one.
     faults = [
         {"until": case["duration"], **fault} if {"every", "rate"} & fault.keys() else fault
@@ -235,5 +241,5 @@ def with_extended_deadline(case: Case) -> dict[str, Any]:
         **case,
         "faults": faults,
         "liveness": liveness,
-        "duration": written_duration(duration(case["duration"]) - within + longer),
+        "duration": written_duration(duration(case["duration"]) + added_ns),
     }

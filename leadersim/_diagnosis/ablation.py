@@ -7,26 +7,24 @@ proves that a failure is gone, so each such result comes with the number of runs
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from functools import cache, cached_property, partial
+from functools import cache, partial
 from itertools import chain, count, islice
 from math import comb, inf
 
 from analysis.confidence import is_rarer
+from analysis.summary.findings import objection
 from leadersim._cases.editing import Case, put
-from leadersim._cases.shrink import shrink
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim._diagnosis.fault_classes import FAULT_CLASSES, FaultClass
 from leadersim._diagnosis.injected import injected_faults, without_injected
 from leadersim._diagnosis.mitigations import Mitigation, mitigations
-from leadersim._diagnosis.occurrences import with_fewer_occurrences
 from leadersim._loading import from_dict
 from leadersim._runner.single import run
 from leadersim._sweeps.pools import Pool
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
-from sim.run import EXCEPTION
 
 FAILURES_WANTED = 12
 """The search for failing seeds stops when it has found this many."""
@@ -79,7 +77,6 @@ class Diagnosis:
         mitigations: Up to two settings with which no run failed, the cheapest first, with the number of runs.
         tried: How many candidate mitigations were tried.
         untried: How many were not.
-        minimal: The shrunk test case.
     """
 
     signature: FailureSignature
@@ -87,27 +84,36 @@ class Diagnosis:
     failures: int
     significant: bool
     ablations: tuple[Ablation, ...]
-    fault_classes: dict[FaultClass, int]
+    fault_classes: Mapping[FaultClass, int]
     other_classes: tuple[str, ...]
     untested_classes: tuple[str, ...]
-    mitigations: dict[Mitigation, int]
+    mitigations: Mapping[Mitigation, int]
     tried: int
     untried: int
-    minimal: Case
 
     @property
     def necessary(self) -> tuple[Ablation, ...]:
         """The necessary faults, followed by the groups of which at least one fault is necessary."""
         return tuple(ablation for ablation in self.ablations if ablation.necessary)
 
+    @property
+    def irrelevant(self) -> frozenset[int]:
+        """The indexes of the faults without all of which the failure persists."""
+        return frozenset(fault for each in self.ablations if each.irrelevant for fault in each.faults)
+
 
 def diagnose(
-    case: Case, signature: FailureSignature, budget_s: float = 12.0, pool: Pool | None = None
+    case: Case,
+    signature: FailureSignature,
+    budget_s: float = 12.0,
+    pool: Pool | None = None,
+    tolerated: Collection[str] = (),
 ) -> Diagnosis:
     """Explain why a test case fails with the given signature.
 
     `budget_s` is the approximate effort, in the seconds of `sim.engine.run_limits.work_s`. The seeds of each
-    variant run in `pool`, which does not affect the result.
+    variant run in `pool`, which does not affect the result. `tolerated` has the codes of the findings that a
+    mitigation may leave.
 
     Raises:
         UserError: The scenario cannot be run.
@@ -119,9 +125,7 @@ def diagnose(
     unexplained = signature.is_bug or not any(ablation.necessary for ablation in faults)
     fault_classes, others, untested = _fault_classes(trials, case, end_s) if unexplained else ({}, (), ())
     # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
-    effective, tried, untried = _mitigations(trials, case, max(budget_s / 3, end_s - work_s()))
-    minimal = shrink(case, signature.occurs_at, budget_s / 3)
-    minimal = with_fewer_occurrences(minimal, signature, budget_s / 6)
+    effective, tried, untried = _mitigations(trials, case, tolerated, max(budget_s / 3, end_s - work_s()))
     return Diagnosis(
         signature,
         len(trials.seeds),
@@ -134,7 +138,6 @@ def diagnose(
         effective,
         tried,
         untried,
-        minimal,
     )
 
 
@@ -157,7 +160,11 @@ class _Trials:
         for seed in candidates:
             spent = variants * (work_s() - start_s)
             # Too few seeds, or too few failures for any conclusion, justify exceeding the budget.
-            allowance = SEEDS_MIN if len(self.seeds) < SEEDS_MIN else 2 if len(self.failing) < 5 else 1
+            allowance = 1
+            if len(self.seeds) < SEEDS_MIN:
+                allowance = SEEDS_MIN
+            elif len(self.failing) < 5:
+                allowance = 2
             if len(self.failing) == FAILURES_WANTED or spent > budget_s * allowance:
                 break
             self.seeds.append(seed)
@@ -216,28 +223,12 @@ class _Trials:
                 return 0
         return wanted
 
-    @cached_property
-    def tolerated(self) -> list[tuple[str, ...]]:
-        """The topics of the test case's other findings that a mitigation may leave.
 
-        It need not bring back a cluster that the faults end for good. Synchronous replication saves the
-        writes of a replaced primary, but that remains a primary.
-        """
-        if self.signature.name == EXCEPTION:
-            return []
-        metrics = run(self._case).metrics
-        topics: list[tuple[str, ...]] = [("did not recover",)] if metrics["not_recovered"] else []
-        is_database = self.signature.name == "lost_writes" and from_dict(self._case).protocol.spec.replication
-        return topics + [("split brain",)] * bool(is_database and metrics["split_brain_incidents"])
-
-
-def _is_healthy(signature: FailureSignature, tolerated: list[tuple[str, ...]], case: Case) -> bool:
+def _is_advisable(signature: FailureSignature, tolerated: Collection[str], case: Case) -> bool:
+    """Return whether a run has neither the failure nor anything else that speaks against its settings."""
     if not signature.is_absent(case):
         return False
-    return not any(
-        finding.disqualifies and finding.topics not in tolerated
-        for finding in run(case, seed=case["seed"]).summary.findings
-    )
+    return objection(run(case, seed=case["seed"]).summary.findings, tolerated) is None
 
 
 def _faults(trials: _Trials, case: Case, end_s: float) -> tuple[Ablation, ...]:
@@ -318,20 +309,23 @@ def _fault_classes(
     return needed, tuple(others), tuple(untested)
 
 
-def _mitigations(trials: _Trials, case: Case, budget_s: float) -> tuple[dict[Mitigation, int], int, int]:
+def _mitigations(
+    trials: _Trials, case: Case, tolerated: Collection[str], budget_s: float
+) -> tuple[dict[Mitigation, int], int, int]:
     """Return up to two of the cheapest settings with which no run fails, and the counts tried and untried."""
     end_s, candidates, tried = work_s() + budget_s, mitigations(from_dict(case)), 0
     effective: dict[Mitigation, int] = {}
+    is_advisable = partial(_is_advisable, trials.signature, tolerated)
     for mitigation in candidates:
         try:
-            is_healthy = partial(_is_healthy, trials.signature, trials.tolerated)
-            runs = trials.runs_without_failure(changed(case, mitigation.setting), is_healthy, end_s)
+            runs = trials.runs_without_failure(changed(case, mitigation.setting), is_advisable, end_s)
         except Exception:  # the setting is refused, or the protocol raises with it
             runs = 0
         if runs is None:
             break
         tried += 1
-        effective |= {mitigation: runs} if runs else {}
+        if runs:
+            effective[mitigation] = runs
         if len(effective) == 2:
             break
     return effective, tried, len(candidates) - tried

@@ -5,15 +5,15 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import dataclass
 
-from analysis import linearizability
+from analysis import answers, linearizability
 from analysis.measures.metrics import Metrics
 from analysis.measures.verdict import outcome_of
 from analysis.result import Result
-from analysis.summary.findings import ANOMALY_NOUNS
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import Finding, first_finding, run_case
 from leadersim._loading import from_dict
 from leadersim._runner.single import simulate
+from protocols.api import SECOND
 from sim.errors import BusyLoop
 from sim.faults import NAME
 from sim.invariants import PROPERTIES
@@ -23,32 +23,8 @@ from sim.trace.expectation import VIOLATION_PREFIX, Condition
 from sim.trace.records import Violated
 from sim.trace.run_data import Run
 
-PHRASES = {
-    "stale_write": "stale writes",
-    "election_safety": "two leaders in one term",
-    "exclusive_leadership": "two leaders at once",
-    "token_order": "a new leader with an old token",
-    "convergence": "no leader after everything was healed",
-    "lasting_split": "two leaders long after everything was healed",
-    "left_behind": "a member that does not catch up",
-    "unfinished_change": "a membership change that never completes",
-    "step_down": "an isolated leader that does not step down",
-    "stability": "a leader change without a fault",
-    "linearizability": "a history that is not linearizable",
-    EXCEPTION: "an exception",
-}
-"""A phrase for the violation of each property. Other properties are reported by name."""
-
-
-_METRIC_PHRASES = {
-    **{metric: plural for metric, (_, plural) in ANOMALY_NOUNS.items()},
-    linearizability.METRIC: PHRASES[linearizability.PROPERTY],
-    "detail.anomalies": "anomalies",
-    "detail.operations.unexplained": "failed requests",
-    "split_brain_incidents": "split brain",
-    "not_recovered": "a permanent outage",
-    "recovery_timeouts": "a recovery beyond its bound",
-}
+OUTAGE_SHARE = 0.8
+"""An outage of at least this part of the explained one counts as about as long."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,17 +52,6 @@ class FailureSignature:
         No protocol guarantees that an external store gets no stale writes: only fencing prevents those.
         """
         return not (self.excused or self.extended) and self.condition is None and self.name != "stale_write"
-
-    @property
-    def phrase(self) -> str:
-        """The failure as a noun phrase, such as "stale writes"."""
-        if self.loops:
-            return "a busy loop"
-        if self.condition is not None and self.condition.text == "0" and self.name in _METRIC_PHRASES:
-            return _METRIC_PHRASES[self.name]
-        if self.condition is not None:
-            return f"{self.name} that is not {self.condition.text}"
-        return PHRASES.get(self.name, f"a violation of {self.name}")
 
     def _attempt(self, case: Case) -> Attempt:
         """Run a test case until this property is violated, even if another one is violated first."""
@@ -157,23 +122,35 @@ def _is_waived(property: str, scenario: Scenario | None) -> bool:
     return property in conditions and conditions[property] is None
 
 
-def signature_of(result: Result) -> FailureSignature | None:
-    """Return the worst finding of a run as a signature, or None if it has no serious one.
+def finding_to_explain(result: Result) -> answers.Finding | None:
+    """Return the finding that decides the verdict, or else another serious one, or the longest outage.
 
-    A failed expectation comes first if the run failed for no other reason. Otherwise it comes last.
+    Findings that only say that the run tested too little have no cause to look for, and are passed over.
     """
-    verdict = result.verdict
-    unmet = [outcome for outcome in verdict.expectations if outcome.ok is False]
-    allowed = {
-        c.metric for c in result.expect or () if c.allows_any and c.metric.startswith(VIOLATION_PREFIX)
-    }
-    findings = [finding for finding in result.summary.findings if finding.metric]
-    findings.sort(key=lambda finding: (not finding.disqualifies, finding.metric in allowed))
-    if unmet and (not findings or verdict.reasons[0] == str(unmet[0])):
-        return FailureSignature(unmet[0].condition.metric, unmet[0].condition)
-    if not findings:
+    summary = result.summary
+    for finding in filter(None, (summary.deciding, *summary.findings)):
+        if finding.is_serious and (finding.metric or finding.code in ("expectation-failed", "no-leader")):
+            return finding
+    longest = max(result.metrics.facts.outages, key=lambda outage: outage.duration_ns, default=None)
+    if longest is None or not longest.duration_ns:
         return None
-    metric = findings[0].metric
+    duration = longest.duration_ns / SECOND
+    fields = {"duration": duration, "threshold": float(f"{OUTAGE_SHARE * duration:.2g}")}
+    code = "longest-outage" if longest.recovered else "longest-outage-ongoing"
+    return answers.Finding(code, fields, result.seed, metric="longest_outage")
+
+
+def signature_of(result: Result, finding: answers.Finding) -> FailureSignature:
+    """Return the signature by which other runs are searched for a finding of `finding_to_explain`."""
+    verdict, metric = result.verdict, finding.metric
+    if finding.code == "expectation-failed":
+        unmet = next(outcome.condition for outcome in verdict.expectations if outcome.ok is False)
+        return FailureSignature(unmet.metric, unmet)
+    if metric == "longest_outage":
+        threshold = finding.fields["threshold"]
+        return FailureSignature(metric, Condition(metric, "<", threshold, f"< {threshold}s"))
+    if not metric:  # the first leader came only after the duration
+        return FailureSignature("availability", Condition("availability", ">", 0, "> 0%"))
     # The violation of `stale_write` has evidence and a time, which the count of stale writes lacks.
     name = "stale_write" if metric == "stale_writes" else metric.removeprefix(VIOLATION_PREFIX)
     violations = [violation for violation in verdict.violations if violation.property == name]

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
+from analysis.answers import say
 from leadersim._cases.editing import Case, Path, put, walk, without, without_faults
 from sim.faults import Fault, fault_type
 from sim.schema.quantities import duration, written_duration
@@ -26,13 +27,18 @@ class FaultClass:
 
     Attributes:
         name: Its name in the JSON output of `explain`.
-        instead: What holds without it, as a clause that follows "if".
+        key: The key in the catalogue of what holds without it.
         remove: A function that returns a test case without it.
     """
 
     name: str
-    instead: str
+    key: str
     remove: Callable[[Case], Case]
+
+    @property
+    def instead(self) -> str:
+        """What holds without it, in words."""
+        return say(self.key, speedup=SPEEDUP)
 
 
 def _isolate_instead(category: str, mode: str, case: Case) -> Case:
@@ -103,44 +109,13 @@ def _faster(case: Case) -> Case:
 
 FAULT_CLASSES = (
     # The most specific classes come first. Latency is last, because nearly every race needs some.
-    FaultClass(
-        "restarts",
-        "nodes that restart are isolated for the same time instead",
-        partial(_isolate_instead, "crash", "drop"),
-    ),
-    FaultClass(
-        "clocks",
-        "all clocks are accurate",
-        _accurate_clocks,
-    ),
-    FaultClass(
-        "disks",
-        "disk writes take no time",
-        _instant_disks,
-    ),
-    FaultClass(
-        "pauses",
-        "nodes that are paused are isolated for the same time instead",
-        partial(_isolate_instead, "pause", "hold"),  # a paused node gets its messages late, too
-    ),
-    FaultClass(
-        "duplicates",
-        "no message is duplicated",
-        partial(_everywhere, "duplicate", "0%"),
-    ),
-    FaultClass(
-        "reordering",
-        "each link delivers its messages in order",
-        _in_order,
-    ),
-    FaultClass(
-        "loss",
-        "the network loses no message",
-        _lossless,
-    ),
-    FaultClass(
-        "latency",
-        f"the network is {SPEEDUP} times as fast",
-        _faster,
-    ),
+    FaultClass("restarts", "without-restarts", partial(_isolate_instead, "crash", "drop")),
+    FaultClass("clocks", "without-clocks", _accurate_clocks),
+    FaultClass("disks", "without-disks", _instant_disks),
+    # A paused node gets its messages late, too.
+    FaultClass("pauses", "without-pauses", partial(_isolate_instead, "pause", "hold")),
+    FaultClass("duplicates", "without-duplicates", partial(_everywhere, "duplicate", "0%")),
+    FaultClass("reordering", "without-reordering", _in_order),
+    FaultClass("loss", "without-loss", _lossless),
+    FaultClass("latency", "without-latency", _faster),
 )

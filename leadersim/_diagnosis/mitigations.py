@@ -10,6 +10,8 @@ from collections.abc import Iterator
 from dataclasses import Field, dataclass, fields, replace
 from typing import Any
 
+from analysis.answers import Severity, say
+from analysis.result import Result
 from protocols.api import Assumptions, ParameterKind, ProtocolSpec, effective_fields, fields_of_kind
 from sim.faults.process import Pause
 from sim.rng.distributions import Distribution
@@ -37,20 +39,18 @@ Change = float | str | bool
 """A factor for a number, or the new value that a parameter declares as its `mitigation`."""
 
 STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
-    # The kind, the factor and its cost, the cheapest first. Flags and texts declare their own value and cost.
-    ("validity", 1, ""),
-    ("renewal", HALF, "more messages"),
-    ("heartbeat", HALF, "more messages"),
-    ("poll", HALF, "more messages"),
-    ("safeguard", 1, ""),
-    ("renew_deadline", HALF, "a shorter loss of contact makes a healthy leader give up"),
-    ("election_timeout", HALF, "a shorter delay starts an election"),
-    ("lease", HALF, "a shorter loss of contact makes a healthy leader give up"),
-    ("lease", TWICE, "a dead leader is replaced later"),
-    ("election_timeout", TWICE, "a dead leader is replaced later"),
+    # The kind, the factor and the key of its cost, the cheapest first. Flags and texts declare their own.
+    ("validity", 1, "cost-unknown"),
+    ("renewal", HALF, "cost-messages"),
+    ("heartbeat", HALF, "cost-messages"),
+    ("poll", HALF, "cost-messages"),
+    ("safeguard", 1, "cost-unknown"),
+    ("renew_deadline", HALF, "cost-gives-up-sooner"),
+    ("election_timeout", HALF, "cost-elects-sooner"),
+    ("lease", HALF, "cost-gives-up-sooner"),
+    ("lease", TWICE, "cost-replaced-later"),
+    ("election_timeout", TWICE, "cost-replaced-later"),
 )
-PAUSE_COST = "the holder counts on its lease for a shorter time"
-FENCE_COST = "the store has to check the term of each write; split brain remains"
 
 
 def mitigations(scenario: Scenario) -> list[Mitigation]:
@@ -68,11 +68,11 @@ def mitigations(scenario: Scenario) -> list[Mitigation]:
 def _repairs(protocol: Component) -> Iterator[Mitigation]:
     """Yield the default (or preset) value of each parameter that breaks a validation rule."""
     defaults = {preset.name: preset.values() for preset in protocol.spec.presets}.get(protocol.preset, {})
-    broken = _broken(protocol.spec, protocol.parameters)
+    broken = broken_rules(protocol.spec, protocol.parameters)
     for field in fields(protocol.parameters) if broken else ():
         value = defaults.get(field.name, field.default)
-        if _broken(protocol.spec, replace(protocol.parameters, **{field.name: value})) < broken:
-            yield Mitigation(_setting(field, value), "nothing: the present value breaks a rule")
+        if broken_rules(protocol.spec, replace(protocol.parameters, **{field.name: value})) < broken:
+            yield Mitigation(_setting(field, value), say("cost-none"))
 
 
 def _changes(protocol: Component) -> Iterator[Mitigation]:
@@ -92,12 +92,15 @@ def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Change, str]]:
     for kind, factor, cost in STEPS:
         for field in fields_of_kind(parameters, kind):
             declared = field.metadata["mitigation"]
-            yield (field, declared[0], declared[1]) if declared else (field, factor, cost)
+            if declared:
+                yield field, declared[0], declared[1]
+            else:
+                yield field, factor, say(cost)
     if not any(field.metadata["kind"] for field in fields(parameters)):
         # Only the units are known. A name such as `ttl` is no evidence of what a change costs.
         for field in fields(parameters):
             if field.metadata["unit"].startswith("duration"):
-                yield from ((field, factor, "not known") for factor in (HALF, TWICE))
+                yield from ((field, factor, say("cost-unknown")) for factor in (HALF, TWICE))
 
 
 def _changed(field: Field[Any], value: Any, change: Change) -> Any:
@@ -121,7 +124,7 @@ def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:
     parts = (longest // part for part in (1, 2, 4))
     bound = next((part for part in parts if part > tolerated and _is_allowed(protocol, field, part)), None)
     if bound is not None:
-        yield Mitigation(_setting(field, bound), PAUSE_COST)
+        yield Mitigation(_setting(field, bound), say("cost-shorter-lease"))
 
 
 def _longest_ns(length: int | Distribution | None) -> int:
@@ -136,13 +139,32 @@ def fence(scenario: Scenario) -> Iterator[Mitigation]:
         return
     fenced = replace(workload.parameters, fenced=True)
     if workload.spec.resources(fenced, scenario.protocol.spec) and not [*workload.spec.check(fenced)]:
-        yield Mitigation("workload.fenced=true", FENCE_COST)
+        yield Mitigation("workload.fenced=true", say("cost-fencing"))
 
 
 # What is accepted and safe --------------------------------------------------------------------------
 
 
-def _broken(spec: ProtocolSpec, parameters: Any) -> int:
+def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
+    """Return the codes of the findings that are no objection to a mitigation, because it cannot prevent them.
+
+    `explained` is the metric of the finding that it has to prevent.
+    """
+    found = incident.summary.findings
+    tolerated = {finding.code for finding in found if finding.severity is Severity.INCONCLUSIVE}
+    if incident.metrics["not_recovered"]:  # the faults may have ended the cluster for good
+        tolerated.add("not-recovered")
+    if any(span.start.random for span in incident.metrics.facts.faults):  # some seeds are unlucky
+        tolerated |= {"no-fault-struck", "ended-too-early", "first-leader-late"}
+    if explained == "lost_writes" and incident.scenario and incident.scenario.protocol.spec.replication:
+        # Synchronous replication saves the writes of a replaced primary, but that remains a primary.
+        tolerated |= {finding.code for finding in found if finding.code == "split-brain"}
+    if incident.verdict.ok and explained != "longest_outage":  # the scenario may demand the very harm
+        tolerated |= {"expectation-failed", "expectation-undecided", "nothing-to-time", "precondition-failed"}
+    return frozenset(tolerated)
+
+
+def broken_rules(spec: ProtocolSpec, parameters: Any) -> int:
     """Return how many validation rules the parameters break, ignoring `unsafe: true`."""
     checked = replace(parameters, unsafe=False) if getattr(parameters, "unsafe", False) else parameters
     return len([*spec.check(checked)])
@@ -155,7 +177,9 @@ def _is_allowed(protocol: Component, field: Field[Any], value: Any) -> bool:
     if not isinstance(lowest, str | bool) and lowest < max(field.metadata["minimum"] or 0, 1e-3):
         return False
     new = replace(old, **{field.name: value})
-    return _broken(spec, new) <= _broken(spec, old) and _tolerates(spec.assumed(new), spec.assumed(old))
+    return broken_rules(spec, new) <= broken_rules(spec, old) and _tolerates(
+        spec.assumed(new), spec.assumed(old)
+    )
 
 
 def _tolerates(new: Assumptions, old: Assumptions) -> bool:

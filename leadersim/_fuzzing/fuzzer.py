@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import fields, replace
+from dataclasses import dataclass, field, fields, replace
 from pathlib import Path
 from typing import Any
 
+from analysis.answers import Finding
 from analysis.linearizability import METRIC, PROPERTY
+from analysis.measures.metrics import LIVENESS
 from leadersim._arguments import checked
 from leadersim._cases import shrink
 from leadersim._cases.editing import walk
@@ -26,11 +28,14 @@ from leadersim._fuzzing.generate import CaseGenerator, case_name
 from leadersim._fuzzing.result import FuzzResult
 from leadersim._fuzzing.search import (
     Counterexample,
+    FuzzStats,
     FuzzTarget,
     Search,
     SearchLimits,
     first_case,
 )
+from leadersim._loading import from_dict
+from leadersim._runner.single import run
 from leadersim._sweeps.pools import pool_for
 from protocols import registry
 from sim.engine.run_limits import work_s
@@ -101,52 +106,106 @@ def fuzz(
 
     Example:
         >>> import leadersim
-        >>> leadersim.fuzz("bully", cases=3)
-        <no counterexample in 3 test cases of bully>
+        >>> print(leadersim.fuzz("bully", cases=3).counterexample)
+        None
     """
     target, folder = fuzz_target(protocol, keep, ignore), None if corpus is None else Path(corpus)
     paths = tuple(map(Path, [start_with] if isinstance(start_with, str | Path) else start_with))
-    result = FuzzResult(target, first_case(seed) if first is None else first, folder, paths)
-    limits = SearchLimits(60.0 if cases is None and seconds is None else seconds, cases)
-    search_into(result, limits, jobs, scheduler)
-    if result and out is not None:
-        result.write(out)
-    return result
+    campaign = Campaign(target, first_case(seed) if first is None else first, folder, paths)
+    campaign.run(SearchLimits(60.0 if cases is None and seconds is None else seconds, cases), jobs, scheduler)
+    result = campaign.result()
+    return saved(result, out) if result and out is not None else result
 
 
-def search_into(result: FuzzResult, limits: SearchLimits, jobs: int | None, scheduler: str | None) -> None:
-    """Search and shrink. `result` is valid throughout, and therefore also after an interruption."""
-    target = result.target
-    seeds = Seeds(target.protocol, target.keep, result.corpus, skipped=result.skipped)
-    seeds.add(result.scenarios)
-    search = Search(target, result.first, result.stats, seeds)
-    if result.corpus:
-        check_writable(result.corpus / "case.yaml")
-    try:
-        with pool_for(scheduler, jobs, uses=result.protocol) as pool:
-            found = search.run(limits, pool)
-        if found:
-            found = replace(found, case=found.case | {"name": case_name(registry.get(target.protocol))})
-            violated, evidence = found.finding.property, found.finding.evidence
-            as_found = annotate(found.case, violated, evidence, found.ignore)
-            result.scenario = as_found | {"description": f"{violated} is violated (not shrunk): {evidence}"}
-            result.counterexample = found
-            try:
-                check_replay(Trial(found.case, found.steps, ignore=found.ignore), found.finding)
-            except UserError:
-                result.counterexample, result.scenario = None, {}
-                raise
-            # Shrinking an earlier result again would extend its recovery deadline each time.
-            is_shrunk = found.case.get("description", "").startswith(f"{violated} is violated: ")
-            result.scenario = as_found if is_shrunk else minimize(found)
-            if found.source is None and _size(result.scenario) > LARGE and (other := _another(target, found)):
-                result.scenario = min(result.scenario, minimize(other), key=_size)
-    finally:
-        is_new = result.counterexample and result.counterexample.source not in seeds.counterexamples()
+def saved(result: FuzzResult, path: Path | str) -> FuzzResult:
+    """Write the counterexample, and return the result with that `file`."""
+    result.write(path)
+    return replace(result, file=Path(path))
+
+
+@dataclass(slots=True)
+class Campaign:
+    """A search and its shrinking, while they run. `result` is valid throughout, also after an interruption.
+
+    The attributes are those of `FuzzResult`.
+    """
+
+    target: FuzzTarget
+    first: int
+    corpus: Path | None
+    scenarios: tuple[Path, ...]
+    stats: FuzzStats = field(default_factory=FuzzStats)
+    skipped: list[str] = field(default_factory=list)
+    counterexample: Counterexample | None = None
+    scenario: dict[str, Any] = field(default_factory=dict)
+
+    def run(self, limits: SearchLimits, jobs: int | None, scheduler: str | None) -> None:
+        """Search for a counterexample and shrink it."""
+        target = self.target
+        seeds = Seeds(target.protocol, target.keep, self.corpus, skipped=self.skipped)
+        seeds.add(self.scenarios)
+        search = Search(target, self.first, self.stats, seeds)
+        if self.corpus:
+            check_writable(self.corpus / "case.yaml")
         try:
-            seeds.save(result.scenario if is_new else None, search.corpus.cases(), search.replayed)
-        except UserError as error:  # the result matters more
-            result.skipped.append(f"saving the corpus: {error}")
+            with pool_for(scheduler, jobs, uses=target.protocol) as pool:
+                found = search.run(limits, pool)
+            if found:
+                name = case_name(registry.get(target.protocol))
+                self._shrink(replace(found, case=found.case | {"name": name}))
+        finally:
+            is_new = self.counterexample and self.counterexample.source not in seeds.counterexamples()
+            try:
+                seeds.save(self.scenario if is_new else None, search.corpus.cases(), search.replayed)
+            except UserError as error:  # the result matters more
+                self.skipped.append(f"saving the corpus: {error}")
+
+    def _shrink(self, found: Counterexample) -> None:
+        violated, evidence = found.finding.property, found.finding.evidence
+        as_found = annotate(found.case, violated, evidence, found.ignore)
+        self.scenario = as_found | {"description": f"{violated} is violated (not shrunk): {evidence}"}
+        self.counterexample = found
+        try:
+            check_replay(Trial(found.case, found.steps, ignore=found.ignore), found.finding)
+        except UserError:
+            self.counterexample, self.scenario = None, {}
+            raise
+        # Shrinking an earlier result again would extend its recovery deadline each time.
+        is_shrunk = found.case.get("description", "").startswith(f"{violated} is violated: ")
+        self.scenario = as_found if is_shrunk else minimize(found)
+        if found.source is None and _size(self.scenario) > LARGE and (other := _another(self.target, found)):
+            self.scenario = min(self.scenario, minimize(other), key=_size)
+
+    def result(self) -> FuzzResult:
+        """Return what has been found so far. A counterexample is run again, to see how its scenario fails."""
+        found = self.counterexample
+        return FuzzResult(
+            self.target,
+            self.first,
+            self.corpus,
+            self.scenarios,
+            self.stats,
+            tuple(self.skipped),
+            found,
+            self.scenario,
+            findings=() if found is None else _findings(self.scenario, found),
+        )
+
+
+def _findings(scenario: dict[str, Any], found: Counterexample) -> tuple[Finding, ...]:
+    """Return the violation in a shrunk scenario, and any exception that `leadersim run` meets after it."""
+    violated, steps, seed = found.finding.property, DEADLINE_FACTOR * found.steps, scenario["seed"]
+    evidence = (check_case(scenario, steps, ignore=found.ignore) or found.finding).evidence
+    if violated == EXCEPTION:
+        return (Finding("simulation-failed", {"message": evidence}, seed),)
+    code = "liveness-violated" if violated in LIVENESS else "invariant-violated"
+    violation = Finding(code, {"property": violated, "evidence": evidence}, seed)
+    if later := check_case(scenario, steps, ignore=tuple(PROPERTIES)):
+        return violation, Finding("exception-after-violation", {"message": later.evidence}, seed)
+    if from_dict(scenario).protocol.spec.is_hosted:  # its tracebacks, and the lines at which it waits
+        details = dict.fromkeys(each.detail.rstrip() for each in run(scenario).summary.findings)
+        violation = replace(violation, detail="\n\n".join(filter(None, details)))
+    return (violation,)
 
 
 def _size(case: dict[str, Any]) -> int:

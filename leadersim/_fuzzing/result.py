@@ -2,28 +2,31 @@
 
 from __future__ import annotations
 
-import textwrap
-from dataclasses import dataclass, field
-from functools import cached_property
+from collections.abc import Iterator
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.summary.findings import Finding
-from analysis.summary.summary import Summary
-from leadersim._cases.oracle import DEADLINE_FACTOR, check_case
-from leadersim._conclusions import Conclusions, preformatted
-from leadersim._fuzzing.branches import Branch, branches_of
-from leadersim._fuzzing.search import (
-    Counterexample,
-    FuzzStats,
-    FuzzTarget,
+from analysis.answers import (
+    LABELS,
+    Answer,
+    Block,
+    Code,
+    Column,
+    Conclusion,
+    Displayed,
+    Finding,
+    Paragraph,
+    Section,
+    Step,
+    Table,
+    say,
 )
+from leadersim._fuzzing.branches import Branch, branches_of
+from leadersim._fuzzing.search import Counterexample, FuzzStats, FuzzTarget
 from leadersim._replay_command import quoted
-from leadersim._runner.single import run
-from protocols import registry
 from sim.errors import UserError
 from sim.files import write_text
-from sim.invariants import PROPERTIES
 from sim.run import EXCEPTION
 from sim.schema.yaml_document import to_yaml
 
@@ -34,8 +37,8 @@ LINES = 8
 """How many missed branches, and how many skipped files, are printed."""
 
 
-@dataclass(repr=False)
-class FuzzResult:
+@dataclass(frozen=True, repr=False, eq=False)
+class FuzzResult(Displayed):
     """The result of `fuzz`. It is true if a counterexample was found. `print` shows it as the command does.
 
     Attributes:
@@ -50,7 +53,8 @@ class FuzzResult:
             shrinking, and a `finding` with the violated `property`, the `evidence` and the time `at_ns`.
         scenario: The shrunk counterexample as a scenario mapping, which `leadersim.run` accepts. It is empty
             if there is no counterexample.
-        file: Where `write` has saved it, or None.
+        findings: How that scenario fails, with the violation first. It is empty without a counterexample.
+        file: The file `out` if the scenario was saved there, or None.
 
     Example:
         >>> import leadersim
@@ -61,50 +65,19 @@ class FuzzResult:
 
     target: FuzzTarget
     first: int
-    corpus: Path | None = None
-    scenarios: tuple[Path, ...] = ()
-    stats: FuzzStats = field(default_factory=FuzzStats)
-    skipped: list[str] = field(default_factory=list)
-    counterexample: Counterexample | None = None
-    scenario: dict[str, Any] = field(default_factory=dict)
+    corpus: Path | None
+    scenarios: tuple[Path, ...]
+    stats: FuzzStats
+    skipped: tuple[str, ...]
+    counterexample: Counterexample | None
+    scenario: dict[str, Any]
+    findings: tuple[Finding, ...]
     file: Path | None = None
 
     @property
     def protocol(self) -> str:
         """The protocol that was fuzzed."""
         return self.target.protocol
-
-    @cached_property
-    def summary(self) -> Summary | Conclusions:
-        """The summary of the counterexample's run, or else a statement of what was searched.
-
-        Either has a `headline`, `lines` and `findings`.
-        """
-        if self.counterexample is None:
-            scope = f"Only the guarantees of {self.protocol} were checked, within its fault model."
-            if self.target.ignore:
-                scope += f" Ignored: {', '.join(self.target.ignore)}."
-            if EXCEPTION in self.target.ignore:
-                scope += " An exception still ends its test case."
-            notes = [scope, *self._coverage_lines(), *self._skipped_lines()]
-            text = f"No counterexample in {self.stats}." if self.stats.cases else "No test case was finished."
-            return Conclusions([Finding("margin", text)], notes)
-        if self.counterexample.finding.property == EXCEPTION:  # the run does not finish
-            text, topic = f"An exception ended the simulation: {self._evidence}", "exceptions"
-        elif self._later_exception:
-            text, topic = f"{self.scenario['description']}. {self._later_exception}", "violated invariants"
-        else:
-            return run(self.scenario).summary
-        return Conclusions([Finding("violation", text, self.scenario["seed"], True, (topic,))], [])
-
-    @cached_property
-    def _later_exception(self) -> str:
-        """A warning if `leadersim run`, which does not stop at the violation, ends with a traceback."""
-        if self.counterexample is None or self.counterexample.finding.property == EXCEPTION:
-            return ""
-        steps = DEADLINE_FACTOR * self.counterexample.steps
-        later = check_case(self.scenario, steps, ignore=tuple(PROPERTIES))
-        return f"After the violation, the run ends with {later.evidence}." if later else ""
 
     @property
     def coverage(self) -> pd.DataFrame:
@@ -123,27 +96,6 @@ class FuzzResult:
         rows = [_described(branches.all[index]) | {"cases": taken[index]} for index in branches.in_use(taken)]
         return pd.DataFrame(rows, columns=["file", "line", "function", "condition", "cases"])
 
-    def _coverage_lines(self) -> list[str]:
-        branches, taken = branches_of(self.protocol), self.stats.branches
-        if not taken and not branches.all:
-            return ["Its source code cannot be measured, so there is no report of coverage."]
-        if not taken:
-            return []
-        missed, in_use = branches.missed(taken), branches.in_use(taken)
-        total = f"The test cases took {len(taken):,} of the {len(in_use):,} branches in its code."
-        if not missed:
-            return [total]
-        lines = [f"{total} It never happened that:", *(f"  {each}" for each in missed[:LINES])]
-        if len(missed) > LINES:
-            lines.append(f"  and {len(missed) - LINES:,} more, which --json lists")
-        return lines
-
-    def _skipped_lines(self) -> list[str]:
-        lines = [f"Skipped {line}" for line in self.skipped[:LINES]]
-        if len(self.skipped) > LINES:
-            lines.append(f"Skipped {len(self.skipped) - LINES:,} more files.")
-        return lines
-
     @property
     def command(self) -> str:
         """The command that continues the search, or that finds and shrinks the counterexample again."""
@@ -153,16 +105,13 @@ class FuzzResult:
         arguments += ["--corpus", str(self.corpus)] if self.corpus else []
         return quoted([*arguments, "--from", str(self.first + (0 if self else self.stats.cases))])
 
-    @property
-    def _evidence(self) -> str:
-        return str(self.scenario["description"].partition(": ")[2])
-
     def as_dict(self) -> dict[str, Any]:
         """Return the result as `--json` prints it.
 
         Returns:
             A dict with the `counterexample` or None, the counts of the search, the branches that were
-            `never_taken`, the files that were `skipped`, and the command to `continue`.
+            `never_taken`, the files that were `skipped`, the command to `continue`, the `findings`, and
+            under `text` what the screen shows.
         """
         stats, found, branches = self.stats, self.counterexample, branches_of(self.protocol)
         reported = found and {
@@ -180,48 +129,15 @@ class FuzzResult:
             "branches": len(branches.in_use(stats.branches)),
             "branches_taken": len(stats.branches),
             "never_taken": [_described(branch) for branch in branches.missed(stats.branches)],
-            "skipped": self.skipped,
+            "skipped": list(self.skipped),
             "cpu_s": round(stats.cpu_s, 1),
             "continue": self.command,
+            **self._answer().as_dict(),
         }
-
-    def __str__(self) -> str:
-        if self.counterexample is None:
-            return f"{self.summary}\nContinue: {self.command}"
-        violated, file = self.counterexample.finding.property, self.file
-        trust = " --trust" if ":" in self.protocol else ""  # a scenario runs no code by itself
-        headline = "An exception" if violated == EXCEPTION else f"{violated} is violated"
-        # Without a file the screen is the only copy, so it shows every key.
-        hidden = ("schema", "name", "description", "expect") if file else ()
-        shown = {key: value for key, value in self.scenario.items() if key not in hidden}
-        name = quoted([str(file)]) if file else "FILE"
-        is_hosted = registry.get(self.protocol).is_hosted
-        details = [f.detail.rstrip() for f in self.summary.findings if f.detail] if is_hosted else []
-        origin = self.counterexample.source or f"test case {self.counterexample.number}"
-        return (
-            f"{headline} in {origin}:\n"
-            f"{textwrap.fill(self._evidence, 78, initial_indent='  ', subsequent_indent='  ')}\n\n"
-            + "".join(f"{detail}\n\n" for detail in details)
-            + f"{textwrap.indent(to_yaml(shown), '  ')}\n"
-            f"Found after {self.stats}.\n"
-            + "".join(f"{line}\n" for line in (self._later_exception, *self._skipped_lines()) if line)
-            + ("" if file else "Copy the scenario above into a FILE.\n")
-            + f"Repeat: leadersim run {name}{trust}\nWhy:    leadersim explain {name}{trust}"
-        )
-
-    def _repr_html_(self) -> str:
-        return preformatted(str(self))
 
     def __bool__(self) -> bool:
         """Return whether a counterexample was found."""
         return self.counterexample is not None
-
-    def __repr__(self) -> str:
-        """Return the violation and its scenario, so that a failed assertion in pytest shows them."""
-        if self.counterexample is None:
-            return f"<no counterexample in {self.stats.cases} test cases of {self.protocol}>"
-        finding = self.counterexample.finding
-        return f"<{finding.property}: {finding.evidence}\n\n{to_yaml(self.scenario)}>"
 
     def write(self, path: Path | str) -> None:
         """Write the shrunk counterexample as a scenario file, on which `leadersim run` fails.
@@ -235,7 +151,79 @@ class FuzzResult:
         if not self:
             raise UserError(f"{path} was not written: there is no counterexample")
         write_text(Path(path), to_yaml(self.scenario))
-        self.file = Path(path)
+
+    # The answer ---------------------------------------------------------------------------------
+
+    def _answer(self) -> Answer:
+        if self.counterexample is None:
+            blocks = [*self._coverage(), *self._skipped()]
+            conclusion = self._nothing_found()
+            steps = [Step("continue", command=self.command)]
+        else:
+            blocks = [self._shown_scenario(), *self._skipped()]
+            conclusion = Conclusion(
+                "fail", LABELS["fail"], self._origin(self.counterexample), self.findings[0]
+            )
+            steps = self._next_steps()
+        title = say("fuzz-title", protocol=self.protocol)
+        return Answer(title, list(self._scope()), (), blocks, self.findings, conclusion, steps)
+
+    def _scope(self) -> Iterator[Paragraph]:
+        yield Paragraph(str(self.stats), minor=True)
+        if self.target.ignore:
+            yield Paragraph(say("fuzz-ignored", properties=self.target.ignore), minor=True)
+        if EXCEPTION in self.target.ignore:
+            yield Paragraph(say("fuzz-exception-ignored"), minor=True)
+
+    def _nothing_found(self) -> Conclusion:
+        if not self.stats.cases:
+            return Conclusion("inconclusive", LABELS["inconclusive"], say("fuzz-no-cases"))
+        text = say("fuzz-passed", cases=self.stats.cases, protocol=self.protocol)
+        return Conclusion("pass", LABELS["pass"], text)
+
+    @staticmethod
+    def _origin(found: Counterexample) -> str:
+        if found.source is not None:
+            return say("fuzz-found-in-file", file=found.source)
+        return say("fuzz-found", number=found.number)
+
+    def _shown_scenario(self) -> Section:
+        # Without a file the screen is the only copy, so it shows every key.
+        hidden = ("schema", "name", "description", "expect") if self.file else ()
+        shown = {key: value for key, value in self.scenario.items() if key not in hidden}
+        return Section(say("heading-counterexample"), [Code(to_yaml(shown))])
+
+    def _next_steps(self) -> list[Step]:
+        arguments = [str(self.file or "FILE")]
+        if ":" in self.protocol:  # a scenario runs no code by itself
+            arguments.append("--trust")
+        return [
+            Step("replay", "" if self.file else say("fuzz-copy"), quoted(["leadersim", "run", *arguments])),
+            Step("why", command=quoted(["leadersim", "explain", *arguments])),
+        ]
+
+    def _coverage(self) -> Iterator[Block]:
+        branches, taken = branches_of(self.protocol), self.stats.branches
+        if not taken:
+            if not branches.all:
+                yield Paragraph(say("fuzz-unmeasured"))
+            return
+        yield Paragraph(say("fuzz-coverage", taken=len(taken), count=len(branches.in_use(taken))))
+        if missed := branches.missed(taken):
+            rows = [[f"{branch.file}:{branch.line}", branch.condition] for branch in missed[:LINES]]
+            yield Section(
+                say("heading-never-taken"), [Table([Column(), Column()], rows), *_left_out(len(missed))]
+            )
+
+    def _skipped(self) -> Iterator[Block]:
+        if self.skipped:
+            table = Table([Column()], [[line] for line in self.skipped[:LINES]])
+            yield Section(say("heading-skipped"), [table, *_left_out(len(self.skipped))])
+
+
+def _left_out(count: int) -> Iterator[Paragraph]:
+    if count > LINES:
+        yield Paragraph(say("fuzz-left-out", shown=LINES, count=count), minor=True)
 
 
 def _described(branch: Branch) -> dict[str, Any]:

@@ -21,6 +21,7 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
+from analysis.answers import say
 from analysis.formatting import format_duration
 from leadersim._cases.oracle import STEPS, Finding, Trial, confirmed, liveness_end_ns, run_trial, step_budget
 from leadersim._fuzzing.branches import Branches, Hits, branches_of
@@ -91,9 +92,7 @@ class FuzzStats:
     cpu_s: float = 0.0
 
     def __str__(self) -> str:
-        cases = "1 test case" if self.cases == 1 else f"{self.cases:,} test cases"
-        elections = "1 election" if self.elections == 1 else f"{self.elections:,} elections"
-        return f"{cases} with {elections}"
+        return say("fuzz-progress", cases=self.cases, elections=self.elections)
 
 
 @dataclass(slots=True)

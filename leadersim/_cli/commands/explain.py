@@ -9,7 +9,7 @@ import click
 
 from analysis.formatting import format_value
 from leadersim._cli.options import Request
-from leadersim._cli.output.console import Exit, color_option, import_matplotlib, json_of, read_seed
+from leadersim._cli.output.console import Exit, color_option, json_of, read_seed, rendered
 from leadersim._cli.output.progress import Line
 from sim.files import check_writable
 
@@ -25,8 +25,9 @@ from sim.files import check_writable
 @click.option("--trust", is_flag=True, help="Allow the scenario to run its own code and to read any file.")
 @click.option(
     "--out", "-o", metavar="FILE", type=click.Path(path_type=Path),
-    help="Write the explanation as a page (.html), or the shrunk test case as a scenario (.yaml).",
+    help="Write the explanation as a page (.html), or the scenario without needless faults (.yaml).",
 )  # fmt: skip
+@click.option("--verbose", "-v", is_flag=True, help="Also show the messages and timers behind each step.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @click.option(
     "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes. Default: one per core."
@@ -39,16 +40,18 @@ def explain(
     protocol: str | None,
     trust: bool,
     out: Path | None,
+    verbose: bool,
     as_json: bool,
     jobs: int | None,
 ) -> Exit:
-    """Find the faults that cause a failure, and settings that prevent it.
+    """Find the faults that cause a failure or an outage, and settings that prevent it.
 
     \b
     leadersim explain my.yaml --seed 7
     leadersim explain my.yaml -o page.html
 
-    The scenario is rerun under several seeds, without each fault and with each candidate setting.
+    If nothing failed, the longest outage is explained. The scenario is rerun under several seeds, without
+    each fault and with each candidate setting.
     """
     from leadersim._diagnosis import explanation
 
@@ -62,12 +65,10 @@ def explain(
         explained = explanation.explain(
             scenario, seed=seed, protocol=protocol, overrides=overrides, trusted=request.trusted, jobs=jobs
         )
-    sys.stdout.write(json_of(explained.as_dict()) if as_json else f"{explained}\n")
-    if explained.failure is None:
+    sys.stdout.write(json_of(explained.as_dict()) if as_json else rendered(explained._answer(verbose)))
+    if explained.finding is None:
         return Exit.INCONCLUSIVE
     if out is not None:  # last, so that a full disk does not cost the explanation
-        if out.suffix == ".html":
-            import_matplotlib()
         explained.write(out)
     return Exit.PASS
 

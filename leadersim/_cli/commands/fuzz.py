@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import re
 import sys
+from dataclasses import replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
@@ -17,11 +19,15 @@ from leadersim._cli.output.console import (
     read_duration,
     read_names,
     read_seed,
+    rendered,
     warn,
     worst,
 )
 from leadersim._cli.output.progress import Line
 from sim.errors import UserError, user_places
+
+if TYPE_CHECKING:
+    from leadersim._fuzzing import FuzzResult
 
 
 @click.command()
@@ -90,43 +96,54 @@ def fuzz(
 
     The first counterexample is shrunk and saved as a scenario on which `leadersim run` fails.
     """
-    from leadersim._fuzzing import FuzzResult
-    from leadersim._fuzzing.fuzzer import fuzz_target, search_into
+    from analysis.answers import Step
+    from leadersim._fuzzing.fuzzer import Campaign, fuzz_target
     from leadersim._fuzzing.search import SearchLimits, first_case
     from leadersim.errors import SweepLost
     from sim.schema.trust import modules
 
     find_modules_here(modules([protocol]))
     target = fuzz_target(protocol, keep, ignore)
-    result = FuzzResult(target, first_case(seed) if first is None else first, corpus, scenarios)
+    campaign = Campaign(target, first_case(seed) if first is None else first, corpus, scenarios)
 
     def progress(elapsed_s: float) -> str:
         elapsed = format_value(round(elapsed_s), "seconds")
-        return "shrinking a counterexample" if result else f"{result.stats}, {elapsed}"
+        return "shrinking a counterexample" if campaign.counterexample else f"{campaign.stats}, {elapsed}"
 
     stopped, code = "", Exit.PASS
     try:
         with Line(progress, quiet):
-            search_into(result, SearchLimits(None if cases else budget_ns / 1e9, cases), jobs, scheduler)
+            campaign.run(SearchLimits(None if cases else budget_ns / 1e9, cases), jobs, scheduler)
     except KeyboardInterrupt as interruption:
-        may_hang_elsewhere = ":" in protocol and jobs != 1 and not result
+        may_hang_elsewhere = ":" in protocol and jobs != 1 and not campaign.counterexample
         stopped, code = _interrupted(interruption, may_hang_elsewhere), Exit.INTERRUPTED
     except SweepLost as lost:
         stopped, code = str(lost), Exit.INCOMPLETE
+    result = campaign.result()
     if result:
         if stopped:
             stopped += " while shrinking: the scenario fails, but is larger than it needs to be"
-        try:
-            result.write(out or f"fuzz-{re.sub('[^a-z0-9]+', '-', protocol.lower())}.yaml")
-        except UserError as error:
-            warn(f"{error}; the scenario is printed instead")
+        result = _saved(result, out or Path(f"fuzz-{re.sub('[^a-z0-9]+', '-', protocol.lower())}.yaml"))
     if stopped:
         warn(stopped)
     if as_json:
         sys.stdout.write(json_of(result.as_dict() | {"stopped": stopped or None}))
     elif result or stopped or result.skipped or not quiet:
-        sys.stdout.write(f"{result}\n" + (f"Shrink: {result.command}\n" if result and stopped else ""))
+        answer = result._answer()
+        if result and stopped:
+            answer = replace(answer, steps=[*answer.steps, Step("shrink", command=result.command)])
+        sys.stdout.write(rendered(answer))
     return worst((code, Exit.FAIL if result else Exit.PASS))
+
+
+def _saved(result: FuzzResult, path: Path) -> FuzzResult:
+    from leadersim._fuzzing.fuzzer import saved
+
+    try:
+        return saved(result, path)
+    except UserError as error:
+        warn(f"{error}; the scenario is printed instead")
+        return result
 
 
 def _interrupted(interruption: KeyboardInterrupt, may_hang_elsewhere: bool) -> str:

@@ -1,0 +1,72 @@
+"""The steps that an explanation tells. They are always those of the user's own run.
+
+Removing a fault shifts later random draws, so the run without the irrelevant faults may have other leaders
+and other times, or even come to the same harm in another way. That run is therefore never told. It only shows
+which steps of the user's run can be left out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Hashable, Sequence
+from dataclasses import dataclass
+
+from analysis.measures.metrics import Metrics
+from leadersim._cases.editing import Case
+from leadersim._diagnosis.chain import causal_chain
+from leadersim._diagnosis.failure import FailureSignature, full_trace
+from leadersim._diagnosis.injected import without_injected
+from leadersim._diagnosis.step import ChainStep
+from leadersim._diagnosis.subjects import subject_of
+from sim.errors import UserError
+
+
+@dataclass(frozen=True, slots=True)
+class Story:
+    """How a failure came about in the user's run.
+
+    Attributes:
+        steps: The causal chain, including its raw steps. It is empty if the failure is no event of the run.
+        minimal: The user's test case, without its irrelevant faults if it then still fails with its seed.
+        traced: The metrics of the user's run with a full trace, or None if there is a `problem`.
+        problem: Why the run could not be traced, such as a limit on memory, or "".
+    """
+
+    steps: Sequence[ChainStep]
+    minimal: Case
+    traced: Metrics | None = None
+    problem: str = ""
+
+
+def story_of(case: Case, signature: FailureSignature, irrelevant: Collection[int]) -> Story:
+    """Return the story of a failing test case. `irrelevant` has indexes in `injected_faults`."""
+    minimal = case
+    if irrelevant and signature.occurs_at(reduced := without_injected(case, irrelevant)) is not None:
+        minimal = reduced
+    try:
+        traced = Metrics(full_trace(case, signature))
+        steps = _chain(traced, signature)
+        if minimal is not case:
+            steps = _without_side_effects(steps, _chain(Metrics(full_trace(minimal, signature)), signature))
+    except UserError as error:
+        return Story((), minimal, problem=str(error))
+    return Story(tuple(steps), minimal, traced)
+
+
+def _chain(traced: Metrics, signature: FailureSignature) -> list[ChainStep]:
+    subject = subject_of(traced.facts, signature.name)
+    return causal_chain(traced.facts.run, subject) if subject else []
+
+
+def _without_side_effects(steps: list[ChainStep], reduced: Sequence[ChainStep]) -> list[ChainStep]:
+    """Return the steps that the reduced run has too, or all of them if that run has any step of its own."""
+    needed = [_shape(step) for step in reduced if not step.is_raw]
+    remaining = (_shape(step) for step in steps)
+    is_same_story = all(shape in remaining for shape in needed)  # `in` consumes, so the order must agree too
+    if not needed or not is_same_story:
+        return steps
+    return [step for step in steps if step.is_raw or _shape(step) in needed]
+
+
+def _shape(step: ChainStep) -> Hashable:
+    """Return what happened and to whom, without the durations, terms and counts."""
+    return step.key, tuple(str(value) for value in step.fields.values() if not isinstance(value, int | float))
