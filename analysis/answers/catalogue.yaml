@@ -519,14 +519,14 @@ findings:
   longest-outage:
     severity: note
     title: the longest outage
-    one: Nothing failed. The longest outage lasted {duration:seconds}.
+    one: Nothing unsafe happened. The longest outage lasted {duration:seconds}.
     about: >-
       If a run has no serious finding, `explain` explains its longest outage. Another run counts as having the
-      same outage if it has one of at least 80 % of that length.
+      same outage if it has one of at least 80 % of that length, at about the same time.
   longest-outage-ongoing:
     severity: note
     title: an outage at the end
-    one: Nothing failed. The longest outage had lasted {duration:seconds} when the run ended.
+    one: Nothing unsafe happened. The longest outage had lasted {duration:seconds} when the run ended.
     about: >-
       As for `longest-outage`, but some clients were still not served at the end, so the length is only a lower
       bound.
@@ -790,6 +790,7 @@ phrases:
   chain-duplicate-job: "{node} started a job that had already run ({detail})"
   chain-missed-job: "a job was missed ({detail})"
   chain-anomaly: "the workload detected the anomaly {anomaly}: {detail}"
+  chain-exception: "an exception was raised: {evidence}"
   chain-violation: "{property} was violated: {evidence}"
   chain-raw-message: '{node} received "{label}" from {source} after {delay:seconds}: {type}({content})'
   chain-raw-timer: 'the timer "{timer}" of {node} fired'
@@ -803,14 +804,15 @@ phrases:
   heading-hiding: What hides it
   heading-raw-steps: The steps with their messages and timers
   nothing-to-explain-label: NOTHING TO EXPLAIN
-  nothing-to-explain: Nothing failed in this run, and it had no outage.
+  nothing-to-explain: This run had no outage, and nothing unsafe happened.
   allowed-by-scenario: The scenario allows for this, so the run does not fail.
-  violated-property: "The property {property} demands: {meaning}"
+  violated-property: "That property is defined as follows: {meaning}"
+  see-raw-steps: --verbose adds the messages, timers and saved records behind these steps.
   chain-unavailable: "The steps of this run cannot be shown: {problem}"
 
   reruns: With the scenario unchanged, this happens in {failures:,} of {runs:run|runs}, each with another seed.
   reruns-outage: >-
-    With the scenario unchanged, an outage of {threshold:seconds} or more happens in {failures:,} of {runs:run|runs}, each
+    With the scenario unchanged, this outage lasts {threshold:seconds} or more in {failures:,} of {runs:run|runs}, each
     with another seed.
   column-fault: fault
   column-without: "without it,\nhappens in"
@@ -868,7 +870,7 @@ phrases:
   has-no-faults: This happens although the scenario has no faults.
   may-be-chance: It happened in {failures:,} of {runs:run|runs}, which is too few to rule out chance.
   prevented-by: "This setting prevents it: {setting}."
-  shortened-by: "This setting keeps outages below {threshold:seconds}: {setting}."
+  shortened-by: "This setting keeps the outage below {threshold:seconds}: {setting}."
   blame-bug: All assumptions of {protocol} held, so this is a bug in {protocol}.
   blame-assumption: The run broke an assumption of {protocol}, so this is not a bug in the protocol.
   blame-extension: Your own fault or workload may have raised the exception. `leadersim run` shows the traceback.

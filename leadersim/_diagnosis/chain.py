@@ -22,6 +22,7 @@ from leadersim._diagnosis.raw_steps import late_messages, leading_to
 from leadersim._diagnosis.step import ChainStep, step
 from leadersim._diagnosis.traffic import Traffic, between
 from protocols.api import SECOND
+from sim.run import EXCEPTION
 from sim.trace import records
 from sim.trace.records import AnomalyDetected, Violated, WriteJudged
 from sim.trace.run_data import Run
@@ -109,7 +110,8 @@ def _incident(facts: Facts, traffic: Traffic, subject: Subject) -> _Incident:
         case Violated():
             fields = {"property": subject.property, "evidence": subject.evidence}
             nodes = subject.nodes or _last_active(facts.run, subject.at_ns)
-            return _harm(facts, [step(subject.at_ns, "chain-violation", **fields)], nodes)
+            key = "chain-exception" if subject.property == EXCEPTION else "chain-violation"
+            return _harm(facts, [step(subject.at_ns, key, **fields)], nodes)
 
 
 def _outage(facts: Facts, outage: Outage) -> _Incident:

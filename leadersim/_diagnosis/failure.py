@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from math import inf
+from operator import attrgetter
 
 from analysis import answers, linearizability
 from analysis.measures.metrics import Metrics
+from analysis.measures.outages import Outage
 from analysis.measures.verdict import outcome_of
 from analysis.result import Result
 from leadersim._cases.editing import Case
@@ -37,6 +41,7 @@ class FailureSignature:
         excused: Whether violations count even after an assumption of the protocol was broken.
         loops: Whether the failure is the exception that ends a busy loop.
         extended: Whether the scenario has a fault or workload of the user's, which may be what raises.
+        period_ns: For an outage, the times between which it must begin. It must also fail the `condition`.
     """
 
     name: str
@@ -44,6 +49,7 @@ class FailureSignature:
     excused: bool = False
     loops: bool = False
     extended: bool = False
+    period_ns: tuple[float, float] | None = None
 
     @property
     def is_bug(self) -> bool:
@@ -87,12 +93,44 @@ class FailureSignature:
             return finding.at_ns if (finding := self.finding(case)) else None
         scenario = from_dict(case)
         run = simulate(scenario, case["seed"], digest=False)
+        if self.condition is not None and self.period_ns is not None:
+            return _outage_at(Metrics(run).facts.outages, self.condition, *self.period_ns)
         if self.condition is not None:
             metrics = Metrics(run)
             outcome = outcome_of(self.condition, metrics[self.name], metrics.at_least(self.name))
             return run.records[-1].at_ns if outcome.ok is False else None
         times = (r.at_ns for r in run.records if type(r) is Violated and r.property == self.name)
         return next(times, None)
+
+
+def _outage_at(outages: Sequence[Outage], condition: Condition, from_ns: float, to_ns: float) -> int | None:
+    """Return the start of the first outage that begins in a period and whose length fails a condition."""
+    for outage in outages:
+        if from_ns <= outage.from_ns <= to_ns and not condition.holds(outage.duration_ns / SECOND):
+            return outage.from_ns
+    return None
+
+
+def _longest(outages: Sequence[Outage]) -> Outage:
+    return max(outages, key=attrgetter("duration_ns"))
+
+
+def _period_of_longest(outages: Sequence[Outage]) -> tuple[float, float]:
+    """Return the times that are nearer to the longest outage than to any that another fault has caused.
+
+    Without this, an unrelated failover of similar length would count as the same outage. Random faults strike
+    at other times with each seed, so they mark no period.
+    """
+    longest = _longest(outages)
+    if longest.fault is not None and longest.fault.random:
+        return -inf, inf
+    own = longest.fault and longest.fault.fault
+    others = [each for each in outages if each.fault and each.fault.fault != own and not each.fault.random]
+    midpoints = [(each.from_ns + longest.from_ns) / 2 for each in others]
+    return (
+        max((at_ns for at_ns in midpoints if at_ns < longest.from_ns), default=-inf),
+        min((at_ns for at_ns in midpoints if at_ns > longest.from_ns), default=inf),
+    )
 
 
 def full_trace(case: Case, signature: FailureSignature) -> Run:
@@ -131,9 +169,9 @@ def finding_to_explain(result: Result) -> answers.Finding | None:
     for finding in filter(None, (summary.deciding, *summary.findings)):
         if finding.is_serious and (finding.metric or finding.code in ("expectation-failed", "no-leader")):
             return finding
-    longest = max(result.metrics.facts.outages, key=lambda outage: outage.duration_ns, default=None)
-    if longest is None or not longest.duration_ns:
+    if not result.metrics["outages"]:
         return None
+    longest = _longest(result.metrics.facts.outages)
     duration = longest.duration_ns / SECOND
     fields = {"duration": duration, "threshold": float(f"{OUTAGE_SHARE * duration:.2g}")}
     code = "longest-outage" if longest.recovered else "longest-outage-ongoing"
@@ -148,7 +186,8 @@ def signature_of(result: Result, finding: answers.Finding) -> FailureSignature:
         return FailureSignature(unmet.metric, unmet)
     if metric == "longest_outage":
         threshold = finding.fields["threshold"]
-        return FailureSignature(metric, Condition(metric, "<", threshold, f"< {threshold}s"))
+        shorter = Condition(metric, "<", threshold, f"< {threshold}s")
+        return FailureSignature(metric, shorter, period_ns=_period_of_longest(result.metrics.facts.outages))
     if not metric:  # the first leader came only after the duration
         return FailureSignature("availability", Condition("availability", ">", 0, "> 0%"))
     # The violation of `stale_write` has evidence and a time, which the count of stale writes lacks.

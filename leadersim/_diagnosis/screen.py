@@ -143,10 +143,12 @@ def _what_happened(incident: Result, explained: Explained, verbose: bool) -> Ite
         sentences.append(say("allowed-by-scenario"))
     violated = explained.diagnosis.signature.name
     if explained.blame is Blame.BUG and violated in PROPERTIES:
-        sentences.append(say("violated-property", property=violated, meaning=PROPERTIES[violated]))
+        sentences.append(say("violated-property", meaning=PROPERTIES[violated]))
     yield Paragraph(" ".join(sentences))
     if steps := [step for step in story.steps if verbose or not step.is_raw]:
         yield _chain(incident, steps)
+    if explained.blame is Blame.BUG and len(steps) < len(story.steps):
+        yield Paragraph(say("see-raw-steps"), minor=True)
     if story.problem:
         yield Paragraph(say("chain-unavailable", problem=story.problem), minor=True)
     if finding.detail:

@@ -15,12 +15,11 @@ from leadersim._cli import status
 from leadersim._diagnosis.fault_classes import FAULT_CLASSES
 from leadersim._fuzzing.generate import CaseGenerator
 from leadersim._loading import from_dict
-from leadersim._wording import phrase
 from leadersim.faults import ActiveFault, Fault, Targets
 from protocols import registry
 from protocols.api import SECOND, Assumptions, parameter
 from protocols.lease import lock_server
-from sim.faults import FAULTS
+from sim.faults import FAULTS, fault_name
 from sim.trace.records import FaultStarted
 
 
@@ -112,7 +111,7 @@ def test_the_default_wording_comes_from_the_class_name(
 
     assert status(["run", scenario_file(tmp_path, entry), "--trust"]) == 0
     assert "was hit by an oom kill" in capsys.readouterr().out
-    assert phrase(entry) == "oom kill of the leader (at 1s)"
+    assert fault_name(entry) == "oom kill of the leader"
 
 
 @pytest.mark.usefixtures("_migrate")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import shlex
-import textwrap
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -57,7 +56,7 @@ def test_stopped_fuzzing_says_how_to_continue(
     done, as_json = (leadersim(*arguments, flag, folder=tmp_path) for flag in ("--quiet", "--json"))
 
     assert done.returncode == code
-    assert done.stdout.endswith("Continue: leadersim fuzz bully --keep nodes --from 110\n")
+    assert done.stdout.endswith("continue: leadersim fuzz bully --keep nodes --from 110\n")
     assert json.loads(as_json.stdout)["continue"] == "leadersim fuzz bully --keep nodes --from 110"
 
 
@@ -68,7 +67,7 @@ def test_an_interruption_while_shrinking_keeps_the_counterexample(
     with monkeypatch.context() as patch:
         patch.setattr(fuzzer, "minimize", raising(KeyboardInterrupt()))
         done = leadersim("fuzz", NOT_FINISHED.name, "--jobs", "1", "-o", "found.yaml", folder=tmp_path)
-    again = shlex.split(done.stdout.partition("Shrink: leadersim")[2])
+    again = shlex.split(done.stdout.partition("shrink: leadersim")[2])
 
     assert (done.returncode, "while shrinking" in done.stderr) == (130, True)
     assert "not written yet" in leadersim("run", "found.yaml", folder=tmp_path).stderr
@@ -79,7 +78,7 @@ def test_an_interruption_while_shrinking_keeps_the_counterexample(
 def test_a_counterexample_that_cannot_be_written_is_printed_whole(out: str, tmp_path: Path) -> None:
     """What is copied from the screen is a scenario that fails."""
     done = leadersim("fuzz", NOT_FINISHED.name, "--jobs", "1", "-o", out, folder=tmp_path)
-    (tmp_path / "copied.yaml").write_text(textwrap.dedent(done.stdout.split("\n\n")[1]))
+    (tmp_path / "copied.yaml").write_text(done.stdout.split("\n\n")[1].partition("\n")[2])
 
     assert (done.returncode, f"cannot write {Path(out)}" in done.stderr) == (1, True)
     assert "not written yet" in leadersim("run", "copied.yaml", folder=tmp_path).stderr

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from analysis.measures.state_history import STATES as NAMES
 from analysis.answers.lanes.text import STATES, Scale, lanes, violations
+from analysis.measures.state_history import STATES as NAMES
 from sim.trace.records import (
     Campaigned,
     Crashed,

@@ -223,12 +223,12 @@ def test_more_seeds_do_not_hide_split_brain() -> None:
 
 def test_stale_write_of_the_readme_is_no_bug_in_raft() -> None:
     """The pause causes it, and a fencing token prevents it."""
-    screen = command("explain", case("readme-cluster"))
+    explained = command("explain", case("readme-cluster"), "--json").json
 
-    assert says(screen.head, screens.STALE_WRITES)
-    assert "pause" in screen.head
-    assert not re.search(r"\bis a bug in\b|\bhides? it\b", screen.text)
-    assert "fenc" in screen.text
+    assert explained["finding"]["code"] == "stale-write"
+    assert ["pause" in row["names"][0] for row in explained["faults"] if row["necessary"]] == [True]
+    assert explained["blame"] != "bug"
+    assert "workload.fenced=true" in [each["set"] for each in explained["mitigations"]]
 
 
 def test_tune_refuses_a_setting_without_effect() -> None:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
+from leadersim._cli.output.run_summary import expected, report, sections
 
 from leadersim import Result
 from leadersim._cli.output.console import Look
-from leadersim._cli.output.run_summary import expected, report, sections
 from sim.trace.expectation import Condition
 from sim.trace.records import Violated
 from tests.support.cli_fakes import (

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -11,13 +10,14 @@ from typing import Any
 import pytest
 import yaml
 
+from analysis.answers import say
 from leadersim import explain, run
 from leadersim._cli import status
 from leadersim._diagnosis.ablation import diagnose
 from leadersim._diagnosis.failure import FailureSignature
+from leadersim._diagnosis.injected import InjectedFault, injected_faults
 from leadersim._diagnosis.mitigations import Mitigation
 from leadersim._loading import loads
-from leadersim._wording import phrase
 from leadersim.faults import Fault
 from protocols import registry
 from protocols.api import ProtocolSpec
@@ -121,7 +121,7 @@ def test_too_few_failures_prove_nothing(
     output = explained(SPLIT_VOTE, capsys)
 
     assert not output["significant"]
-    assert "too few failures to rule out chance" in output["paragraph"]
+    assert output["text"]["conclusion"]["label"] == say("tentative-label")
 
 
 class ForgetsItsRound(Bully):
@@ -168,18 +168,17 @@ def test_a_bug_is_reported_with_its_fault_class(
     assert [each["name"] for each in explained(head + idle + blocks, capsys)["fault_classes"]] == [needs]
 
 
-def test_a_fault_of_the_fuzzer_is_described_in_words() -> None:
+def test_a_fault_has_the_users_words_and_its_timing() -> None:
     when = {"event": "received", "nth": 3, "message": "renew_reply"}
-    fault = {"when": when, "pause": "leader", "for": {"uniform": ["1s", "2s"]}, "stream": 4}
+    triggered = {"when": when, "pause": "leader", "for": {"uniform": ["1s", "2s"]}, "stream": 4}
+    described = {"at": "5s", "crash": "n1", "restart_after": "1s", "description": "OOM kill"}
 
-    assert (
-        phrase(fault) == "process pause of the leader (for 1s to 2s, on receiving renew reply, the 3rd time)"
-    )
-    assert phrase(fault | {"times": 2, "when": when | {"nth": 12}}).endswith("reply, every 12th time)")
-    late = {"at": "0s", "degrade": {"message": "vote_reply", "latency": "1s"}, "for": "2s"}
-    assert phrase(late) == "a latency of 1s on all links for vote reply messages (for 2s, at 0s)"
-    apart = {"at": "0s", "partition": [["n1", "n2"], ["others"]]}
-    assert phrase(apart) == "partition of n1 and n2 from the other nodes (at 0s)"
+    assert injected_faults({"faults": [triggered, described]}) == [
+        InjectedFault(
+            "process pause of the leader", "when event received, nth 3, message renew reply, for 1s to 2s"
+        ),
+        InjectedFault("OOM kill", "at 5s, restart after 1s"),
+    ]
 
 
 def test_without_a_budget_each_fault_is_left_out_once_and_then_all() -> None:
@@ -200,9 +199,8 @@ def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.Ca
     faults = "faults=[{at: 20s, crash: leader}, {at: 80s, crash: leader}]"
 
     assert status(["explain", incident, "--set", faults, "--set", "expect={detail.leaderships: '<= 2'}"]) == 0
-    assert capsys.readouterr().out.startswith(
-        "The process crash of the leader (at 20s) and the process crash"
-    )
+    conclusion = " ".join(capsys.readouterr().out.partition(say("conclusion-label"))[2].split())
+    assert "(fault 1) and process crash of the leader (fault 2)" in conclusion
 
 
 class Raises(Raft):
@@ -278,8 +276,8 @@ def test_a_run_that_went_well_has_nothing_to_explain(
     incident: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Exit code 3: nothing was tested."""
-    assert status(["explain", "leader-crash"]) == 3
-    assert "nothing to explain" in capsys.readouterr().out
+    assert status(["explain", incident, "--set", "faults=[]"]) == 3
+    assert say("nothing-to-explain-label") in capsys.readouterr().out
 
 
 def test_a_failing_run_names_the_command(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
@@ -309,5 +307,5 @@ def test_raft_is_not_blamed_for_what_it_does_not_guarantee(parts: str) -> None:
     """All of Raft's assumptions hold in both runs."""
     explanation = explain(loads(f"duration: 4s\nprotocol: raft\n{parts}"), seed=1)
 
-    assert explanation.failure is not None
-    assert not re.search("bug in raft|protocol has a bug", str(explanation))
+    assert explanation.finding is not None
+    assert explanation.as_dict()["blame"] != "bug"

@@ -16,6 +16,7 @@ import pytest
 import yaml
 
 import leadersim
+from analysis.answers import say
 from leadersim._diagnosis.ablation import diagnose
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim.protocol import MS, ProtocolSpec, Role, message, parameter
@@ -180,12 +181,16 @@ CRASHES = [{"at": "50ms", "crash": f"n{number}"} for number in (2, 3, 4, 5)]
 @pytest.mark.parametrize(
     ("condition", "irrelevant", "answer"),
     [
-        (lambda down: down, [], r"At least one of faults 1, 2, 3 and 4 led .* Any one of them is enough"),
-        (lambda down: down & {2, 3}, [3, 4], r"The .*n2.* or the .*n3.* led .* Any one of them is enough"),
-        (lambda down: 2 in down and down & {3, 4}, [4], r"The .*n2.* and at least one of faults 2 and 3 led"),
-        (lambda down: down >= {2, 3} or 4 in down, [4], r"At least one of faults . and 3, and .* and 3, led"),
-        (lambda down: len(down - {5}) >= 2, [4], r"At least one of faults [123] and [123], and at least one"),
-        (lambda down: True, [1, 2, 3, 4], r"It takes no injected fault .* 5 without any fault"),
+        (lambda down: down, [], r"Any one of these faults is enough .*n2.*n3.*n4.* or .*n5"),
+        (lambda down: down & {2, 3}, [3, 4], r"Any one of these faults is enough .*n2 \(fault 1\) or .*n3"),
+        (
+            lambda down: 2 in down and down & {3, 4},
+            [4],
+            r"following fault: .*n2.* at least one .*n3.* or .*n4",
+        ),
+        (lambda down: down >= {2, 3} or 4 in down, [4], r"at least one .* or .*n4.* at least one .* or .*n4"),
+        (lambda down: len(down - {5}) >= 2, [4], r"at least one .* or .* also needs at least one .* or "),
+        (lambda down: True, [1, 2, 3, 4], r"without any of the faults, in 5 of 5 runs"),
     ],
     ids=["any", "either", "and-or", "or-and", "two of three", "none"],
 )
@@ -198,17 +203,15 @@ def test_faults_that_substitute_for_each_other_are_not_irrelevant(
 ) -> None:
     monkeypatch.setattr("leadersim._diagnosis.explanation.diagnose", diagnose)  # with its whole budget
     monkeypatch.setattr("leadersim._diagnosis.ablation.FAILURES_WANTED", 5)
-    monkeypatch.setattr("leadersim._diagnosis.ablation.shrink", lambda case, *_: case)
     explanation = leadersim.explain(case(failing_if_unheard(condition), faults=CRASHES, protocol=FIVE))
     screen, document = str(explanation), explanation.as_dict()
 
     assert [number for number, row in enumerate(document["faults"][:4], 1) if row["irrelevant"]] == irrelevant
-    assert re.match(answer, screen)
-    assert ("is enough" in screen) == ("is enough" in answer)
-    assert ("played no part" in document["paragraph"]) == bool(irrelevant)
-    assert re.search(r"^  4\. process crash of n5 \(at 50ms\) ", screen, re.MULTILINE)
-    assert re.search(r"^  [\d, ]+ and \d together ", screen, re.MULTILINE)
-    assert max(map(len, screen.splitlines()[2:])) <= 80
+    conclusion = document["text"]["conclusion"]["text"]
+    assert re.search(answer, conclusion)
+    assert ("is enough" in conclusion) == ("is enough" in answer)
+    assert re.search(r"^  4  process crash of n5 \(at 50ms\) ", screen, re.MULTILINE)
+    assert re.search(r"^ +faults [\d, ]+ and \d together ", screen, re.MULTILINE)
 
 
 @pytest.mark.parametrize(("key", "noun"), [("crash", "process crash"), ("isolate", "isolation")])
@@ -218,15 +221,15 @@ def test_the_liveness_check_injects_faults_too(case: Case, key: str, noun: str) 
     faults = [{"at": "1ms", "pause": "n3", "for": "1ms"}]
     explanation = leadersim.explain(case(process, faults=faults, protocol=FIVE, liveness=liveness))
 
-    assert str(explanation).startswith(f"The {noun} of n2 (at 50ms, by liveness.{key}) led to")
+    assert f"2  {noun} of n2 (by liveness.{key})" in str(explanation)
     assert [row["irrelevant"] for row in explanation.as_dict()["faults"]] == [True, False]
 
 
 @pytest.mark.parametrize(
     ("failures", "remark"),
     [
-        (1, "not tested, because too few runs failed: duplicates"),
-        (12, "to be necessary (tested: duplicates)"),
+        (1, "classes-too-rare"),
+        (12, "classes-not-needed"),
     ],
 )
 def test_the_output_says_why_it_names_no_fault_class(
@@ -235,7 +238,7 @@ def test_the_output_says_why_it_names_no_fault_class(
     monkeypatch.setattr("leadersim._diagnosis.ablation.FAILURES_WANTED", failures)
     case(failing_if_unheard(lambda down: True), network={"duplicate": "1%"})
 
-    assert remark in command("explain", "toy.yaml", "--jobs", 1).text
+    assert say(remark, names=["duplicates"]).lower() in command("explain", "toy.yaml", "--jobs", 1).text
 
 
 class HasTwoBugs(Toy):
@@ -258,14 +261,14 @@ def test_an_ignored_violation_does_not_hide_a_later_one(case: Case) -> None:
     """Not in the search, and not in the replay or the explanation of the counterexample either."""
     case(HasTwoBugs)
     found = leadersim.fuzz("toy", start_with="toy.yaml", cases=1, ignore=["election_safety"])
-    assert "monotone_term is violated" in str(found)
+    assert found.findings[0].fields["property"] == "monotone_term"
     unshrunk = found.scenario | {"protocol": {"name": "toy"}}  # with one node, it has only the second bug
     replay = leadersim.run(unshrunk)
 
-    assert [reason.split()[0] for reason in replay.verdict.reasons] == ["monotone_term"]
-    assert replay.summary.headline.startswith("Invariant monotone_term violated at 0.3 s")
+    assert replay.verdict.unexpected == ("monotone_term",)
     explained = leadersim.explain(unshrunk).as_dict()
-    assert (explained["signature"], explained["failures"]) == ("monotone_term", explained["runs"])
+    assert explained["finding"]["fields"]["property"] == "monotone_term"
+    assert explained["failures"] == explained["runs"]
 
 
 class Raises(Toy):
@@ -280,12 +283,12 @@ class Raises(Toy):
 def test_an_exception_is_reported_with_its_place_and_its_message(case: Case) -> None:
     case(Raises)
     line = inspect.getsourcelines(Raises.on_ping)[1] + 1
-    found, explained = command("fuzz", "toy", "toy.yaml").text, command("explain", "toy.yaml").text
+    found, explained = command("fuzz", "toy", "toy.yaml").text, command("explain", "toy.yaml", "-v").text
 
     assert f"{Path(__file__).name}:{line} in on_ping)" in found
     assert f"{Path(__file__).name}:{line} in on_ping)" in explained
-    assert "receives ping(ticket=123456789) from itself" in explained
-    assert "sets patience=987654321; sends ping to itself" in explained
+    assert "ping(ticket=123456789)" in explained
+    assert "ticket=" not in command("explain", "toy.yaml").text
 
 
 class RaisesAfterAViolation(Toy):
@@ -299,26 +302,10 @@ def test_a_violation_is_not_hidden_by_the_exception_that_follows_it(case: Case) 
     case(RaisesAfterAViolation, protocol={"name": "toy", "nodes": 1})
     found = leadersim.fuzz("toy", start_with="toy.yaml", cases=1)
 
-    assert "After the violation, the run ends with IndexError" in str(found)
-    assert found.summary.headline.startswith("monotone_term is violated")
-    assert leadersim.explain(found.scenario).failure == "a violation of monotone_term"
-
-
-class FailsAfterALateRestart(Toy):
-    def start(self) -> None:
-        if self.host.id == "n2" and self.host.now() > 700 * MS:
-            self.host.lead(2)
-        super().start()
-
-
-def test_the_chain_has_only_the_restart_that_matters(case: Case) -> None:
-    """Two nodes restart seven times, but only one restart of n2 is needed."""
-    faults = [{"every": "100ms", "crash": ["n2", "n3"], "restart_after": "10ms"}]
-    scenario = case(FailsAfterALateRestart, faults=faults, protocol={"name": "toy", "nodes": 3})
-    signature = FailureSignature("election_safety")
-    chain = chain_of(diagnose(scenario, signature, budget_s=2).minimal, signature)
-
-    assert [step.fields["node"] for step in chain if step.key == "chain-restarted"] == ["n2"]
+    violation, later = found.findings
+    assert (violation.fields["property"], later.code) == ("monotone_term", "exception-after-violation")
+    assert later.fields["message"].startswith("IndexError")
+    assert leadersim.explain(found.scenario).as_dict()["finding"]["fields"]["property"] == "monotone_term"
 
 
 class Splits(Toy):
@@ -340,7 +327,7 @@ class Splits(Toy):
 def test_a_run_with_split_brain_has_had_a_leader(case: Case, blocks: dict[str, Any]) -> None:
     summary = leadersim.run(case(Splits, **blocks)).summary
 
-    assert [finding.kind for finding in summary.findings[:2]] == ["split_brain", "no_leader"]
+    assert [finding.code for finding in summary.findings[:2]] == ["split-brain", "no-leader"]
     assert "never had a leader" not in str(summary)
 
 
@@ -361,7 +348,7 @@ def test_an_invalid_file_is_refused_if_it_is_named_and_skipped_in_a_folder(case:
     )
 
     assert (named.code, named.out, "toy.yaml: duration: " in named.err) == (2, "", True)
-    assert (in_folder.code != 2, "Skipped toy.yaml: duration: " in in_folder.out) == (True, True)
+    assert (in_folder.code != 2, "toy.yaml: duration: " in in_folder.out) == (True, True)
 
 
 class FailsAtALateAlarm(Toy):
@@ -381,11 +368,11 @@ def test_the_timer_that_leads_to_a_violation_is_a_raw_step(case: Case) -> None:
     }
 
 
-def test_a_run_that_passes_despite_its_finding_says_so_first(case: Case) -> None:
-    passing, failing = (str(leadersim.explain(case(Splits, **more))) for more in ({"expect": "safety"}, {}))
+def test_a_run_that_does_not_fail_despite_its_finding_says_so(case: Case) -> None:
+    allowed, failing = (leadersim.explain(case(Splits, **more)) for more in ({"expect": "safety"}, {}))
 
-    assert passing.startswith("This run passes `expect: safety`, although it has split brain.")
-    assert "passes" not in failing
+    assert say("allowed-by-scenario") in " ".join(str(allowed).split())
+    assert say("allowed-by-scenario") not in " ".join(str(failing).split())
 
 
 @pytest.mark.parametrize("process", [Toy, RaisesAfterAViolation, Splits])

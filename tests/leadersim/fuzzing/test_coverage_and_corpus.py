@@ -103,11 +103,9 @@ def test_the_report_names_the_outermost_branches_that_were_never_taken(mine: str
     own = result.coverage.query("file == 'fuzzed_lock.py'").groupby("line")["cases"].min()
 
     assert (
-        "It never happened that:\n"
-        "  fuzzed_lock.py:12: `self.host.id == 'n99'` is true\n"
-        "  fuzzed_lock.py:19: Mine.forgotten is called\n"
-        "  protocols/lease/"
-    ) in str(result)
+        "fuzzed_lock.py:12 `self.host.id == 'n99'` is true fuzzed_lock.py:19 Mine.forgotten is called "
+        "protocols/lease/"
+    ) in " ".join(str(result).split())
     assert own.to_dict() == {10: 2, 12: 0, 13: 0, 15: 2, 16: 2, 19: 0}
     assert result.as_dict()["never_taken"][0]["function"] == "Mine.start"
     assert sys.modules[mine].Mine.start.__code__ is code
@@ -184,7 +182,7 @@ def test_workers_and_the_corpus_folder_do_not_change_the_result(
     assert (code, side_by_side["cases"], side_by_side["elections"]) == (0, cases, alone.stats.elections)
     assert files[0] == files[1] != []
     again = leadersim.fuzz("bully", cases=len(files[1]), corpus=tmp_path / "b", seed=5)
-    assert (again.stats.branches.keys(), again.skipped) == (alone.stats.branches.keys(), [])
+    assert (again.stats.branches.keys(), again.skipped) == (alone.stats.branches.keys(), ())
 
 
 def test_a_past_counterexample_is_run_first(mine: str, tmp_path: Path) -> None:
@@ -196,8 +194,9 @@ def test_a_past_counterexample_is_run_first(mine: str, tmp_path: Path) -> None:
     (corpus / "a.yaml").write_text("{duration: 1s, protocol: lock-server}")
     again = leadersim.fuzz(f"{mine}:BROKEN", corpus=corpus, cases=1, seed=9)
 
-    assert str(found).startswith(f"exclusive_leadership is violated in {tmp_path / 'cut-off.yaml'}")
-    assert str(again).startswith(f"exclusive_leadership is violated in {saved}")
+    for result, source in ((found, tmp_path / "cut-off.yaml"), (again, saved)):
+        assert result.findings[0].fields["property"] == "exclusive_leadership"
+        assert str(source) in str(result)
     assert sorted(corpus.iterdir()) == [corpus / "a.yaml", saved]
 
 
@@ -220,7 +219,7 @@ def test_an_unusable_file_is_reported_and_left_alone(text: str, reason: str, tmp
     (line,) = result.skipped
 
     assert reason in line
-    assert f"Skipped {file}: " in str(result)
+    assert f"{file}:" in str(result)
     assert (result.stats.cases, file.read_text(), "this" in sys.modules) == (1, text, False)
 
 
@@ -303,7 +302,7 @@ def test_an_interruption_names_the_lines_that_were_running(
 
     assert code == 130
     assert f"at {mine}.py:{call + 3} in wait, called from {mine}.py:{call} in start" in said.err
-    assert said.out.startswith("No test case was finished.")
+    assert "INCONCLUSIVE  No test case was finished." in said.out
 
 
 @pytest.mark.parametrize(
@@ -323,7 +322,7 @@ def test_liveness_that_the_protocol_does_not_promise_is_named_and_not_judged(
     result = leadersim.fuzz("raft", start_with=tmp_path, cases=1)
 
     assert not result
-    assert f"own.yaml: {notice}" in str(result)
+    assert f"own.yaml: {notice}" in " ".join(str(result).split())
 
 
 @pytest.mark.parametrize(("edit", "is_kept"), [({}, True), ({"network": {"loss": "40%"}}, False)])
@@ -345,6 +344,6 @@ def test_a_counterexample_is_replayed_as_it_is_and_tests_a_fix(mine: str, tmp_pa
     fixed = leadersim.fuzz(f"{mine}:SPEC", start_with=file, cases=1)
 
     assert (again.scenario["duration"], again.scenario["liveness"]["within"]) == ("9s", "5s")
-    assert (bool(fixed), fixed.skipped, "this" in sys.modules) == (False, [], False)
-    assert "1 test case with 2 elections." in str(fixed)
+    assert (bool(fixed), fixed.skipped, "this" in sys.modules) == (False, (), False)
+    assert "1 test case with 2 elections" in str(fixed)
     assert str(search.FuzzStats(1, 1)) == "1 test case with 1 election"

@@ -59,9 +59,13 @@ def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(tmp_path: Path) ->
     again = leadersim.run(tmp_path / "mutant.yaml")
     assert {each.property for each in again.violations} == {"exclusive_leadership"}
     assert again.verdict.status == "fail"
-    assert (found.summary.findings[0].kind, found.summary.headline) == ("violation", again.summary.headline)
+    assert again.summary.deciding is not None
+    assert (found.findings[0].code, found.findings[0].text) == (
+        "invariant-violated",
+        again.summary.deciding.text,
+    )
     assert found.as_dict()["counterexample"]["file"] in str(found)
-    assert leadersim.run(found.scenario, protocol="lock-server").verdict.status == "pass"
+    assert leadersim.run(found.scenario, protocol="lock-server").verdict.ok
 
 
 @pytest.mark.parametrize("violated", ["exclusive_leadership", "linearizability"])
@@ -73,14 +77,15 @@ def test_counterexample_is_judged_only_by_guarantees(violated: str, fault: dict[
     case["faults"] = [{"at": "20s", **fault}]
     expect = fuzzer.annotate(case, violated, "")["expect"]
 
-    assert leadersim.run(case).verdict.status != "pass"
-    assert leadersim.run(case | {"expect": expect}).verdict.status == "pass"
+    assert not leadersim.run(case).verdict.ok
+    assert leadersim.run(case | {"expect": expect}).verdict.ok
 
 
 def test_result_without_a_counterexample_says_what_was_searched(tmp_path: Path) -> None:
     result = leadersim.fuzz("bully", cases=2, first=40, ignore=["exception"], out=tmp_path / "none.yaml")
 
-    assert result.summary.headline.startswith("No counterexample in 2 test cases")
+    assert (result.findings, result.stats.cases) == ((), 2)
+    assert "No counterexample was found in 2 test cases" in str(result)
     assert "Ignored: exception." in result._repr_html_()
     assert result.command.endswith("--from 42")
     assert not [*tmp_path.iterdir()]
@@ -111,10 +116,12 @@ def test_an_exception_in_the_protocol_is_a_counterexample(
     """Both `fuzz` and `explain` report it."""
     monkeypatch.chdir(tmp_path)
 
-    assert status(["fuzz", "lock-not-finished", "--jobs", "1"]) == 1
-    assert "An exception in test case 0:\n  ValueError: not written yet (" in capsys.readouterr().out
-    assert status(["explain", "fuzz-lock-not-finished.yaml"]) == 0
-    assert "this is a bug in lock-not-finished" in " ".join(capsys.readouterr().out.split())
+    assert status(["fuzz", "lock-not-finished", "--jobs", "1", "--json"]) == 1
+    (finding,) = json.loads(capsys.readouterr().out)["findings"]
+    assert finding["code"] == "simulation-failed"
+    assert finding["fields"]["message"].startswith("ValueError: not written yet (")
+    assert status(["explain", "fuzz-lock-not-finished.yaml", "--json"]) == 0
+    assert json.loads(capsys.readouterr().out)["blame"] == "bug"
 
 
 class NeedsEverybody(Raft):
@@ -259,7 +266,7 @@ def test_linearizability_is_checked_if_a_scenario_expects_it() -> None:
     safe = leadersim.run(file, overrides=[f"expect={{{expected}: 0}}", "protocol.reads=log"])
 
     assert (stale.verdict.status, safe.verdict.status) == ("fail", "pass")
-    assert "cannot be linearized" in stale.verdict.reasons[0]
+    assert stale.verdict.unexpected == ("linearizability",)
     assert leadersim.run(file).violations == []
 
 
@@ -342,11 +349,16 @@ def test_a_counterexample_that_stays_large_is_replaced_by_a_smaller_one(
 ) -> None:
     """Every test case of this protocol fails, and here only the second one shrinks."""
     sizes = iter([fuzzer.LARGE, 1])
+    crash = {"at": "1s", "crash": "n1"}
+    head = {"duration": "2s", "protocol": NOT_FINISHED.name}
     monkeypatch.setattr(
-        fuzzer, "minimize", lambda found: {"seed": found.case["seed"], "faults": [0] * next(sizes)}
+        fuzzer, "minimize", lambda found: head | {"seed": found.case["seed"], "faults": [crash] * next(sizes)}
     )
 
-    assert leadersim.fuzz(NOT_FINISHED.name, cases=1, jobs=1).scenario == {"seed": 1, "faults": [0]}
+    assert leadersim.fuzz(NOT_FINISHED.name, cases=1, jobs=1).scenario == head | {
+        "seed": 1,
+        "faults": [crash],
+    }
 
 
 def test_settings_that_need_more_nodes_go_with_the_nodes() -> None:

@@ -23,7 +23,7 @@ def test_stale_writes_of_a_service_are_counted_with_their_line() -> None:
     assert stale
     assert len(stale) == result.metrics["stale_writes"]
     assert all(
-        "tests/sim/hosted/lock.py:" in record.detail and " in paying" in record.detail for record in stale
+        "tests/sim/hosted/lock.py:" in record.made_at and " in paying" in record.made_at for record in stale
     )
 
 

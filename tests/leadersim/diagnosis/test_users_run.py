@@ -1,0 +1,163 @@
+"""`explain` tells the user's own run, and concludes no more than its experiments show."""
+
+from __future__ import annotations
+
+from dataclasses import FrozenInstanceError
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim._diagnosis.ablation import diagnose
+from leadersim._diagnosis.failure import FailureSignature
+from leadersim._diagnosis.story import story_of
+from sim.trace.expectation import Condition
+from tests.support.paths import ROOT
+from tests.support.screens import command, visible
+
+DATA = ROOT / "tests/data/explain"
+RAFT = {"seed": 1, "duration": "3s", "protocol": {"name": "raft", "nodes": 3}}
+CRASH = {"at": "2s", "crash": "leader"}
+ANY_OUTAGE = FailureSignature("longest_outage", Condition("longest_outage", "==", 0, "0s"))
+
+
+@pytest.fixture
+def _hasty(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Rerun a scenario with few seeds, and try few settings."""
+    monkeypatch.setattr("leadersim._diagnosis.explanation.diagnose", partial(diagnose, budget_s=0.2))
+
+
+def keys(explained: dict[str, Any]) -> list[str]:
+    """Return the keys of the steps that the screen shows without --verbose."""
+    return [step["key"] for step in explained["chain"] if not step["raw"]]
+
+
+@pytest.mark.usefixtures("_hasty")
+def test_a_failed_expectation_is_stated_with_its_figures() -> None:
+    explained = leadersim.explain(DATA / "failed-expectation.yaml").as_dict()
+
+    assert explained["finding"]["fields"] == {"name": "leader_changes", "expected": "0", "measured": "1"}
+    assert [row["necessary"] for row in explained["faults"]] == [True]
+    assert explained["blame"] is None
+
+
+@pytest.mark.slow
+def test_the_cluster_and_its_timers_are_the_users() -> None:
+    """With two members, the leader would lose its quorum. With three, a higher term deposes it."""
+    path = DATA / "returning-member.yaml"
+    explanation = leadersim.explain(path)
+    explained = explanation.as_dict()
+
+    assert "chain-higher-term-from" in keys(explained)
+    assert "chain-quorum-lost" not in keys(explained)
+    assert explained["minimal"] == {**leadersim.load(path).written, "seed": 1}
+    assert explanation.mitigations[0] == "protocol.pre_vote=true"
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("_hasty")
+@pytest.mark.parametrize(
+    ("name", "isolated_at"), [("post-mortem", "180.0 s"), ("post-mortem-clock-times", "14:03:00.0")]
+)
+def test_the_longest_outage_is_explained_if_nothing_failed(
+    name: str, isolated_at: str, tmp_path: Path
+) -> None:
+    """One of three servers is down while another is isolated for 45 s, so there is no quorum."""
+    explanation = leadersim.explain(DATA / f"{name}.yaml")
+    explained = explanation.as_dict()
+    explanation.write(tmp_path / "page.html")
+    needed = ["on-call restarts the wrong etcd", "switch reboot"]
+
+    assert explained["finding"]["code"] == "longest-outage"
+    assert [row["names"] for row in explained["faults"] if row["necessary"]] == [[each] for each in needed]
+    assert explained["chain"][-1]["fields"]["duration"] == explanation.incident.metrics["longest_outage"]
+    assert "chain-no-quorum-down-and-cut" in keys(explained)
+    assert len(keys(explained)) <= 16
+    for text in (
+        " ".join(str(explanation).lower().split()),
+        visible((tmp_path / "page.html").read_text("utf-8")),
+    ):
+        assert f"{isolated_at} s3 was isolated (switch reboot)" in text
+
+
+@pytest.mark.slow
+def test_an_outage_of_the_same_length_at_another_time_is_not_the_same_outage() -> None:
+    """Each crash causes a failover, and the longer of the two needs only its own crash."""
+    faults = [{"at": at, "crash": "leader", "restart_after": "400ms"} for at in ("1s", "2s")]
+    explanation = leadersim.explain(RAFT | {"faults": faults})
+    longest = max(explanation.incident.metrics.facts.outages, key=lambda outage: outage.duration_ns)
+    needed = [row["faults"] for row in explanation.as_dict()["faults"] if row["necessary"]]
+
+    assert longest.fault is not None
+    assert needed == [[longest.fault.fault]]
+
+
+def test_the_steps_of_an_irrelevant_fault_are_left_out_and_the_others_keep_their_times() -> None:
+    case = RAFT | {"faults": [{"at": "1s", "pause": "a follower", "for": "10ms"}, CRASH]}
+    whole, told = story_of(case, ANY_OUTAGE, ()), story_of(case, ANY_OUTAGE, {0})
+
+    assert [step.key for step in whole.steps if step not in told.steps] == ["chain-fault", "chain-resumed"]
+    assert all(step in whole.steps for step in told.steps)
+    assert len(told.minimal["faults"]) == 1
+
+
+def test_all_steps_are_told_if_the_story_differs_without_a_fault() -> None:
+    """The first fault changes the leader, so without it the crash hits another node."""
+    case = RAFT | {"faults": [{"at": "1s", "transfer": "leader"}, CRASH]}
+
+    assert story_of(case, ANY_OUTAGE, {0}).steps == story_of(case, ANY_OUTAGE, ()).steps
+
+
+@pytest.mark.usefixtures("_hasty")
+@pytest.mark.parametrize(
+    ("latency", "within", "blame"), [("1ms", "20ms", "deadline"), ("400ms", "1s", "settings-or-bug")]
+)
+def test_progress_that_the_settings_rule_out_is_no_bug(latency: str, within: str, blame: str) -> None:
+    """An election begins after 150 ms at the earliest, and needs its votes within 300 ms."""
+    liveness = {"heal_at": "1s", "within": within, "crash": "leader"}
+    explained = leadersim.explain(RAFT | {"network": {"latency": latency}, "liveness": liveness}).as_dict()
+
+    assert (explained["finding"]["fields"]["property"], explained["blame"]) == ("convergence", blame)
+
+
+@pytest.mark.slow
+def test_a_scenario_that_expects_its_harm_still_gets_advice() -> None:
+    """With the fence, its expectation of stale writes fails."""
+    explanation = leadersim.explain("external-store-unfenced")
+
+    assert explanation.summary.status == "unsafe_as_expected"
+    assert "workload.fenced=true" in explanation.mitigations
+
+
+@pytest.mark.slow
+def test_a_setting_that_fails_another_expectation_is_not_advised() -> None:
+    """Longer election timeouts outlast the pause, and make the failover after the crash too slow."""
+    faults = [{"at": "1s", "pause": "leader", "for": "240ms"}, CRASH]
+    case = RAFT | {"faults": faults, "expect": {"leader_changes": 1}}
+    strict = case | {"expect": {"leader_changes": 1, "failover_time": "< 290ms"}}
+
+    assert "protocol.election_timeout=[300ms, 600ms]" in leadersim.explain(case).mitigations
+    assert "protocol.election_timeout=[300ms, 600ms]" not in leadersim.explain(strict).mitigations
+
+
+@pytest.mark.usefixtures("_hasty")
+def test_raw_messages_are_shown_only_on_request() -> None:
+    path = DATA / "failed-expectation.yaml"
+
+    assert "RequestVote" not in command("explain", path, "--jobs", 1).out
+    assert "RequestVote" in command("explain", path, "--jobs", 1, "-v").out
+
+
+@pytest.mark.usefixtures("_hasty")
+def test_results_are_complete_and_immutable(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """Showing or saving them starts no simulation."""
+    explanation, fuzzed = leadersim.explain(RAFT | {"faults": [CRASH]}), leadersim.fuzz("bully", cases=1)
+    monkeypatch.delattr("sim.cluster.cluster.Cluster.start")
+
+    explanation.write(tmp_path / "page.html")
+    for result in (explanation, fuzzed):
+        assert all((str(result), result.as_markdown(), result._repr_html_(), result.as_dict()))
+        with pytest.raises(FrozenInstanceError):
+            result.file = None  # type: ignore[misc, union-attr]
