@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import cached_property, partial
@@ -23,6 +24,7 @@ from analysis.summary.events import events_table
 from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
 from sim.errors import TraceError
+from sim.file_kinds import FileKind, mismatch
 from sim.files import write_text
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Condition
@@ -249,7 +251,15 @@ class Result(Run):
         if self.metrics["stale_writes"] and not started(self.records).fenced:
             is_hosted = self.scenario is not None and self.scenario.protocol.spec.is_hosted
             steps.insert(0, Step("fix", say("until-when" if is_hosted else "fence-it")))
+        if self.replay and self._waits_for_faults():
+            steps.append(Step("next", say("simulate-a-year"), _as_year(self.replay)))
         return replace(answer, blocks=blocks, steps=steps)
+
+    def _waits_for_faults(self) -> bool:
+        """Return whether all faults have a rate, and none of them struck."""
+        if self.scenario is None or not any(each.code == "no-fault-struck" for each in self.summary.findings):
+            return False
+        return all(fault.rate or fault.seen for fault in self.scenario.faults)
 
     def as_markdown(self) -> str:
         """Return what `print` shows as Markdown, for a ticket or a pull request."""
@@ -344,6 +354,11 @@ class Result(Run):
         write_parquet(directory / "trace.parquet", records)
 
 
+def _as_year(replay: str) -> str:
+    """Turn a `leadersim run` command into the `leadersim year` command for the same scenario."""
+    return re.sub(r" --seed \d+", "", replay.replace("leadersim run", "leadersim year", 1), count=1)
+
+
 def _constant(command: str, seed: int) -> str:
     return command
 
@@ -373,6 +388,8 @@ def read_run(path: Path, leave_out: Collection[str] = ()) -> Result:
     """
     from sim.trace.files import read as read_records
 
+    if wrong := mismatch(path, FileKind.RESULT):
+        raise TraceError(f"{path}: {wrong}")
     traces = [path] if path.is_file() else [path / name for name in TRACES if (path / name).is_file()]
     if not traces:
         raise TraceError(f"{path}: neither a trace file nor a directory with {' or '.join(TRACES)}")

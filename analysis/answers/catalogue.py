@@ -12,7 +12,7 @@ from typing import Any
 
 import yaml
 
-from analysis.formatting import format_duration, format_value
+from analysis.formatting import format_duration, format_frequency, format_value
 from protocols.api import SECOND
 
 
@@ -96,7 +96,8 @@ class _Slots(Formatter):
         """Format a value as `str.format` does, with the further formats of the catalogue."""
         if "|" in format_spec:
             singular, plural = format_spec.split("|")
-            return f"{value:,} {singular if value == 1 else plural}"
+            noun = singular if value == 1 else plural
+            return f"{value:,} {noun}"
         match format_spec:
             case "seconds":
                 return format_duration(value * SECOND)
@@ -104,6 +105,8 @@ class _Slots(Formatter):
                 return format_value(value, "fraction")
             case "share":
                 return format_value(_rounded_share(value), "fraction")
+            case "often":
+                return format_frequency(value)
             case "and" | "or":
                 return _listed(value, format_spec)
         return format(value, format_spec)
