@@ -281,8 +281,6 @@ def annotate(
     fails it.
     """
     allowed = [VIOLATION_PREFIX + name for name in ignore if name not in (EXCEPTION, PROPERTY)]
-    if "election_safety" in ignore:
-        allowed.append("same_term")
     expect: str | dict[str, Any] = SAFETY
     metric = METRIC if violated == PROPERTY else VIOLATION_PREFIX + violated
     if violated == PROPERTY or metric in SAFETY_CONDITIONS:  # `safety` would not check it

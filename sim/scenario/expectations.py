@@ -159,7 +159,7 @@ SAFETY = "safety"
 """`expect: safety` requires only the protocol's own guarantees."""
 
 _NOT_GUARANTEED = (
-    "stale_writes", "lost_writes", "detail.violations.stale_write", "split_brain_incidents",
+    "stale_writes", "lost_writes", "detail.violations.stale_write", "split_brain_incidents", "same_term",
     "not_recovered", "recovery_timeouts", "detail.missed_faults", "detail.violations.assumptions_broken",
 )  # fmt: skip
 SAFETY_CONDITIONS = dict.fromkeys(_NOT_GUARANTEED, ">= 0")

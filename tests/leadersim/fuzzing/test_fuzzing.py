@@ -81,6 +81,15 @@ def test_counterexample_is_judged_only_by_guarantees(violated: str, fault: dict[
     assert leadersim.run(case | {"expect": expect}).verdict.ok
 
 
+def test_a_repeated_term_fails_a_counterexample_only_if_the_protocol_rules_it_out() -> None:
+    """A replica that lags has forgotten the last term when it is promoted, so its settings allow that."""
+    case = {**leadersim.load(ROOT / "tests/data/scenarios/leases/replica-fail-over.yaml").written}
+    replay = leadersim.run(fuzzer.annotate(case, "exclusive_leadership", ""))
+
+    assert replay.metrics["same_term"]
+    assert replay.verdict.status == "unsafe_as_expected"
+
+
 def test_result_without_a_counterexample_says_what_was_searched(tmp_path: Path) -> None:
     result = leadersim.fuzz("bully", cases=2, first=40, ignore=["exception"], out=tmp_path / "none.yaml")
 
