@@ -272,9 +272,13 @@ def test_an_ignored_violation_does_not_hide_a_later_one(case: Case) -> None:
 
 
 class Raises(Toy):
+    def __init__(self, host: Any, group: Any, *rest: Any) -> None:
+        super().__init__(host, group, *rest)
+        self.last = group.contenders[-1]
+
     def on_alarm(self) -> None:
-        self.host.send(self.host.id, Ping(123_456_789))
-        self.patience = 987_654_321
+        if self.host.id == "n1":
+            self.host.send(self.last, Ping(123_456_789))
 
     def on_ping(self, source: str, ping: Ping) -> None:
         json.loads("")  # the innermost frames are not the user's

@@ -105,9 +105,9 @@ def test_the_steps_of_an_irrelevant_fault_are_left_out_and_the_others_keep_their
 
 def test_all_steps_are_told_if_the_story_differs_without_a_fault() -> None:
     """The first fault changes the leader, so without it the crash hits another node."""
-    case = RAFT | {"faults": [{"at": "1s", "transfer": "leader"}, CRASH]}
+    case = RAFT | {"faults": [{"at": "1s", "campaign": "a follower"}, CRASH]}
 
-    assert story_of(case, ANY_OUTAGE, {0}).steps == story_of(case, ANY_OUTAGE, ()).steps
+    assert story_of(case, ANY_OUTAGE, {0}).steps == story_of(case, ANY_OUTAGE, ()).steps != ()
 
 
 @pytest.mark.usefixtures("_hasty")
