@@ -19,7 +19,7 @@ from leadersim._cases.editing import Case, put
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim._diagnosis.fault_classes import FAULT_CLASSES, FaultClass
 from leadersim._diagnosis.injected import injected_faults, without_injected
-from leadersim._diagnosis.mitigations import Mitigation, mitigations
+from leadersim._diagnosis.mitigations import Mitigation, fence, mitigations
 from leadersim._loading import from_dict
 from leadersim._runner.single import run
 from leadersim._sweeps.pools import Pool
@@ -74,7 +74,7 @@ class Diagnosis:
         fault_classes: Up to two fault classes without which no run failed, with the number of those runs.
         other_classes: The names of the fault classes whose removal did not prevent the failure.
         untested_classes: Those left untested, for lack of time or of failures, or after two were found.
-        mitigations: Up to two settings with which no run failed, the cheapest first, with the number of runs.
+        mitigations: Up to two settings with which no run failed, the best first, with the number of runs.
         tried: How many candidate mitigations were tried.
         untried: How many were not.
     """
@@ -313,7 +313,11 @@ def _mitigations(
     trials: _Trials, case: Case, tolerated: Collection[str], budget_s: float
 ) -> tuple[dict[Mitigation, int], int, int]:
     """Return up to two of the cheapest settings with which no run fails, and the counts tried and untried."""
-    end_s, candidates, tried = work_s() + budget_s, mitigations(from_dict(case)), 0
+    end_s, scenario, tried = work_s() + budget_s, from_dict(case), 0
+    candidates = mitigations(scenario)
+    if trials.signature.name in ("stale_write", "stale_writes"):
+        # Only fencing also prevents them under longer faults, so the budget must not end before its turn.
+        candidates = list(dict.fromkeys((*fence(scenario), *candidates)))
     effective: dict[Mitigation, int] = {}
     is_advisable = partial(_is_advisable, trials.signature, tolerated)
     for mitigation in candidates:

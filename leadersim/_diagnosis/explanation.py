@@ -170,7 +170,7 @@ class Explanation(Displayed):
 
     @property
     def mitigations(self) -> list[str]:
-        """The settings with which no run had the finding, the cheapest first, as `--set` takes them."""
+        """The settings with which no run had the finding, the best first, as `--set` takes them."""
         return [each.setting for each in self._explained.diagnosis.mitigations] if self._explained else []
 
     @property

@@ -311,7 +311,7 @@ def _named(explained: Explained, indexes: Sequence[int]) -> list[str]:
 
 
 def _advice(explained: Explained) -> str:
-    """Return the cheapest setting that prevents the failure, or "". No setting fixes a bug."""
+    """Return the best setting that prevents the failure, or "". No setting fixes a bug."""
     if explained.blame is Blame.BUG:
         return ""
     return next((mitigation.setting for mitigation in explained.diagnosis.mitigations), "")

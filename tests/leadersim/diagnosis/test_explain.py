@@ -263,12 +263,12 @@ def test_a_setting_that_ends_in_an_exception_is_no_mitigation(
 ) -> None:
     """The fence is still named."""
     monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=Raises))
-    offered = [Mitigation("protocol.name=slip", "none"), Mitigation("workload.fenced=true", "a check")]
+    offered = [Mitigation("protocol.name=slip", "none")]
     monkeypatch.setattr("leadersim._diagnosis.ablation.mitigations", lambda scenario: offered)
 
     assert status(["explain", incident, "--json"]) == 0
     assert [each["set"] for each in json.loads(capsys.readouterr().out)["mitigations"]] == [
-        offered[1].setting
+        "workload.fenced=true"
     ]
 
 
