@@ -109,7 +109,7 @@ def nothing_to_explain(incident: Result) -> Answer:
     own = incident.summary._answer()
     conclusion = Conclusion("inconclusive", say("nothing-to-explain-label"), say("nothing-to-explain"))
     serious = [finding for finding in own.findings if finding.is_serious]
-    return Answer(own.title, own.subject, own.figures, (), serious, conclusion)
+    return Answer(own.title, own.subject, own.figures, (), [*serious, *incident.notices], conclusion)
 
 
 def answer(incident: Result, explained: Explained, verbose: bool = False) -> Answer:
@@ -118,6 +118,7 @@ def answer(incident: Result, explained: Explained, verbose: bool = False) -> Ans
     happened = Section(say("heading-events"), list(_what_happened(incident, explained, verbose)))
     blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(explained)]
     others = [finding for finding in own.findings if finding.is_serious and finding != explained.finding]
+    others += incident.notices
     conclusion = _conclusion(incident, explained)
     return Answer(own.title, own.subject, [happened], blocks, others, conclusion, list(_steps(explained)))
 
