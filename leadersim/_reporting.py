@@ -78,7 +78,7 @@ def report(source: Source, *, trusted: Trusted = False) -> str:
 
     Example:
         >>> import leadersim
-        >>> "Split brain for 2.8 s" in leadersim.report(leadersim.examples.split_brain())
+        >>> "2.8 s, unfenced" in leadersim.report(leadersim.examples.split_brain())
         True
     """
     from analysis.report import report as page
