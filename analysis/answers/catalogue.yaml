@@ -578,14 +578,14 @@ findings:
   notice:
     severity: note
     title: notices on the settings
-    one: "{notice}."
+    one: "Caveat: {notice}."
     about: >-
       A setting or a fault does something else than its name suggests, a setting is unsafe, or the model is known
       to deviate from the real system under this scenario's faults.
   model-remark:
     severity: detail
     title: remarks on the model
-    one: "{notice}."
+    one: "Background: {notice}."
     about: This is background, such as a default that is derived from others, or a trait of a client library.
 
   # Years ------------------------------------------------------------------------------------------------

@@ -286,6 +286,8 @@ class Comparison(Displayed):
 
     def _steps(self) -> list[Step]:
         """Return how to replay, and to explain, the worst run of the worst configuration."""
+        if self.purpose == "tune" and self.best:  # the settings that failed are no longer of interest
+            return []
         worst = min(self.summaries, key=lambda summary: list(LABELS).index(summary.status))
         return [] if worst.ok else list(worst._steps())
 

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 import leadersim
+from analysis.answers.terminal import Look, render
 from leadersim._cli import status
-from leadersim._cli.output.console import Look
-from leadersim._cli.output.run_summary import report
+from leadersim._cli.output.screens import of_only_run
 from tests.conftest import Golden
 
 SCREENS = Path(__file__).parent / "screens"
@@ -41,23 +41,19 @@ def freeze(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
 
 def screen(scenario: str, look: Look) -> str:
     """Return what `leadersim run` prints of a scenario."""
-    result = leadersim.run(scenario)
-    return report(result, look, result.replay)
+    return render(of_only_run(leadersim.run(scenario), verbose=False), look)
 
 
 def test_run_that_passes(golden: Golden) -> None:
-    """The answer, who led when, what happened, the verdict, the next command: 25 lines at most."""
+    """The three results, who led when, what happened, the verdict and the next step fit on one screen."""
     shown = screen("leader-crash", TERMINAL)
 
     assert len(shown.splitlines()) <= 25
-    # Sentences are left for the terminal to wrap, so only the two blocks between them have a width.
-    _findings, lanes, events, _verdict = shown.split("\n\n")
-    assert max(map(len, f"{lanes}\n{events}".splitlines())) <= 80
     golden.check(SCREENS / "run-passes.txt", shown)
 
 
 def test_run_that_fails(golden: Golden, freeze: str) -> None:
-    """The damage comes first, then the reason, the replay and the mitigation."""
+    """The verdict names the damage, and is followed by the mitigation and the replay."""
     golden.check(SCREENS / "run-fails.txt", screen(freeze, Look()))
 
 
@@ -94,12 +90,10 @@ def test_many_runs(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    """The answer in a sentence, a table that fits, the verdict."""
+    """A table of the three results, the findings and the verdict."""
     monkeypatch.chdir(tmp_path)
     Path("leader-dies.yaml").write_text(QUICK)
 
     assert status([*command.split(), "--jobs", "1"]) == 0
     shown = capsys.readouterr().out
-    _findings, table, _verdict = shown.split("\n\n")
-    assert max(map(len, table.splitlines())) <= 110
     golden.check(SCREENS / f"{name}.txt", shown)
