@@ -338,6 +338,16 @@ findings:
     one: A subscriber received a new configuration {duration:seconds} late.
     many: A subscriber received a new configuration late in {runs:,} of {total:,} runs, by up to {duration:seconds}.
     about: A subscriber kept an old configuration for notably longer than the outages explain.
+  safety-not-guaranteed:
+    severity: warning
+    title: safety that is not guaranteed
+    one: >-
+      With other timing these faults may do harm. The largest {bound} was {measured} ({where}), and without
+      fencing {protocol} is safe only up to {assumed}.
+    about: >-
+      Nothing unsafe happened, but the faults exceeded a limit on which the protocol's safety rests, and no
+      store checks fencing tokens. Whether that does harm depends on when they strike. Run more seeds, let the
+      faults strike within a range of times, or use fencing.
   outage-outlasts-duration:
     severity: warning
     title: outages beyond the duration
@@ -352,8 +362,8 @@ findings:
     severity: warning
     title: an untested short timeout
     one: >-
-      This scenario has nothing that a short timeout would suffer from. Before you shorten one, add the jitter,
-      pauses or disk stalls that cause needless failovers.
+      None of these settings lost its leader more often than the others, so this scenario does not show what a
+      short timeout costs. Before you shorten one, add your longest real pauses, disk stalls or delays.
     about: >-
       If the only fault is a dead leader, the shortest timeout always wins. In production, it also deposes
       leaders that are merely slow.
@@ -782,11 +792,12 @@ phrases:
 
   passed: Nothing unsafe happened.
   passed-many: Nothing unsafe happened in {total:,} runs.
+  expectations-met: The scenario's expectations are met.
   passed-with-warning: Nothing unsafe happened, but there is a warning.
   passed-but-untested: Nothing unsafe happened, but the scenario may not have tested what it was meant to.
   passed-with-allowed-error: Nothing unsafe happened, and the scenario allows for the error.
   not-finished: Only {count:,} of {planned:,} planned runs have finished.
-  more-seeds: This is one run. For typical and worst times, add --seeds 100.
+  more-seeds: This is one run, and others may differ. To see them, add --seeds 100.
   fence-it: "Let the store check fencing tokens: --set workload.fenced=true"
   until-when: Let `leading` return until when it leads, or a token that the store can check.
   program-waits: "Where the program waits at the end of the run with seed {seed}:"
@@ -973,9 +984,9 @@ phrases:
   cost-messages: more messages
   cost-gives-up-sooner: a shorter loss of contact makes a healthy leader give up
   cost-elects-sooner: a shorter delay starts an election
-  cost-replaced-later: a dead leader is replaced later
+  cost-replaced-later: a dead or paused leader is replaced later, and longer faults can still cause this
   cost-shorter-lease: the holder counts on its lease for a shorter time
-  cost-fencing: the store has to check the term of each write; split brain remains
+  cost-fencing: the store has to check the term of each write; this does not prevent split brain
   cost-none: none; the present value breaks a rule
   cost-unknown: not known
   no-mitigation: No change of a single setting was found that prevents it and leaves no other harm ({tried:,} tried).

@@ -38,8 +38,9 @@ def findings(runs: Runs, protocol: str, percentiles: Sequence[Row]) -> list[Find
             *finder.violations(), *finder.anomalies(), *finder.split_brain(), *finder.exceptions(),
             *finder.no_leader(), *finder.not_recovered(), *finder.expectations(percentiles),
             *finder.clients(), *finder.untested(), *finder.late_first_leader(), *finder.unfinished(),
-            *finder.assumptions(), *finder.measurement(),
+            *finder.measurement(),
         ]  # fmt: skip
+        found += finder.assumptions(any(finding.severity is Severity.UNSAFE for finding in found))
     elif not found:
         found.append(Finding("no-runs"))
     return sorted(found, key=lambda finding: finding.severity.rank)
@@ -283,7 +284,8 @@ class _Finder:
 
     # Notes --------------------------------------------------------------------------------------
 
-    def assumptions(self) -> Iterator[Finding]:
+    def assumptions(self, was_unsafe: bool) -> Iterator[Finding]:
+        is_at_risk = not was_unsafe and self._runs.setting("fencing") != "fenced"
         rows = (
             row for row in self._runs.rows("assumptions") if row["assumed"] is not None and row["measured"]
         )
@@ -296,12 +298,13 @@ class _Finder:
                 "measured": _bound_text(worst["measured"], worst["unit"]),
                 "where": worst["worst_of"],
             }
-            if worst["exceeded_by"]:
+            is_notable = worst["bound"] != "delay" or worst["measured"] >= worst["assumed"] / 10
+            if worst["exceeded_by"] and is_at_risk:
+                yield Finding("safety-not-guaranteed", fields, worst["seed"])
+            elif worst["exceeded_by"]:
                 code = "assumption-exceeded" if worst["assumed"] else "assumed-absent"
                 yield Finding(code, fields, worst["seed"])
-            elif (
-                worst["bound"] != "delay" or worst["measured"] >= worst["assumed"] / 10
-            ):  # all runs have some
+            elif is_notable:  # every run has some delay
                 yield Finding("safety-margin", fields, worst["seed"])
 
     def measurement(self) -> Iterator[Finding]:

@@ -243,7 +243,13 @@ class Summary(Runs, Displayed):
             key = "passed-but-untested"
         else:
             key = "passed-with-warning"
-        return Conclusion(status, LABELS[status], say(key, total=self.runs))
+        sentences = [say(key, total=self.runs)]
+        has_expectations = self._expect or any(
+            row["section"] == "expect" for row in self.rows("expectations")
+        )
+        if has_expectations and key != "passed-with-allowed-error":
+            sentences.append(say("expectations-met"))
+        return Conclusion(status, LABELS[status], " ".join(sentences))
 
     def _steps(self) -> Iterator[Step]:
         deciding, replay = self.deciding, self.replay(self.worst_seed)

@@ -55,7 +55,8 @@ def plan(
     percentiles that are expected or minimised.
     """
     listed, values, overrides = sources(scenarios), varied(vary or {}), settings(overrides)
-    if purpose == "compare":
+    left_out = list(_conditions_left_out(listed, trusted)) if purpose == "compare" else []
+    if left_out:
         overrides = [*_WITHOUT_CONDITIONS, *overrides]
     refused: list[Refused] | None = [] if purpose == "tune" else None
     grid = configurations(listed, protocols, values, overrides, refused, skipped, trusted)
@@ -68,9 +69,7 @@ def plan(
     seeds = seed_list(seeds)
     if len(seeds) > 1:
         grid = tuple(replace(each, notices=(*each.notices, *_fixed_times(each))) for each in grid)
-    notices = [*map(_refusal, refused or ())]
-    if purpose == "compare":
-        notices += _conditions_left_out(listed, trusted)
+    notices = [*map(_refusal, refused or ()), *left_out]
     arguments = {
         "scenarios": names,
         "protocols": list(protocols),
