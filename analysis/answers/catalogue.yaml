@@ -757,6 +757,8 @@ phrases:
 
   and-more: and {count:,} more
   heading-simulated: what was simulated
+  violation-after: "An assumption had been broken before: {assumption}"
+  heading-more: Details
   heading-events: What happened
   heading-lanes: Who led when
   heading-worst-run: "The worst run: seed {seed}"
@@ -771,6 +773,10 @@ phrases:
   heading-settings: Settings
   heading-phases: Phases of each failover
   heading-messages: Messages by type
+  page-simulated: Simulated with leadersim
+  page-one-run: This is one simulated run. With another seed, the same faults can have another outcome.
+  page-faults: "Faults: {faults}"
+  page-verdict: "{label}: {text}"
   first-curves: "{title} (the first {shown} of {count:,})"
   run-not-shown: "This run cannot be shown: {problem}"
   configurations-left-out: The table has {count:further configuration|further configurations}.
@@ -973,3 +979,25 @@ phrases:
   # Baselines, pytest and the command line ---------------------------------------------------------------
 
   # The playground ---------------------------------------------------------------------------------------
+
+  store-outside-election: >-
+    The store {store} takes no part in the election: any node that believes that it leads writes to it
+    directly.
+  store-outside-log: >-
+    The store {store} is outside the replicated log: any node that believes that it leads writes to it
+    directly. A write to the log would need a majority.
+
+  # Lanes and plots --------------------------------------------------------------------------------------
+
+  lanes-contenders: "contenders: {nodes}"
+  lanes-servers: "coordination servers: {nodes}"
+  lanes-store: "store: {nodes}"
+  lanes-legend: "{roles}. Each leadership has its own colour."
+  failover-at: "{cause} at {time}"
+  lanes-outage: outage
+  lanes-partial-outage: partial outage
+  lanes-until-the-end: "{outage} until the end"
+  lanes-not-recovered: not recovered
+  lanes-never-led: never had a leader
+  lanes-never-served: the leader never served
+  lanes-no-quorum: no quorum

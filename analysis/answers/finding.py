@@ -8,6 +8,22 @@ from typing import Any
 
 from analysis.answers.catalogue import Severity, catalogue, fill
 
+CODE_OF_ANOMALY = {
+    "updates_lost": "lost-write",
+    "stale_writes": "stale-write",
+    "updates_overwritten": "overwritten-update",
+    "two_in_critical_section": "critical-sections-overlap",
+    "jobs_run_twice": "duplicate-job",
+    "jobs_missed": "missed-job",
+    "duplicate_numbers": "configuration-number-reused",
+    "older_after_newer": "configuration-out-of-order",
+    "admitted_over_limit": "over-the-limit",
+    "missed_notifications": "lock-left-free",
+    "late_starts": "late-job",
+    "refused_below_limit": "refused-below-the-limit",
+}
+"""The anomalies of workloads, the most severe first, each with the code of its finding."""
+
 
 @dataclass(frozen=True, slots=True)
 class Finding:

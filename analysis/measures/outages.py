@@ -39,6 +39,11 @@ class Outage:
         """The duration, which is only a lower bound unless the cluster `recovered`."""
         return self.to_ns - self.from_ns
 
+    @property
+    def main_hindrance(self) -> Hindrance | None:
+        """The `hindrance`, if it accounts for most of the downtime."""
+        return self.hindrance if 2 * self.hindered_ns > self.downtime_ns else None
+
 
 def outages(
     start: RunStarted, line: Timeline, faults: Sequence[FaultSpan], changes: Sequence[LeaderChange]

@@ -117,8 +117,8 @@ def _outage(outage: Outage) -> Event:
     else:
         key = "event-outage" if outage.recovered else "event-endless-outage"
     effects = [say(key, duration=duration)]
-    if outage.hindrance and 2 * outage.hindered_ns > outage.downtime_ns:
-        effects.append(say(_OUTAGES[outage.hindrance]))
+    if outage.main_hindrance:
+        effects.append(say(_OUTAGES[outage.main_hindrance]))
     weight = outage.duration_ns if outage.recovered else inf
     return Event(outage.from_ns, say("event-outage-began"), tuple(effects), weight)
 

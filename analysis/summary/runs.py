@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import Any, Self
 
 from analysis.answers.catalogue import catalogue, say
+from analysis.answers.finding import CODE_OF_ANOMALY
 from analysis.confidence import Estimate, difference, mean
 from analysis.measures.columns import AT_LEAST, Row, Rows, observed_in
 from analysis.measures.distribution import Distribution, Observed, largest
@@ -16,23 +17,7 @@ from analysis.measures.metrics import METRICS, anomaly_metric
 
 TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions", "expectations")
 """The tables that a summary needs in addition to `runs`."""
-ANOMALY_CODES = {
-    anomaly_metric(anomaly): code
-    for anomaly, code in {
-        "updates_lost": "lost-write",
-        "stale_writes": "stale-write",
-        "updates_overwritten": "overwritten-update",
-        "two_in_critical_section": "critical-sections-overlap",
-        "jobs_run_twice": "duplicate-job",
-        "jobs_missed": "missed-job",
-        "duplicate_numbers": "configuration-number-reused",
-        "older_after_newer": "configuration-out-of-order",
-        "admitted_over_limit": "over-the-limit",
-        "missed_notifications": "lock-left-free",
-        "late_starts": "late-job",
-        "refused_below_limit": "refused-below-the-limit",
-    }.items()
-}
+ANOMALY_CODES = {anomaly_metric(anomaly): code for anomaly, code in CODE_OF_ANOMALY.items()}
 """The metrics that count anomalies, the most severe first, each with the code of its finding."""
 _REPAIRS = ("heal", "restart")
 

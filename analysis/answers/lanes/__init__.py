@@ -4,9 +4,9 @@
 """
 
 from analysis.answers.lanes.data import (
-    LOST_WRITES,
     NOBODY,
     Part,
+    Strike,
     drawing,
     first_anomalies,
     outages,
@@ -16,9 +16,9 @@ from analysis.answers.lanes.data import (
 )
 
 __all__ = [
-    "LOST_WRITES",
     "NOBODY",
     "Part",
+    "Strike",
     "drawing",
     "first_anomalies",
     "outages",

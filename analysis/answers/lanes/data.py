@@ -6,16 +6,20 @@ marks an anomaly. `parts` splits each lane into segments, and `drawing` returns 
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
+from analysis.answers.catalogue import say
+from analysis.answers.finding import CODE_OF_ANOMALY, Finding
 from analysis.formatting import format_duration
 from analysis.measures.facts import Facts
-from analysis.measures.metrics import ANOMALIES, Metrics
+from analysis.measures.metrics import Metrics
 from analysis.measures.split_brain import Leadership, leaderships
 from analysis.measures.state_history import end_ns, fault_spans, nodes_of, started, state_spans
+from analysis.measures.timeline import Hindrance
 from sim.trace.records import (
     AnomalyDetected,
     Campaigned,
@@ -115,45 +119,68 @@ def _split(part: Part, heard: Sequence[tuple[int, int]]) -> Iterator[Part]:
 
 
 def roles(records: Sequence[Record]) -> list[str]:
-    """Return the entries of a legend that say what the nodes are, such as "n1..n3 contenders"."""
+    """Return the entries of a legend that say what the nodes are, such as "contenders: n1..n3"."""
     start = started(records)
-    by_role = {
-        "contender": start.contenders,
-        "coordination server": [node for node in start.servers if node not in start.contenders],
-        "store": start.resources,
+    by_phrase = {
+        "lanes-contenders": start.contenders,
+        "lanes-servers": [node for node in start.servers if node not in start.contenders],
+        "lanes-store": start.resources,
     }
-    return [
-        f"{nodes[0]}{f'..{nodes[-1]}' * (len(nodes) > 1)} {role}{'s' * (len(nodes) > 1)}"
-        for role, nodes in by_role.items()
-        if nodes
-    ]
+    return [say(key, nodes=_abridged(nodes)) for key, nodes in by_phrase.items() if nodes]
+
+
+def _abridged(nodes: Sequence[str]) -> str:
+    """Return the names as a range if they are numbered from 1 without a gap, and otherwise list them.
+
+    >>> _abridged(["n1", "n2", "n3"]), _abridged(["n1", "billing-b", "n3"])
+    ('n1..n3', 'n1, billing-b, n3')
+    """
+    stem = re.sub(r"\d+$", "", nodes[0])
+    if len(nodes) > 2 and all(node == f"{stem}{number}" for number, node in enumerate(nodes, 1)):
+        return f"{nodes[0]}..{nodes[-1]}"
+    return ", ".join(nodes)
 
 
 @dataclass(frozen=True, slots=True)
 class Outage:
-    """A period in which some client was not served, with its name and its duration in words."""
+    """A period in which some client was not served, with its name, its duration and its reason in words.
+
+    The reason is "" if the clients mainly waited for an election.
+    """
 
     from_ns: int
     to_ns: int
     what: str
-    length: str
+    length: str = ""
+    why: str = ""
+
+
+_HINDRANCES = {
+    Hindrance.NO_QUORUM: "lanes-no-quorum",
+    Hindrance.NO_ELECTION: "no-election-label",
+    Hindrance.UNREACHABLE: "leader-unreachable-label",
+    Hindrance.NO_STORE: "store-unreachable-label",
+    Hindrance.STALLED: "leader-stalled-label",
+}
 
 
 def outages(facts: Facts) -> list[Outage]:
-    """Return the outages, or the whole run if it never had a leader. A censored one shows no duration."""
+    """Return the outages, or the whole run if no leader ever served. A censored one shows no duration."""
     if facts.first_leader_ns is None:
         return [
-            Outage(0, facts.duration_ns, "no leader served" if facts.of(Led) else "never had a leader", "")
+            Outage(0, facts.duration_ns, say("lanes-never-served" if facts.of(Led) else "lanes-never-led"))
         ]
     periods = []
     for each in facts.outages:
-        what = "outage" if each.unserved == 1 else "partial outage"
+        what, length = say("lanes-outage" if each.unserved == 1 else "lanes-partial-outage"), ""
         if each.recovered:
-            periods.append(Outage(each.from_ns, each.to_ns, what, format_duration(each.duration_ns)))
+            length = format_duration(each.duration_ns)
         elif facts.was_stopped or each.unserved < 1:
-            periods.append(Outage(each.from_ns, each.to_ns, f"{what} until the end", ""))
+            what = say("lanes-until-the-end", outage=what)
         else:
-            periods.append(Outage(each.from_ns, each.to_ns, "not recovered", ""))
+            what = say("lanes-not-recovered")
+        why = say(_HINDRANCES[each.main_hindrance]) if each.main_hindrance else ""
+        periods.append(Outage(each.from_ns, each.to_ns, what, length, why))
     return periods
 
 
@@ -162,10 +189,14 @@ def outages(facts: Facts) -> list[Outage]:
 
 @dataclass(frozen=True, slots=True)
 class Strike:
-    """One occurrence of a fault: its index in the scenario, label, affected nodes and interval."""
+    """One occurrence of a fault: its index in the scenario, its kind, the affected nodes and the interval.
+
+    `description` is the user's name for it, or "".
+    """
 
     number: int
-    what: str
+    noun: str
+    description: str
     nodes: tuple[str, ...]
     from_ns: int
     to_ns: int
@@ -179,13 +210,14 @@ def strikes(records: Sequence[Record]) -> list[Strike]:
             lost.setdefault(record.at_ns, Counter()).update(node for link in record.links for node in link)
     occurrences = []
     for span in (span for span in fault_spans(records) if not span.start.missed):
-        nodes = span.start.targets
-        what = span.start.description or span.start.noun
-        if span.start.category == "partition" and span.from_ns in lost:
+        fault, nodes = span.start, span.start.targets
+        if fault.category == "partition" and span.from_ns in lost:
             links = lost[span.from_ns]
             nodes = nodes or tuple(links)  # a ring partition has no targets
             nodes = tuple(node for node in nodes if links[node] == max(links[other] for other in nodes))
-        occurrences.append(Strike(span.start.fault, what, nodes, span.from_ns, span.to_ns))
+        occurrences.append(
+            Strike(fault.fault, fault.noun, fault.description, nodes, span.from_ns, span.to_ns)
+        )
     return occurrences
 
 
@@ -202,6 +234,7 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
     judged = [record for record in records if type(record) is WriteJudged and record.node in lane]
     return {
         "end": _us(end_ns(records)),
+        "time_of_day": None if start.time_of_day_ns is None else _us(start.time_of_day_ns),
         "digest": facts.run.digest,
         "nodes": nodes,
         "contenders": len(start.contenders),
@@ -220,15 +253,15 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
             if type(record) is Served and (record.node, record.term) in places
         ],
         "faults": [
-            [item.number, item.what, [lane[n] for n in item.nodes if n in lane], *_times(item)]
-            for item in strikes(records)
+            [hit.number, hit.noun, hit.description, [lane[n] for n in hit.nodes if n in lane], *_times(hit)]
+            for hit in strikes(records)
         ],
         "roles": roles(records),
-        "outages": [[*_times(period), period.what, period.length] for period in outages(facts)],
+        "outages": [[*_times(period), period.what, period.length, period.why] for period in outages(facts)],
         "split_brain": [[*_times(each), format_duration(each.duration_ns)] for each in facts.split_brain],
         "stale": [[lane[r.node], _us(r.at_ns)] for r in judged if r.is_stale],
         "refused": [[lane[r.node], _us(r.at_ns)] for r in judged if not r.accepted],
-        "anomalies": [[_us(at_ns), text] for at_ns, text in first_anomalies(records)],
+        "anomalies": [[_us(mark.at_ns), mark.title] for mark in first_anomalies(records)],
         "excerpts": [
             [len(nodes) if title == STALE else lane[node], *map(_us, times), title, places[node, term]]
             for node, term, times, title in _excerpts(records, led)
@@ -248,30 +281,31 @@ def _span(led: Sequence[Leadership]) -> tuple[int, int]:
     return _us(led[0].from_ns), _us(led[-1].to_ns)
 
 
-LOST_WRITES = "lost writes"
 VISIBLE_IN_LANES = ("convergence", "stale_write", "exclusive_leadership")
-"""The properties whose violation is visible in the lanes: no leader, stale writes and split brain."""
+"""The properties whose violation is visible in the lanes: an outage, stale writes and split brain."""
 
 
-def first_anomalies(records: Sequence[Record]) -> Iterator[tuple[int, str]]:
-    """Yield the first occurrence of each kind of anomaly or violation that the lanes do not already show."""
-    seen = set()
+@dataclass(frozen=True, slots=True)
+class Mark:
+    """The first occurrence of a harm. `code` is that of its finding, or "" for a violated property."""
+
+    at_ns: int
+    code: str
+    title: str
+
+
+def first_anomalies(records: Sequence[Record]) -> list[Mark]:
+    """Return the first occurrence of each violation or serious anomaly that the lanes do not already show."""
+    marks: dict[str, Mark] = {}
     for record in records:
         if type(record) is Violated and record.property not in VISIBLE_IN_LANES:
-            name = record.property
-        elif (
-            type(record) is AnomalyDetected
-            and record.anomaly in ANOMALIES
-            and record.anomaly != "stale_writes"
-        ):
-            name = record.anomaly
-        else:
-            continue
-        if name not in seen:
-            seen.add(name)
-            is_late = getattr(record, "since_ns", -1) >= 0
-            noun = LOST_WRITES if name == "updates_lost" else name.replace("_", " ")
-            yield record.since_ns if is_late else record.at_ns, noun
+            marks.setdefault(record.property, Mark(record.at_ns, "", record.property.replace("_", " ")))
+        elif type(record) is AnomalyDetected and record.anomaly in CODE_OF_ANOMALY:
+            finding = Finding(CODE_OF_ANOMALY[record.anomaly])
+            if finding.is_serious and finding.code != "stale-write":
+                at_ns = record.since_ns if record.since_ns >= 0 else record.at_ns
+                marks.setdefault(record.anomaly, Mark(at_ns, finding.code, finding.title))
+    return list(marks.values())
 
 
 # Trace excerpts ----------------------------------------------------------------------------------

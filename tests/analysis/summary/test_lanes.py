@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import re
+from typing import Any
 
-from analysis.answers.lanes import drawing, parts, strikes
+import pytest
+
+from analysis.answers import say
+from analysis.answers.lanes import drawing, first_anomalies, outages, parts, roles, strikes
 from analysis.answers.lanes.messages import HIDDEN, messages
 from analysis.examples import split_brain, three_elections
+from leadersim import run
 from protocols.api import MS
-from sim.trace.records import Message, Saved, Synced, TimerFired
+from sim.trace.records import AnomalyDetected, Message, Saved, Synced, TimerFired
 from tests.support.paths import ROOT
 
 
@@ -33,7 +38,7 @@ def test_a_cut_strikes_the_side_that_lost_the_most() -> None:
     """A partition names every node; only n1 lost its links to all others."""
     (cut,) = strikes(split_brain().records)
 
-    assert (cut.what, cut.nodes, cut.from_ns, cut.to_ns) == ("partition", ("n1",), 5000 * MS, 8000 * MS)
+    assert (cut.noun, cut.nodes, cut.from_ns, cut.to_ns) == ("partition", ("n1",), 5000 * MS, 8000 * MS)
 
 
 def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:
@@ -81,3 +86,49 @@ def test_the_hidden_messages_exist() -> None:
     classes = {name for text in texts for name in re.findall(r"^class (\w+)", text, re.MULTILINE)}
 
     assert HIDDEN - classes == set()
+
+
+SHORT: dict[str, Any] = {"name": "short", "duration": "4s", "protocol": {"name": "raft", "nodes": 3}}
+
+
+@pytest.mark.parametrize(
+    ("names", "listed"),
+    [
+        ({}, "n1..n3"),
+        ({"n2": "paris"}, "n1, paris, n3"),
+        ({"n1": "db1", "n2": "db5", "n3": "db9"}, "db1, db5, db9"),
+    ],
+)
+def test_the_legend_has_a_range_only_for_numbered_nodes(names: dict[str, str], listed: str) -> None:
+    """A range would hide a name, or suggest nodes that do not exist."""
+    (contenders,) = roles(run(SHORT | {"names": names}).records)
+
+    assert contenders.endswith(listed)
+
+
+def test_a_drawing_has_the_start_and_the_descriptions_of_faults() -> None:
+    """One minute past midnight is 60 million microseconds."""
+    fault = {"at": "00:01:02", "pause": "n2", "for": "1s", "description": "full GC"}
+    found = drawing(run(SHORT | {"start": "00:01:00", "faults": [fault]}).metrics)
+
+    assert found["time_of_day"] == 60_000_000
+    assert [each[2:] for each in found["faults"]] == [["full GC", [1], 2_000_000, 3_000_000]]
+
+
+def test_an_outage_with_a_leader_says_why() -> None:
+    """The leader keeps its role while no client can reach it."""
+    fault = {"at": "1s", "partition": ["clients", "others"], "for": "2s"}
+    (outage,) = outages(
+        run(SHORT | {"workload": {"name": "database-primary"}, "faults": [fault]}).metrics.facts
+    )
+
+    assert outage.why == say("leader-unreachable-label")
+
+
+def test_only_serious_anomalies_are_marked_in_red() -> None:
+    """A late job is a note, and a duplicate one is a warning."""
+    start, *_ = split_brain().records
+    anomalies = "late_starts", "jobs_run_twice"
+    detected = [AnomalyDetected(MS, name, "r1", "n1", 1, 1, "") for name in anomalies]
+
+    assert [mark.code for mark in first_anomalies([start, *detected])] == ["duplicate-job"]
