@@ -19,6 +19,7 @@ from urllib.parse import parse_qs, urldefrag
 
 import yaml
 
+from analysis.answers import Answer, Table, say
 from analysis.answers.lanes import drawing
 from analysis.formatting import format_duration, format_value
 from analysis.result import Result
@@ -34,6 +35,7 @@ from sim.run import simulate
 from sim.scenario import Fault, Scenario
 from sim.scenario.loading import names
 from sim.schema.quantities import written_duration
+from sim.schema.times import is_time_of_day, written_time_of_day
 from sim.schema.trust import Trusted
 from sim.trace.node_names import NodeNames
 
@@ -148,7 +150,7 @@ class Playground:
         else:
             kind, entry = self.own.faults[edit["of"]].name, dict(self.own.written["faults"][edit["of"]])
         if edit["at"] is not None:
-            entry["at"] = written_duration(float(edit["at"]) * SECOND, "s", MS)
+            entry["at"] = self._written_time(float(edit["at"]), like=entry.get("at"))
         if edit["who"] is not None and kind in EDITABLE:
             entry[kind] = _targeting(kind, entry.get(kind), [str(name) for name in edit["who"]])
         if edit["for"] is not None:
@@ -158,6 +160,12 @@ class Playground:
             )
         return entry
 
+    def _written_time(self, at_s: float, like: object) -> str:
+        """Return a point in time for the scenario: as a time of day if the file had one in its place."""
+        if self.own.start_ns is not None and is_time_of_day(like):
+            return written_time_of_day(self.own.start_ns + round(at_s * 1000) * MS)
+        return written_duration(at_s * SECOND, "s", MS)
+
     # The calls of the page ----------------------------------------------------------------------
 
     def start(self) -> dict[str, Any]:
@@ -165,13 +173,13 @@ class Playground:
         topologies = {key: self._topology(key) for key in self.protocols}
         return {
             "name": self.own.name,
+            "title": self.own.title,
             "description": self.own.description,
             "duration": self.own.duration_ns / 1e9,
             "clients": [self.own.names.get(node, node) for node in Topology(self.own).group.clients],
-            "descriptions": [fault.description for fault in self.own.faults],
             "protocols": {key: title for key, (title, _) in self.protocols.items()},
             "timeouts": {key: _timeouts(topology) for key, topology in topologies.items()},
-            "notes": {key: _store_note(self.protocols[key][0], each) for key, each in topologies.items()},
+            "notes": {key: _store_note(topology) for key, topology in topologies.items()},
             "setup": self._untouched(),
         }
 
@@ -189,11 +197,11 @@ class Playground:
         }
 
     def draw(self, setup: Setup) -> dict[str, Any]:
-        """Run a setup, and return the data of the lanes and a description in sentences."""
+        """Run a setup, and return the data of the lanes and the answer that `leadersim run` gives."""
         result = run(self.scenario(setup), seed=int(setup["seed"]))
         return {
             **drawing(result.metrics),
-            "answer": result.summary.lines,
+            "answer": _shown(result.summary._answer()),
             "outcome": _outcome(result.summary),
         }
 
@@ -249,26 +257,39 @@ def _written_timeout(offered: Mapping[str, Any], numbers: list[float]) -> Any:
     return written if len(written) > 1 else written[0]
 
 
-def _store_note(title: str, topology: Topology) -> str:
+def _store_note(topology: Topology) -> str:
     """Return why the store's stale writes are no fault of the protocol, or "" if there is no store."""
     if not topology.group.resources:
         return ""
-    direct = "any node that believes that it leads writes to it directly."
-    store, name = topology.group.resources[0], title.partition(" + ")[0]
-    if topology.start_record.quorum != "to_serve":
-        return f"The store {store} takes no part in the election: {direct}"
-    return (
-        f"The store {store} is outside {name}: {direct} A write to the log of {name} would need a majority."
-    )
+    has_log = topology.start_record.quorum == "to_serve"
+    store = topology.names.in_text(topology.group.resources[0])
+    return say("store-outside-log" if has_log else "store-outside-election", store=store)
+
+
+def _shown(answer: Answer) -> dict[str, Any]:
+    """Return the conclusion, the main results and the findings, as `Answer` in page/src/play/setup.ts."""
+    conclusion = answer.conclusion
+    assert conclusion is not None  # every run has a verdict
+    return {
+        "status": conclusion.status,
+        "label": conclusion.label,
+        "text": conclusion.sentences,
+        "figures": [row for block in answer.figures if isinstance(block, Table) for row in block.rows],
+        "findings": [finding.as_dict() for finding in answer.listed],
+    }
 
 
 def _outcome(summary: Summary) -> dict[str, Any]:
-    """Return a run's serious findings in a few words, and its stale writes, split brain and downtime."""
+    """Return a run's serious findings, and its stale writes, split brain and downtime."""
     stale, *times = (
         sum(summary.values(name).values()) for name in ("stale_writes", "split_brain_time", "downtime")
     )
+    serious = {finding.code: finding for finding in summary.findings if finding.is_serious}
     return {
-        "topics": list(dict.fromkeys(topic for finding in summary.findings for topic in finding.topics)),
+        "findings": [
+            {"code": code, "severity": finding.severity, "title": finding.title}
+            for code, finding in serious.items()
+        ],
         "values": [stale, *times],
         "texts": [format_value(stale, "count"), *(format_duration(time * SECOND) for time in times)],
     }

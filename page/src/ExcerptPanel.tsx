@@ -1,8 +1,8 @@
 // The space-time diagram of an excerpt. Messages from and to the node that it is about are coloured; a click shows a message's causes.
 import { useState } from 'preact/hooks';
-import { type CloseUp, type Countdown, type Drawing, type Excerpt, type Message, type Term, counted, excerptHue, formatDuration } from './drawing';
+import { type CloseUp, type Countdown, type Drawing, type Excerpt, type Message, type Term, counted, excerptHue, formatDuration, formatInstant } from './drawing';
 import { Patterns, Segment, onActivate } from './Lanes';
-import { type Layout, layout, ticks, useWidth, widthOfNames } from './layout';
+import { type Layout, layout, margin, textWidth, ticks, useWidth } from './layout';
 
 const WRITES = new Set(['StoreWrite', 'StoreReply']);
 
@@ -68,10 +68,10 @@ interface DiagramProps {
 
 function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, width, focus, chain, shown, hover, pick }: DiagramProps) {
   const [, at, , to, , leadership] = excerpt, narrow = width < 520;
-  const step = timers.length ? 64 : narrow && !terms.length ? 36 : 42, top = 34;
   const participants = [...new Set([...drawing.nodes, ...drawing.resources, ...messages.flatMap((m) => [m[0], m[1]])])]
     .filter((name, i) => i < drawing.contenders || messages.some((m) => m[0] === name || m[1] === name));
-  const left = Math.max(narrow ? 28 : 46, widthOfNames(participants));
+  const { left, namesAbove } = margin(participants, width), nameHeight = namesAbove ? 16 : 0;
+  const step = nameHeight + (timers.length ? 64 : narrow && !terms.length ? 36 : 42), top = 34 + nameHeight;
   const x = (us: number) => left + ((us - from) / (to - from)) * (width - left - 8);
   const y = (name: string) => top + 8 + participants.indexOf(name) * step;
   const height = top + participants.length * step - (timers.length ? 26 : 12);
@@ -94,12 +94,14 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
     <svg width={width} height={height} role="group" aria-label="Messages" onClick={() => pick(-1)}>
       <Patterns />
       <clipPath id="within"><rect x={left} y="0" width={width - left} height={height} /></clipPath>
-      {ticks(from, to, narrow ? 3 : 6).map((t) => (
-        <g class="axis" key={t}><line x1={x(t)} x2={x(t)} y1="18" y2={height} /><text x={x(t)} y="12" text-anchor="middle">{(t / 1e6).toFixed(3)} s</text></g>
-      ))}
+      {ticks(from, to, narrow ? 3 : 6).map((t) => {
+        const label = formatInstant(t, drawing.time_of_day, 3), half = textWidth(label, 12) / 2;
+        return <g class="axis" key={t}><line x1={x(t)} x2={x(t)} y1="18" y2={height} /><text x={Math.max(half, Math.min(x(t), width - half))} y="12" text-anchor="middle">{label}</text></g>;
+      })}
       {leadership < 0 && <path class="violation" d={`M${x(at)} 18V${height}`} />}
       {participants.map((name) => <g class="lane" key={name}>
-        <text class="name" x={left - 8} y={y(name) + 4} text-anchor="end">{name}</text>
+        {namesAbove ? <text class="name" x={left} y={y(name) - (terms.length ? 22 : 10)}>{name}</text>
+          : <text class="name" x={left - 8} y={y(name) + 4} text-anchor="end">{name}</text>}
         <g clip-path="url(#within)">
           {timers.filter(([node]) => node === name).map(([, , since, until, deadline]) => {
             const first = Math.max(since, from), depth = (us: number) => y(name) + 3 + (20 * (deadline - us)) / longest;

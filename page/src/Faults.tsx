@@ -1,11 +1,11 @@
 // Faults, drawn as frames around the lanes that they affect.
 import type { Drawing } from './drawing';
-import { formatDuration } from './drawing';
-import type { Layout } from './layout';
+import { formatDuration, formatPeriod } from './drawing';
+import { type Layout, textWidth } from './layout';
 
 export interface FaultSpan { lanes: number[]; from: number; to: number; what: string }
 
-/** Group adjacent lanes, so that they share span frame. */
+/** Group adjacent lanes, so that they share one frame. */
 export function groups(lanes: number[]): [first: number, last: number][] {
   const ranges: [number, number][] = [];
   for (const lane of [...lanes].sort((a, b) => a - b)) {
@@ -29,7 +29,7 @@ function nesting(all: FaultSpan[], span: FaultSpan, g: Layout): { depth: number;
 
 export interface Frame { x: number; w: number; y: number; h: number; label: string; labelY: number }
 
-/** Return the frames of a span, other with the longest label that fits. */
+/** Return the frames of a span, each with the longest label that fits. */
 export function frames(g: Layout, all: FaultSpan[], span: FaultSpan, taken = 0): Frame[] {
   const { depth, room } = nesting(all, span, g), x = g.x(span.from), w = Math.max(3, g.x(span.to) - x);
   // The end of the run is not the end of a fault, so one that lasts until then shows no duration.
@@ -38,20 +38,21 @@ export function frames(g: Layout, all: FaultSpan[], span: FaultSpan, taken = 0):
     const top = g.rows[first], low = g.rows[last], tall = top.height > 30;
     return {
       x, w, y: top.y + 2 + 3 * depth, h: low.y + low.height - top.y - 4 - 6 * depth, labelY: top.y + 15,
-      label: (tall && texts.find((text) => text.length * 6.4 + 18 + taken < room)) || '',
+      label: (tall && texts.find((text) => textWidth(text) + 18 + taken < room)) || '',
     };
   });
 }
 
 /** Faults that cannot be edited, as in a report. */
 export function FixedFaults({ g, drawing }: { g: Layout; drawing: Drawing }) {
-  const all = drawing.faults.map(([, what, lanes, from, to]) => ({ what, lanes, from, to }));
+  const all = drawing.faults.map(([, what, , lanes, from, to]) => ({ what, lanes, from, to }));
   return <>{all.map((span, i) => <FixedFault key={i} g={g} all={all} span={span} />)}</>;
 }
 
 export function FixedFault({ g, all, span }: { g: Layout; all: FaultSpan[]; span: FaultSpan }) {
   return <>{frames(g, all, span).map(({ x, w, y, h, label, labelY }) => (
     <g class="fault fixed" key={y}>
+      <title>{`${span.what} ${formatPeriod(span.from, span.to, g.timeOfDay)}`}</title>
       <rect class="frame" x={x} width={w} y={y} height={h} rx={Math.min(8, w / 2)} />
       {label && <text x={x + 9} y={labelY}>{label}</text>}
     </g>

@@ -1,8 +1,8 @@
 // The lanes of a run. Colour identifies a leadership, pattern shows a node's condition, and red marks an anomaly.
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { type Drawing, type Excerpt, type Part, counted, excerptHue, hue, onHue } from './drawing';
-import { type Layout, type Row, layout, ticks, useWidth } from './layout';
+import { type Drawing, type Excerpt, type Part, counted, excerptHue, formatInstant, formatPeriod, hue, onHue } from './drawing';
+import { type Layout, type Row, clockTicks, layout, textWidth, ticks, useWidth } from './layout';
 
 interface Props {
   drawing: Drawing;
@@ -21,7 +21,8 @@ export function Lanes({ drawing, fenced, open, onOpen, overlay, onBackground }: 
   // Memoised, so that dragging a fault redraws only the overlay.
   const run = useMemo(() => g && <g aria-hidden="true">
     <Patterns />
-    <Axis g={g} end={drawing.end} />
+    <Axis g={g} />
+    <Captions g={g} />
     <Annotations g={g} drawing={drawing} />
     {open && <rect class="window" x={g.x(open[2]) - 2} width={g.x(open[3]) - g.x(open[2]) + 4} y={g.top} height={g.height - g.top} fill={excerptHue(open)} />}
     <OldLeaderWrites g={g} drawing={drawing} />
@@ -71,7 +72,8 @@ function Legend({ drawing, fenced }: { drawing: Drawing; fenced?: boolean }) {
   return (
     <div class="legend" aria-hidden="true">
       {[...keys, ...others.filter(([, isDrawn]) => isDrawn).map(([name, , symbol]) => [name, symbol])].map(([name, symbol]) => <span><svg width="22" height="14">{symbol}</svg>{name}</span>)}
-      <p>{drawing.roles.join(', ')}. Each leadership has its own colour, which its followers share.</p>
+      <p>Each leadership has its own colour, which its followers share.</p>
+      <p>{drawing.roles.map((role) => <span>{role}</span>)}</p>
     </div>
   );
 }
@@ -83,40 +85,73 @@ export const Patterns = () => (
   </defs>
 );
 
-function Axis({ g, end }: { g: Layout; end: number }) {
-  return <>{ticks(0, end, g.narrow ? 4 : 8).map((t) => (
-    <g class="axis" key={t}>
-      <line x1={g.x(t)} x2={g.x(t)} y1={g.top} y2={g.bottom + 3} />
-      <text x={g.x(t)} y={g.bottom + 18} text-anchor={g.x(t) > g.width - 20 ? 'end' : 'middle'}>{+(t / 1e6).toPrecision(6)}{t ? '' : ' s'}</text>
-    </g>
-  ))}</>;
+function Axis({ g }: { g: Layout }) {
+  const labelled = g.timeOfDay === null
+    ? ticks(0, g.end, g.narrow ? 4 : 8).map((t) => [t, `${+(t / 1e6).toPrecision(6)}${t ? '' : ' s'}`] as const)
+    : clockTicks(0, g.end, g.narrow ? 3 : 8, g.timeOfDay);
+  return <>{labelled.map(([t, label]) => {
+    const half = textWidth(label, 12) / 2;
+    return (
+      <g class="axis" key={t}>
+        <line x1={g.x(t)} x2={g.x(t)} y1={g.top} y2={g.bottom + 3} />
+        <text x={Math.max(half, Math.min(g.x(t), g.width - half))} y={g.bottom + 18} text-anchor="middle">{label}</text>
+      </g>
+    );
+  })}</>;
+}
+
+/** The faults in the user's own words, each above a bar that shows when it was in effect. */
+function Captions({ g }: { g: Layout }) {
+  return <>{g.captions.map(({ description, y, occurrences }) => {
+    const text = shortened(description, g.width), x = Math.min(g.x(occurrences[0][4]), g.width - textWidth(text));
+    return (
+      <g class="caption" key={y}>
+        {occurrences.map(([, noun, , , from, to]) => (
+          <rect x={g.x(from)} width={Math.max(3, g.x(to) - g.x(from))} y={y + 20} height="5" rx="1.5">
+            <title>{`${description}: ${noun} ${formatPeriod(from, to, g.timeOfDay)}`}</title>
+          </rect>
+        ))}
+        <text x={x} y={y + 16}>{text}</text>
+      </g>
+    );
+  })}</>;
+}
+
+/** Return the text, cut with an ellipsis if it is wider than `room`. */
+function shortened(text: string, room: number): string {
+  if (textWidth(text) <= room) return text;
+  const characters = [...text].slice(0, room);
+  while (characters.length && textWidth(`${characters.join('')}…`) > room) characters.pop();
+  return `${characters.join('')}…`;
 }
 
 /** The labelled bands above the lanes: outages, split brain and other anomalies. */
 function Annotations({ g, drawing }: { g: Layout; drawing: Drawing }) {
   const bands = [
-    ...drawing.outages.map(([from, to, label, lasted]) => ({ kind: 'none', label, lasted, from, to })),
-    ...drawing.split_brain.map(([from, to, lasted]) => ({ kind: 'split-brain', label: 'split brain', lasted, from, to })),
-    ...drawing.anomalies.map(([at, label]) => ({ kind: 'anomaly', label, lasted: '', from: at, to: at })),
+    ...drawing.outages.map(([from, to, label, lasted, why]) => ({ kind: 'none', label, lasted, why, from, to })),
+    ...drawing.split_brain.map(([from, to, lasted]) => ({ kind: 'split-brain', label: 'split brain', lasted, why: '', from, to })),
+    ...drawing.anomalies.map(([at, label]) => ({ kind: 'anomaly', label, lasted: '', why: '', from: at, to: at })),
   ].sort((a, b) => a.from - b.from);
   let free = 0; // the x coordinate up to which labels have been placed
   return <>{bands.map((band, i) => {
-    const { kind, label, lasted, from, to } = band, x = g.x(from), w = Math.max(2, g.x(to) - x);
-    const length = lasted && ` ${lasted}`;
+    const { kind, label, lasted, why, from, to } = band, x = g.x(from), w = Math.max(2, g.x(to) - x);
+    const length = lasted && ` ${lasted}`, reason = why && `: ${why}`;
     // Split brain can overlap a failover. The shorter band is then drawn as a line without a label.
     const under = bands.some((other) => other !== band && other.to - other.from > to - from && 2 * (Math.min(to, other.to) - Math.max(from, other.from)) > to - from);
     const next = bands.slice(i + 1).find((other) => other.to > to), room = next ? g.x(next.from) : g.width;
-    // Include the duration if it fits, inside the band or beside it.
-    const placement = under ? undefined : [label + length, label].flatMap((text) => [
-      { text, x: x + w / 2, anchor: 'middle', fits: text.length * 6.6 + 10 < w, to: 0 },
-      { text, x: x - 5, anchor: 'end', fits: x - 6 - text.length * 6.4 > free, to: 0 },
-      { text, x: x + w + 5, anchor: 'start', fits: x + w + 8 + text.length * 6.4 < room && x >= free, to: text.length * 6.4 + 4 },
+    // The label of a sliver would be taken for that of a longer band right beside it.
+    const crowded = w < 12 && bands.some((other) => other.kind === kind && other.to - other.from > to - from && g.x(other.from) - 12 < x + w && g.x(other.to) + 12 > x);
+    // Include the duration and the reason if they fit, inside the band or beside it.
+    const placement = under || crowded ? undefined : [label + length + reason, label + length, label].flatMap((text) => [
+      { text, x: x + w / 2, anchor: 'middle', fits: textWidth(text) + 10 < w, to: 0 },
+      { text, x: x - 5, anchor: 'end', fits: x - 6 - textWidth(text) > free, to: 0 },
+      { text, x: x + w + 5, anchor: 'start', fits: x + w + 8 + textWidth(text) < room && x >= free, to: textWidth(text) + 4 },
     ]).find(({ fits }) => fits);
     free = Math.max(free, x + w + 4 + (placement?.to ?? 0));
     return (
       <g class={`band ${kind}`} key={kind + from}>
-        <title>{label + length}</title>
-        {kind !== 'none' && <rect class="tint" x={x} width={w} y={g.top - 6} height={g.bottom - g.top + 6} />}
+        <title>{`${label}${length}${reason}, ${formatPeriod(from, to, g.timeOfDay)}`}</title>
+        {kind !== 'none' && <rect class="tint" x={x} width={w} y={g.top - 6} height={(g.captions[0]?.y ?? g.bottom) - g.top + 6} />}
         <rect class="cap" x={x} width={w} y={under ? g.top - 10 : g.top - 24} height={under ? 3 : 17} rx={Math.min(3, w / 2)} />
         {placement && <text class={placement.anchor === 'middle' ? '' : 'beside'} x={placement.x} y={g.top - 11} text-anchor={placement.anchor}>{placement.text}</text>}
       </g>
@@ -124,11 +159,19 @@ function Annotations({ g, drawing }: { g: Layout; drawing: Drawing }) {
   })}</>;
 }
 
+function Name({ g, row }: { g: Layout; row: Row }) {
+  if (g.namesAbove) return <text class="name" x={g.left} y={row.y - 2}>{row.name}</text>;
+  return <text class="name" x={g.left - 9} y={row.mid + 4} text-anchor="end">{row.name}</text>;
+}
+
 function Lane({ g, row, drawing, parts }: { g: Layout; row: Row; drawing: Drawing; parts: Part[] }) {
   return (
     <g class={`lane ${row.kind}`}>
-      <text class="name" x={g.left - 9} y={row.mid + 4} text-anchor="end">{row.name}</text>
-      {parts.map((part) => <Segment key={part[4]} x={g.x(part[4])} to={g.x(Math.min(part[5], drawing.end))} y={row.mid} part={part} thick={row.height > 30 ? 17 : 12} />)}
+      <Name g={g} row={row} />
+      {parts.map((part) => <g key={part[4]}>
+        <title>{`${row.name}: ${describe(drawing, part)}`}</title>
+        <Segment x={g.x(part[4])} to={g.x(Math.min(part[5], drawing.end))} y={row.mid} part={part} thick={row.height > 30 ? 17 : 12} />
+      </g>)}
     </g>
   );
 }
@@ -170,7 +213,7 @@ function Store({ g, row, drawing, fenced }: { g: Layout; row: Row; drawing: Draw
   const staleMarks = [...new Set(drawing.stale.map(([, at]) => `M${g.x(at).toFixed(0)} ${top}v14`))].join('');
   return (
     <g class="store">
-      <text class="name" x={g.left - 9} y={row.mid + 4} text-anchor="end">{row.name}</text>
+      <Name g={g} row={row} />
       {drawing.owners.map(([leadership, from], i) => {
         const x = g.x(from), to = g.x(drawing.owners[i + 1]?.[1] ?? drawing.end);
         return <rect key={from} x={x} width={Math.max(0, to - x)} y={top} height="14" fill={hue(leadership)} />;
@@ -203,7 +246,7 @@ function ZoomButton({ g, excerpt, drawing, onOpen }: { g: Layout; excerpt: Excer
   return (
     <g class="zoom" role="button" tabindex={0} aria-label={title} style={{ '--hue': excerptHue(excerpt), '--on': onHue(leadership) }}
       onClick={activate} onKeyDown={onActivate(activate)}>
-      <title>{title}</title>
+      <title>{`${title}, at ${formatInstant(at, g.timeOfDay)}`}</title>
       <circle class="hit-area" cx={x} cy={y} r="15" />
       <circle class="lens" cx={x} cy={y} r="8.5" />
       <path d={`M${x + 1.6} ${y + 1.6}l3 3M${x + 2.2} ${y - 0.8}a3 3 0 1 1 -6 0a3 3 0 1 1 6 0`} />
@@ -219,26 +262,30 @@ export const onActivate = (activate: (e: KeyboardEvent) => void) => (e: Keyboard
   activate(e);
 };
 
+/** Say what a node did in a segment of its lane, and when. */
+function describe({ nodes, leaderships, time_of_day }: Drawing, [, role, condition, leadership, from, to]: Part): string {
+  const name = leaderships[leadership] && nodes[leaderships[leadership][0]];
+  const what = { leads: 'leads', follows: name ? `follows ${name}` : 'does not lead', campaigns: 'campaigns', serves: 'leads the servers', none: '' }[role];
+  return `${[what, condition].filter(Boolean).join(', ')} ${formatPeriod(from, to, time_of_day)}`;
+}
+
 /** The same information as a table, for screen readers. */
 function ScreenReaderTable({ drawing }: { drawing: Drawing }) {
-  const { nodes, leaderships, stale, refused } = drawing;
-  const at = (us: number) => `${(us / 1e6).toFixed(1)} s`, span = (from: number, to: number) => (at(from) === at(to) ? `at ${at(from)}` : `from ${at(from)} to ${at(to)}`);
-  const describe = ([, role, condition, leadership, from, to]: Part) => {
-    const name = leaderships[leadership] && nodes[leaderships[leadership][0]];
-    const what = { leads: 'leads', follows: name ? `follows ${name}` : 'does not lead', campaigns: 'campaigns', serves: 'leads the servers', none: '' }[role];
-    return `${[what, condition].filter(Boolean).join(', ')} ${span(from, to)}`;
-  };
+  const { nodes, stale, refused } = drawing;
+  const span = (from: number, to: number) => formatPeriod(from, to, drawing.time_of_day);
   const writes = (list: Drawing['stale'], what: string) => (list.length ? [`${counted(list.length, what)} ${span(list[0][1], list.at(-1)![1])}`] : []);
   const all = [
-    ...drawing.outages.map(([from, to, what, lasted]) => `${what}${lasted && ` of ${lasted}`} ${span(from, to)}`), ...drawing.split_brain.map(([from, to]) => `split brain ${span(from, to)}`),
-    ...drawing.anomalies.map(([when, what]) => `${what} at ${at(when)}`), ...writes(stale, 'stale write'), ...writes(refused, 'refused write'),
+    ...drawing.outages.map(([from, to, what, lasted, why]) => `${what}${lasted && ` of ${lasted}`} ${span(from, to)}${why && ` (${why})`}`),
+    ...drawing.split_brain.map(([from, to]) => `split brain ${span(from, to)}`),
+    ...drawing.anomalies.map(([when, what]) => `${what} ${span(when, when)}`), ...writes(stale, 'stale write'), ...writes(refused, 'refused write'),
+    ...drawing.faults.filter(([, , description]) => description).map(([, , description, , from, to]) => `${description} ${span(from, to)}`),
   ];
   return (
     <div class="sr-only"><table>
       <caption>Leadership over time</caption>
       <tbody>
         <tr><th scope="row">cluster</th><td>{all.join('; ') || 'one leader'}</td></tr>
-        {nodes.map((name, lane) => <tr key={name}><th scope="row">{name}</th><td>{drawing.parts.filter((part) => part[0] === lane).map(describe).join('; ')}</td></tr>)}
+        {nodes.map((name, lane) => <tr key={name}><th scope="row">{name}</th><td>{drawing.parts.filter((part) => part[0] === lane).map((part) => describe(drawing, part)).join('; ')}</td></tr>)}
       </tbody>
     </table></div>
   );

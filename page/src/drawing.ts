@@ -4,7 +4,8 @@
 export type Role = 'leads' | 'follows' | 'campaigns' | 'serves' | 'none';
 export type Part = [lane: number, role: Role, condition: string, leadership: number, from: number, to: number];
 export type Leadership = [lane: number, from: number, to: number];
-export type Fault = [fault: number, what: string, lanes: number[], from: number, to: number];
+/** One occurrence of a fault. `description` is the user's name for it, or ''. */
+export type Fault = [fault: number, noun: string, description: string, lanes: number[], from: number, to: number];
 /** A time window whose messages can be shown. Its button is at `at` in `row`; the row after the last node is the store. */
 export type Excerpt = [row: number, at: number, from: number, to: number, title: string, leadership: number];
 export type Message = [
@@ -19,6 +20,8 @@ export interface CloseUp { from?: number; messages: Message[]; terms?: Term[]; t
 
 export interface Drawing {
   end: number;
+  /** The time of day at which the run starts, since midnight, if the scenario has a `start`. */
+  time_of_day: number | null;
   digest: string;
   nodes: string[];
   contenders: number;
@@ -29,7 +32,7 @@ export interface Drawing {
   faults: Fault[];
   roles: string[];
   /** Durations are text, so that they equal the summary's. An outage that did not end has none. */
-  outages: [from: number, to: number, what: string, length: string][];
+  outages: [from: number, to: number, what: string, length: string, why: string][];
   split_brain: [from: number, to: number, length: string][];
   stale: [lane: number, at: number][];
   refused: [lane: number, at: number][];
@@ -46,6 +49,20 @@ export function formatDuration(us: number): string {
   const s = us / 1e6;
   if (s < 0.0995) return `${s < 0.0095 ? +(s * 1000).toPrecision(2) : Math.round(s * 1000)} ms`;
   return `${s.toFixed(s < 0.995 ? 2 : s < 99.95 ? 1 : 0)} s`;
+}
+
+/** Format a point in a run like `format_instant` in analysis/formatting.py. */
+export function formatInstant(us: number, timeOfDay: number | null, decimals = 1): string {
+  if (timeOfDay === null) return `${(us / 1e6).toFixed(decimals)} s`;
+  const unit = 10 ** (6 - decimals), rounded = Math.round((timeOfDay + us) / unit) * unit;
+  const text = new Date(rounded / 1000).toISOString().slice(11, 23);
+  return text.slice(0, decimals ? 9 + decimals : 8);
+}
+
+/** Format a period of a run, as in "from 14:02:05.0 to 14:02:40.0". */
+export function formatPeriod(from: number, to: number, timeOfDay: number | null): string {
+  const first = formatInstant(from, timeOfDay), last = formatInstant(to, timeOfDay);
+  return first === last ? `at ${first}` : `from ${first} to ${last}`;
 }
 
 /** The colour of an excerpt: that of its leadership, or red for a violation, which has none. */

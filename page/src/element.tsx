@@ -2,7 +2,7 @@
 // Its child script holds the drawing as JSON, with the messages of some or all excerpts.
 import { render } from 'preact';
 import { useState } from 'preact/hooks';
-import { type Drawing, type Message } from './drawing';
+import { type Drawing, type Message, formatInstant } from './drawing';
 import { FixedFaults } from './Faults';
 import { Lanes } from './Lanes';
 import { ExcerptPanel } from './ExcerptPanel';
@@ -22,10 +22,10 @@ function Embedded({ data, host }: { data: Data; host: HTMLElement }) {
       onOpen={(excerpt) => setIndex(data.excerpts.indexOf(excerpt))} overlay={(g) => <FixedFaults g={g} drawing={data} />} />
     {messages && <ExcerptPanel key={index} drawing={data} excerpt={open} messages={messages} above={host.clientWidth} close={() => setIndex(-1)} />}
     {/* The list also offers the excerpts whose buttons are hidden because they would overlap. */}
-    {available.length > 1 && (
+    {available.length > 0 && (
       <label class="excerpts">Show messages: <select value={index} onChange={(e) => setIndex(+e.currentTarget.value)}>
-        <option value={-1}>none</option>
-        {available.map((excerpt) => <option value={data.excerpts.indexOf(excerpt)}>{(excerpt[1] / 1e6).toFixed(3)} s: {excerpt[4]}</option>)}
+        <option value={-1}>choose an election or event</option>
+        {available.map((excerpt) => <option value={data.excerpts.indexOf(excerpt)}>{formatInstant(excerpt[1], data.time_of_day, 3)}: {excerpt[4]}</option>)}
       </select></label>
     )}
   </>;

@@ -1,39 +1,66 @@
 // The geometry of the lanes: nodes from top to bottom, time from left to right.
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { Drawing } from './drawing';
+import { type Drawing, type Fault, formatInstant } from './drawing';
 
 export interface Row { name: string; kind: 'node' | 'server' | 'store'; y: number; height: number; mid: number }
+/** A row below the lanes for a fault that the user has described, with each of its occurrences. */
+export interface Caption { description: string; y: number; occurrences: Fault[] }
 export interface Layout {
   end: number; width: number; height: number; left: number; top: number; bottom: number; rows: Row[]; narrow: boolean;
+  captions: Caption[]; timeOfDay: number | null;
+  /** Whether the names stand above their lanes, because they are too long to stand beside them. */
+  namesAbove: boolean;
   x(us: number): number;
   at(x: number): number;
   /** Return the lane of the contender at a y coordinate, or -1. */
   lane(y: number): number;
 }
 
-const HEIGHT = { node: 48, server: 18, store: 30 };
-const CHARACTER_WIDTH = 8; // of the name of a node, in pixels
+const HEIGHT = { node: 48, server: 18, store: 30, name: 16, caption: 26 };
 const MANY_NODES = 9; // with this many contenders, lanes are low and faults have no labels
 
-/** Return the room that the names of nodes need to the left of their lanes. */
-export const widthOfNames = (names: string[]) => 12 + CHARACTER_WIDTH * Math.max(...names.map((name) => name.length));
+const ruler = document.createElement('canvas').getContext('2d')!;
+
+/** Return the width of a label in pixels. The font is that of lanes.css. */
+export function textWidth(text: string, size = 11): number {
+  ruler.font = `600 ${size}px Inter, system-ui, sans-serif`;
+  return ruler.measureText(text).width;
+}
+
+/** Return the margin to the left of the lanes. Names that would take a quarter of the width go above their lanes. */
+export function margin(names: string[], width: number): { left: number; namesAbove: boolean } {
+  const needed = 12 + Math.max(...names.map((name) => textWidth(name, 12)));
+  if (needed > width / 4) return { left: 4, namesAbove: true };
+  return { left: Math.max(width < 560 ? 30 : 52, Math.ceil(needed)), namesAbove: false };
+}
 
 export function layout(drawing: Drawing, width: number): Layout {
   const narrow = width < 560, right = narrow ? 4 : 12, top = 32;
   const names = [...drawing.nodes, ...drawing.resources.slice(0, 1)];
-  const left = Math.max(narrow ? 30 : 52, widthOfNames(names));
+  const { left, namesAbove } = margin(names, width);
   const rows: Row[] = [];
   let y = top;
   names.forEach((name, i) => {
     const kind = i < drawing.contenders ? 'node' : i < drawing.nodes.length ? 'server' : 'store';
     if (i && kind !== rows[i - 1].kind) y += 6;
+    if (namesAbove) y += HEIGHT.name;
     const height = kind === 'node' && drawing.contenders >= MANY_NODES ? 26 : HEIGHT[kind];
     rows.push({ name, kind, y, height, mid: y + (height === HEIGHT.node ? 30 : height / 2) });
     y += height;
   });
+  const captions = new Map<number, Caption>();
+  for (const fault of drawing.faults) {
+    const [number, , description] = fault;
+    if (description && !captions.has(number)) {
+      captions.set(number, { description, y, occurrences: [] });
+      y += HEIGHT.caption;
+    }
+    captions.get(number)?.occurrences.push(fault);
+  }
   const scale = (width - left - right) / drawing.end;
   return {
     end: drawing.end, width, left, top, rows, narrow, bottom: y, height: y + 24,
+    captions: [...captions.values()], timeOfDay: drawing.time_of_day, namesAbove,
     x: (us) => left + us * scale,
     at: (x) => (x - left) / scale,
     lane: (py) => rows.findIndex((row) => row.kind === 'node' && py >= row.y && py < row.y + row.height),
@@ -51,10 +78,24 @@ export function useWidth() {
   return [ref, width] as const;
 }
 
-/** Return round tick values, at most about `maxCount`. */
-export function ticks(from: number, to: number, maxCount: number): number[] {
-  const rough = (to - from) / maxCount, power = 10 ** Math.floor(Math.log10(rough));
-  const step = [1, 2, 5, 10].map((factor) => factor * power).find((candidate) => candidate >= rough)!;
+const decimalStep = (rough: number) => [1, 2, 5, 10].map((factor) => factor * 10 ** Math.floor(Math.log10(rough))).find((step) => step >= rough)!;
+
+function multiples(from: number, to: number, step: number): number[] {
   const first = Math.ceil(from / step);
   return Array.from({ length: Math.floor(to / step) - first + 1 }, (_, i) => (first + i) * step);
+}
+
+/** Return round tick values, at most about `maxCount`. */
+export const ticks = (from: number, to: number, maxCount: number) => multiples(from, to, decimalStep((to - from) / maxCount));
+
+const HOUR = 3600e6;
+const CLOCK_STEPS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600].map((seconds) => seconds * 1e6);
+
+/** Return ticks at round times of day, each with its label, at most about `maxCount`. */
+export function clockTicks(from: number, to: number, maxCount: number, timeOfDay: number): [at: number, label: string][] {
+  const rough = (to - from) / maxCount;
+  let step = CLOCK_STEPS.find((each) => each >= rough) ?? HOUR * decimalStep(rough / HOUR);
+  if (rough < 0.5e6) step = decimalStep(Math.max(rough, 1000));
+  const decimals = Math.max(0, 6 - Math.floor(Math.log10(step)));
+  return multiples(timeOfDay + from, timeOfDay + to, step).map((time) => [time - timeOfDay, formatInstant(time - timeOfDay, timeOfDay, decimals)]);
 }

@@ -75,14 +75,18 @@ def test_a_partition_causes_stale_writes_and_fencing_prevents_them(browser: Any,
     """One click partitions the leader, a second enables fencing, and Undo reverts the second."""
     opened = Play(browser, server)
     opened.page.get_by_role("button", name="Partition n5").click()
-    opened.headline("stale writes")
-    assert "outside Raft" in opened.page.locator(".headline").inner_text()
+    opened.headline("FAILED")
+    assert opened.page.locator("h1 .anomaly").count() == 1
+    assert opened.page.locator("dt").all_inner_texts()[:3] == ["election time", "split brain", "downtime"]
+    assert opened.page.locator(".findings [data-code=split-brain]").count() == 1
+    assert "outside the replicated log" in opened.page.locator(".findings").inner_text()
     opened.until(lambda: "partition=" in opened.page.url)
     opened.page.get_by_role("button", name="Reject stale writes with fencing tokens").click()
-    opened.headline("The store checks fencing tokens")
+    opened.headline("PASSED")
+    assert opened.page.locator("h1 .warning").count() == 1  # fenced split brain is no harm
     opened.until(lambda: "fence=on" in opened.page.url)
     opened.page.get_by_role("button", name="Undo").click()
-    opened.headline("stale writes")
+    opened.headline("FAILED")
     assert opened.complaints == []
 
 
@@ -184,7 +188,7 @@ def test_a_message_leads_to_its_cause(browser: Any, server: Server) -> None:
     """The magnifier shows an election; a click on an answer shows the question, and the timer before it."""
     opened = Play(browser, server, "seed=1&crash=leader@12:5")
     opened.page.get_by_role("button", name="was elected").last.click()
-    opened.page.locator(".message", has_text="yes").first.dispatch_event("click")
+    opened.page.locator(".message", has_text="vote granted").first.dispatch_event("click")
     text = opened.page.locator(".details")
 
     assert "timer “election”" in text.inner_text()
@@ -267,6 +271,6 @@ def test_what_a_file_or_a_link_says_stays_text(browser: Any, tmp_path: Path) -> 
         assert EVIL.lower() in opened.page.locator("main").inner_text().lower()
         assert opened.page.locator("img").count() == 0
         opened.page.get_by_role("button", name="Start from the scenario file").click()
-        opened.headline("Election time after")
+        opened.headline("PASSED")
         assert opened.page.title() == "Break this cluster"
         assert opened.complaints == []

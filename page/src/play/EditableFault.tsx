@@ -1,6 +1,7 @@
 // A fault that the user can move, resize and retarget.
 import type { ComponentChildren } from 'preact';
-import type { Layout } from '../layout';
+import { formatInstant } from '../drawing';
+import { type Layout, textWidth } from '../layout';
 import { FixedFault, type FaultSpan, frames } from '../Faults';
 import { onActivate } from '../Lanes';
 import { TOOLS, type RunView, type FaultSetup, type Setup } from './setup';
@@ -13,14 +14,13 @@ const clamp = (value: number, low: number, high: number) => Math.min(high, Math.
 /** Return the spans of a fault. `view` is the run of the setup `of`; during a drag, `setup` is newer and takes precedence. */
 export function spansOf(view: RunView, of: Setup, setup: Setup, fault: FaultSetup): FaultSpan[] {
   const index = of.faults.indexOf(fault), place = index < 0 ? setup.faults.indexOf(fault) : index;
-  const hits = view.faults.filter(([number]) => number === place).map(([, what, lanes, from, to]) => ({ what, lanes, from, to }));
+  const hits = view.faults.filter(([number]) => number === place).map(([, what, , lanes, from, to]) => ({ what, lanes, from, to }));
   if (!fault.moves) return hits;
   const from = fault.at === null ? hits[0]?.from ?? 0 : fault.at * 1e6;
   const to = fault.for === null ? hits[0]?.to ?? view.end : from + fault.for * 1e6;
   const named = (fault.who ?? ['']).filter((name) => !isClient(name)).map((name) => (name === 'leader' ? leaderAt(view, from / 1e6) : view.nodes.indexOf(name)));
   const lanes = named.length && named.every((lane) => lane >= 0) ? named : hits[0]?.lanes ?? [0];
-  const description = fault.of === null ? '' : now().start.descriptions[fault.of];
-  return [{ what: description || (TOOLS[fault.kind]?.past ?? hits[0]?.what ?? fault.kind), lanes, from, to: Math.min(to, view.end) }];
+  return [{ what: TOOLS[fault.kind]?.past ?? hits[0]?.what ?? fault.kind, lanes, from, to: Math.min(to, view.end) }];
 }
 
 export function EditableFault({ g, all, span, fault, view, selected }: { g: Layout; all: FaultSpan[]; span: FaultSpan; fault: FaultSetup; view: RunView; selected: boolean }) {
@@ -29,7 +29,7 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
   // Clients have no lane, and stay on their side of a partition when it is moved.
   const clients = (fault.who ?? []).filter(isClient);
   const names = [...span.lanes.map((lane) => view.nodes[lane]), ...clients];
-  const description = `${names.join(', ')} ${span.what} from ${start.toFixed(1)} s for ${length.toFixed(1)} s`;
+  const description = `${names.join(', ')} ${span.what} from ${formatInstant(span.from, g.timeOfDay)} for ${length.toFixed(1)} s`;
   const hasTargets = fault.who !== null, alone = span.lanes.length === 1;
   const moved = (at: number) => ({ at: clamp(at, FIRST, end - (fault.for ?? SHORTEST)) });
   const ended = (to: number) => ({ at: start, for: clamp(to, SHORTEST, end - start) });
@@ -69,6 +69,7 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
     <g class={`fault ${selected ? 'selected' : ''}`}>
       <g role="slider" tabindex={0} aria-label={description} aria-valuetext={description} aria-valuenow={start} aria-valuemin={0} aria-valuemax={end}
         onKeyDown={key} onFocus={() => now().selected !== fault && set({ selected: fault })}>
+        <title>{description}</title>
         {frames(g, all, span, selected ? 20 : 0).map(({ x, w, y, h, label, labelY }) => (
           <g key={y}>
             <rect class="frame" x={x} width={w} y={y} height={h} rx={Math.min(8, w / 2)} onPointerDown={drag('body')} />
@@ -113,7 +114,7 @@ function AddToPartition({ g, span, lane, activate }: { g: Layout; span: FaultSpa
   return (
     <FaultButton kind="join" name={name} activate={activate}>
       <rect x={x} width={w} y={row.y + 3} height={row.height - 6} rx="8" />
-      <text x={x + w / 2} y={row.y + 16} text-anchor="middle">{w > 150 ? name : '+'}</text>
+      <text x={x + w / 2} y={row.y + 16} text-anchor="middle">{w > textWidth(name, 12) + 12 ? name : '+'}</text>
     </FaultButton>
   );
 }
@@ -123,11 +124,12 @@ export function Suggestion({ g, view, activate }: { g: Layout; view: RunView; ac
   const lane = view.leaderships.at(-1)?.[0];
   if (lane === undefined) return null;
   const row = g.rows[lane], x = g.x(view.end * 0.2), w = g.x(view.end * 0.5) - x;
+  const label = `Partition ${row.name} here`;
   const act = () => activate(view.end * 0.2e-6, view.end * 0.3e-6);
   return (
     <g class="suggestion" role="button" tabindex={0} aria-label={`Partition ${row.name}`} onClick={act} onKeyDown={onActivate(act)}>
       <rect x={x} width={w} y={row.y + 2} height={row.height - 4} rx="8" />
-      <text x={x + w / 2} y={row.y + 15} text-anchor="middle">{w > 130 ? `Partition ${row.name} here` : 'Partition'}</text>
+      <text x={x + w / 2} y={row.y + 15} text-anchor="middle">{w > textWidth(label, 12) + 12 ? label : 'Partition'}</text>
     </g>
   );
 }

@@ -9,7 +9,7 @@ import { EditableFault, Suggestion, spansOf } from './EditableFault';
 import { Seeds } from './Seeds';
 import { Timeouts } from './Timeouts';
 import { ask } from './engine';
-import { type Outcome, type RunView, TOOLS } from './setup';
+import { type Answer, type Outcome, type RunView, TOOLS, toAddress, tone } from './setup';
 import { type State, add, change, openExcerpt, now, open, editSelected, set, trySeeds } from './state';
 
 export function Page({ state }: { state: State }) {
@@ -22,6 +22,7 @@ export function Page({ state }: { state: State }) {
   const all = shown.flatMap(({ spans }) => spans);
   return (
     <main class={state.late ? 'late' : ''} data-digest={of === setup ? view.digest : ''}>
+      <Subject state={state} />
       <Protocols state={state} />
       <Headline state={state} />
       <div class="tools">
@@ -37,6 +38,7 @@ export function Page({ state }: { state: State }) {
           </>} />
       </div>
       {panel && <ExcerptPanel key={panel.excerpt.join()} drawing={view} {...panel} above={stage.current?.clientWidth ?? 0} close={() => set({ panel: null })} />}
+      {!state.error && <Findings state={state} />}
       {runs && <Seeds runs={runs} seed={setup.seed} />}
       <footer>
         <button disabled={!state.steps} onClick={() => history.back()}>Undo</button>
@@ -52,6 +54,13 @@ export function Page({ state }: { state: State }) {
 
 /** Scroll to the excerpt once it is drawn. On a phone it opens below the edge of the screen. */
 const reveal = () => setTimeout(() => document.querySelector('.excerpt')?.scrollIntoView({ block: 'nearest' }), 100);
+
+/** The title and the description of the file. The description tells of its faults, so it is hidden once they have changed. */
+function Subject({ state: { start, setup } }: { state: State }) {
+  if (!start.title && !start.description) return null;
+  const isOutdated = toAddress('', { ...start.setup, faults: setup.faults }) !== toAddress('', start.setup);
+  return <p class="subject">{start.title && <b>{start.title} </b>}<span class={isOutdated ? 'outdated' : ''}>{start.description}</span></p>;
+}
 
 /** The protocol selector. Below each name is the outcome of the current faults on that protocol. */
 function Protocols({ state: { start, setup, view, outcomes } }: { state: State }) {
@@ -70,22 +79,45 @@ function Protocols({ state: { start, setup, view, outcomes } }: { state: State }
 
 function OutcomeLabel({ of }: { of?: Outcome | string }) {
   if (!of || typeof of === 'string') return <small title={of}>{of ? 'cannot run this' : '…'}</small>;
-  if (of.topics.length) return <small class="anomaly" title={of.topics.join(', ')}>{of.topics.slice(0, 2).join(', ')}{of.topics.length > 2 && ' …'}</small>;
+  const titles = of.findings.map(({ title }) => title);
+  if (titles.length) return <small class={tone(of.findings)} title={titles.join(', ')}>{titles[0]}{titles.length > 1 && ' …'}</small>;
   return <small>downtime {of.texts[2]}</small>;
 }
 
-/** The summary sentences of `leadersim run`, and a suggestion for what to try next. */
-function Headline({ state }: { state: State }) {
-  const { start, setup, view, of, error } = state, note = start.notes[of.protocol];
-  const [head, ...rest] = view.answer, isSerious = view.outcome.topics.length > 0;
+/** The conclusion and the main results of `leadersim run`, and a suggestion for what to try next. */
+function Headline({ state: { setup, view, error } }: { state: State }) {
+  const { answer, outcome } = view, canFence = setup.fenced === false && outcome.findings.some(({ code }) => code === 'stale-write');
   if (error) return <ErrorMessage error={error} />;
-  if (!setup.faults.length && !isSerious && !view.outages.length && view.leaderships.length) return <NoFaults view={view} />;
+  const isQuiet = !setup.faults.length && !outcome.findings.length && !view.outages.length && view.leaderships.length > 0;
   return (
-    <div class="headline" aria-live="polite">
-      <h1>{view.stale.length || view.anomalies.length ? <em>{head}</em> : head}</h1>
-      <p>{rest.join(' ')}{view.stale.length > 0 && setup.fenced === false && <> <button class="link" onClick={() => change({ fenced: true })}>Reject stale writes with fencing tokens</button></>}</p>
-      {note && view.stale.length + view.refused.length + view.split_brain.length > 0 && <p class="note">{note}</p>}
+    <div class="headline" aria-live="polite" data-status={answer.status}>
+      {isQuiet ? <NoFaults view={view} /> : <div class="conclusion">
+        <h1><em class={tone(outcome.findings)}>{answer.label}</em> {answer.text}</h1>
+        {canFence && <button class="link" onClick={() => change({ fenced: true })}>Reject stale writes with fencing tokens</button>}
+      </div>}
+      <Figures rows={answer.figures} />
     </div>
+  );
+}
+
+/** The main results side by side, so that each keeps its place while a fault is dragged. */
+function Figures({ rows }: { rows: Answer['figures'] }) {
+  const figures: [label: string, lines: string[]][] = [];
+  for (const [label, text] of rows) {
+    if (label) figures.push([label, []]);
+    figures.at(-1)![1].push(text);
+  }
+  return <dl class="figures">{figures.map(([label, lines]) => <div key={label}><dt>{label}</dt>{lines.map((line) => <dd>{line}</dd>)}</div>)}</dl>;
+}
+
+/** The other findings. They stand below the lanes, which would otherwise shift as they come and go. */
+function Findings({ state: { start, view, of } }: { state: State }) {
+  const note = start.notes[of.protocol], hasOldLeader = view.stale.length + view.refused.length + view.split_brain.length > 0;
+  return (
+    <ul class="findings">
+      {view.answer.findings.map((finding) => <li data-code={finding.code}><b class={tone([finding])}>{finding.severity}</b> <span>{finding.text}</span></li>)}
+      {note && hasOldLeader && <li><b>note</b> <span>{note}</span></li>}
+    </ul>
   );
 }
 
@@ -97,7 +129,7 @@ export const ErrorMessage = ({ error, children }: { error: string; children?: Co
 );
 
 const NoFaults = ({ view }: { view: RunView }) => (
-  <div class="headline" aria-live="polite">
+  <div class="conclusion">
     <h1><b style={{ '--hue': hue(view.leaderships.length - 1) }}>{view.nodes[view.leaderships.at(-1)![0]]}</b> leads. Break it.</h1>
     <p>Drag a fault onto a lane. The simulation reruns while you move it.</p>
   </div>

@@ -8,20 +8,34 @@ export interface Setup { protocol: string; seed: number; fenced: boolean | null;
 /** A parameter that the user can change: one number or the two ends of a range, in `seconds` or without a unit. */
 export interface Timeout { name: string; doc: string; seconds: boolean; values: number[] }
 export interface Start {
-  name: string; description: string; duration: number; setup: Setup;
-  /** The names of the clients, which have no lanes, and the user's name for each fault of the file, or ''. */
-  clients: string[]; descriptions: string[];
+  name: string; title: string; description: string; duration: number; setup: Setup;
+  /** The names of the clients, which have no lanes. */
+  clients: string[];
   protocols: Record<string, string>; timeouts: Record<string, Timeout[]>; notes: Record<string, string>;
 }
-export interface RunView extends Drawing { answer: string[]; outcome: Outcome }
-/** The serious findings of a run, and its stale writes, split brain and downtime (in seconds) as numbers and as text. */
-export interface Outcome { topics: string[]; values: number[]; texts: string[] }
+export type Severity = 'unsafe' | 'error' | 'inconclusive' | 'warning' | 'note' | 'detail';
+/** What `leadersim run` says about a run. A row of `figures` without a label continues the one above it. */
+export interface Answer {
+  status: string; label: string; text: string;
+  figures: [label: string, text: string][];
+  findings: { code: string; severity: Severity; text: string }[];
+}
+export interface RunView extends Drawing { answer: Answer; outcome: Outcome }
+/** The serious findings of a run, the most severe first, and its stale writes, split brain and downtime (in seconds) as numbers and as text. */
+export interface Outcome { findings: { code: string; severity: Severity; title: string }[]; values: number[]; texts: string[] }
 export interface Calls {
   start: () => Start;
   draw: (setup: Setup) => RunView;
   glance: (setup: Setup) => Outcome;
   look: (setup: Setup, from: number, to: number) => CloseUp;
   copy: (setup: Setup) => string;
+}
+
+/** Return the CSS class for the most severe of some findings: red for harm, amber for a doubt or a warning. */
+export function tone(findings: { severity: Severity }[]): string {
+  const has = (...severities: Severity[]) => findings.some(({ severity }) => severities.includes(severity));
+  if (has('unsafe', 'error')) return 'anomaly';
+  return has('inconclusive', 'warning') ? 'warning' : '';
 }
 
 /** The faults that the user can add: button label, label on a lane, initial duration in seconds, and icon path. */

@@ -79,8 +79,8 @@ def test_the_conditions_of_the_file_apply_only_to_its_own_setup(ground: Playgrou
     strict = Playground(ground.path, ("expect.leader_changes=0",))
     setup = strict.start()["setup"] | {"seed": 2}
 
-    assert "expectations not met" in strict.draw(setup)["outcome"]["topics"]
-    assert strict.draw(setup | {"faults": [NEW | {"kind": "crash"}]})["outcome"]["topics"] == []
+    assert "expectation-failed" in [each["code"] for each in strict.draw(setup)["outcome"]["findings"]]
+    assert strict.draw(setup | {"faults": [NEW | {"kind": "crash"}]})["outcome"]["findings"] == []
 
 
 def test_patroni_is_refused_in_one_line() -> None:
@@ -109,7 +109,7 @@ def test_a_magnified_election_has_its_timeout_and_its_terms(ground: Playground, 
     drawn = ground.draw(setup)
     lane, _, from_us, to_us, *_ = drawn["excerpts"][1]
     winner, found = drawn["nodes"][lane], ground.look(setup, from_us, to_us)
-    voter = next(m[0] for m in found["messages"] if m[2] == "RequestVoteReply" and m[3] == "yes")
+    voter = next(m[0] for m in found["messages"] if m[2] == "RequestVoteReply" and m[7]["vote_granted"])
     asked_us = next(m[6] for m in found["messages"] if (m[1], m[2]) == (voter, "RequestVote"))
     expired_us = next(to for node, _, _, to, deadline in found["timers"] if (node, to) == (winner, deadline))
     old, new = (term for node, _, term in found["terms"] if node == winner)
@@ -126,12 +126,31 @@ def test_the_page_has_the_numbers_of_run(ground: Playground) -> None:
     setup = ground.start()["setup"] | {"faults": [NEW]}
     found, result = ground.draw(setup), run(loads(ground.copy(setup)))
     ((*_, band),) = found["split_brain"]
+    told, answer = result.summary.as_dict()["text"], found["answer"]
 
-    assert found["answer"] == result.summary.lines
+    assert (answer["status"], answer["text"]) == ("fail", told["conclusion"]["text"])
+    assert answer["figures"] == told["figures"][0]["rows"]
+    assert [each["code"] for each in answer["findings"]] == ["split-brain"]  # the other is the conclusion
     assert ground.glance(setup) == found["outcome"]
-    assert found["outcome"]["topics"] == ["stale writes", "split brain"]
+    assert [(each["code"], each["severity"]) for each in found["outcome"]["findings"]] == [
+        ("stale-write", "unsafe"),
+        ("split-brain", "unsafe"),
+    ]
     assert found["outcome"]["texts"][1] == band
-    assert f"Split brain for {band}." in found["answer"]
+    assert band in dict(answer["figures"])["split brain"]
+
+
+def test_the_page_keeps_the_words_of_the_file(tmp_path: Path) -> None:
+    """A fault that the file has at a time of day is still written as one after it was moved."""
+    words = "title: INC-1\nstart: 23:59:58\nnames: {r1: ledger}\nfaults:"
+    (tmp_path / "told.yaml").write_text(FILE.replace("1s..2s", "23:59:59").replace("faults:", words), "utf-8")
+    ground = Playground(tmp_path / "told.yaml")
+    start = ground.start()
+    setup = start["setup"] | {"faults": [start["setup"]["faults"][0] | {"at": 2.5}]}
+
+    assert start["title"] == "INC-1"
+    assert "ledger" in start["notes"]["raft"]
+    assert loads(ground.copy(setup)).written["faults"][0]["at"] == "00:00:00.5"
 
 
 @pytest.mark.parametrize(
