@@ -5,7 +5,8 @@ Durations for scenario files are formatted by `sim.schema.quantities.written_dur
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from itertools import count
 
 from protocols.api import MS, SECOND
 
@@ -49,7 +50,7 @@ def format_duration(duration_ns: float, *, compact: bool = False) -> str:
     return f"{seconds:.0f} s"
 
 
-def format_time_of_day(since_midnight_ns: int, decimals: int = 1) -> str:
+def format_time_of_day(since_midnight_ns: float, decimals: int = 1) -> str:
     """Format a time of day with this many decimals of a second. After midnight it starts again at 00:00:00.
 
     >>> format_time_of_day(50_525_260_000_000), format_time_of_day(86_460 * SECOND, decimals=0)
@@ -69,6 +70,19 @@ def format_instant(at_ns: int, time_of_day_ns: int | None, decimals: int = 1) ->
     if time_of_day_ns is None:
         return f"{at_ns / SECOND:.{decimals}f} s"
     return format_time_of_day(time_of_day_ns + at_ns, decimals)
+
+
+def round_steps(on_clock: bool) -> Iterator[int]:
+    """Yield the round distances between the ticks of a time axis in ns, in ascending order.
+
+    An axis that is `on_clock` shows times of day, whose round values are those of seconds, minutes and hours.
+    """
+    unit_ns = 1
+    if on_clock:
+        yield from (seconds * SECOND for seconds in (1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800))
+        unit_ns = 3600 * SECOND
+    for power in count():
+        yield from (factor * 10**power * unit_ns for factor in (1, 2, 5))
 
 
 def three_digits(value: float) -> str:

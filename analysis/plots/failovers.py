@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from typing import Any
 
 import numpy as np
 import pandas as pd
@@ -10,7 +11,8 @@ from matplotlib.axes import Axes
 from matplotlib.ticker import PercentFormatter
 
 from analysis import tables
-from analysis.formatting import format_duration
+from analysis.answers import say
+from analysis.formatting import format_duration, format_time_of_day
 from analysis.measures.distribution import Distribution, Observed
 from analysis.plots.style import (
     QUIET,
@@ -24,11 +26,12 @@ from analysis.plots.style import (
     line_style,
     placeholder,
     rows_of,
+    start_of,
     styled,
     swatch,
 )
 from analysis.tables.across_runs import By, group_columns, grouped
-from analysis.tables.per_run import Source, items, run_columns
+from analysis.tables.per_run import Source, items, run_columns, sweeps
 from analysis.tables.phase_breakdown import PHASES, phase_groups
 
 # Failover times ----------------------------------------------------------------------------------
@@ -213,13 +216,14 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
         >>> ax.get_yticklabels()[0].get_text()
         'crash at 10 s'
     """
-    table = tables.failover_phases(source)
+    loaded = sweeps(source)
+    table = tables.failover_phases(loaded)
     if not len(table):
         return placeholder(axes_or_new(ax), "no timed leader changes")
     keys = phase_groups(table, by)
     if by is None and len(table[run_columns(table)].drop_duplicates()) <= 1:
         table, keys = table.head(MAX_FAILOVERS), ["cause"]
-        table = table.assign(cause=[f"{row['cause']} at {row['onset_s']:.4g} s" for row in rows_of(table)])
+        table = table.assign(cause=[_cause_and_time(row, start_of(loaded)) for row in rows_of(table)])
     groups = list(grouped(tables.phases(table, keys), keys))
     ax = axes_or_new(ax, 1.5 + 0.42 * len(groups))
     drawn = set()
@@ -234,6 +238,14 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
     ax.set(xlim=(0, None), xlabel="time since the fault (s)")
     legend_below(ax, [swatch(name.replace("_", " "), *_PHASES[name]) for name in PHASES if name in drawn], 3)
     return ax
+
+
+def _cause_and_time(row: Mapping[str, Any], time_of_day_ns: int | None) -> str:
+    """Return the label of a single failover in `failover_phases`."""
+    time = f"{row['onset_s']:.4g} s"
+    if time_of_day_ns is not None:
+        time = format_time_of_day(time_of_day_ns + row["onset_s"] * 1e9)
+    return say("failover-at", cause=row["cause"], time=time)
 
 
 def _phases_remark(total_s: float, count: int, not_recovered: int) -> str:

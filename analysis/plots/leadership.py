@@ -7,7 +7,8 @@ from typing import Any
 from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 
-from analysis.answers.lanes import LOST_WRITES, Part, first_anomalies, outages, parts, roles, strikes
+from analysis.answers import say
+from analysis.answers.lanes import Part, first_anomalies, outages, parts, roles, strikes
 from analysis.measures.state_history import nodes_of
 from analysis.plots.style import (
     ANOMALY,
@@ -22,8 +23,8 @@ from analysis.plots.style import (
     legend_below,
     styled,
     swatch,
+    time_axis,
     title,
-    truncated,
 )
 from analysis.tables.per_run import Source, sweeps
 from sim.errors import UserError
@@ -48,6 +49,8 @@ def _color(part: Part) -> str:
 @styled
 def lanes(source: Source, ax: Axes | None = None) -> Axes:
     """Plot the state of each node over one run, with time in seconds on the x axis.
+
+    If the scenario has a `start`, the axis is labelled with times of day.
 
     Each leadership has its own colour: the leader's bar is thick, and its followers' bars are thin. Hatching
     marks a node that is partitioned, paused or crashed, and faults are grey bands. The top row shows the
@@ -99,11 +102,11 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     for incident in facts.split_brain:
         span(0.17, incident, 0.3, INK)
         legend["split brain"] = swatch("", INK)
-    anomalies = list(first_anomalies(run.records))
+    anomalies = first_anomalies(run.records)
     for name, marker, times_ns in (
         ("stale write", "|", [record.at_ns for record in facts.stale_writes]),
-        (LOST_WRITES, ">", [at_ns for at_ns, what in anomalies if what == LOST_WRITES]),
-        ("anomaly or violation", "x", [at_ns for at_ns, what in anomalies if what != LOST_WRITES]),
+        ("lost writes", ">", [mark.at_ns for mark in anomalies if mark.code == "lost-write"]),
+        ("anomaly or violation", "x", [mark.at_ns for mark in anomalies if mark.code != "lost-write"]),
     ):
         if times_s := [at_ns / 1e9 for at_ns in times_ns]:
             (legend[name],) = ax.plot(times_s, [0.17] * len(times_s), marker, color=ANOMALY, markersize=5)
@@ -111,11 +114,8 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     legend = {name: handle for name, handle in legend.items() if name and handle}
     for name, handle in legend.items():
         handle.set_label(name)
-    label_rows(ax, [truncated(row) for row in rows])
-    legend_below(
-        ax, list(legend.values()), 4, ", ".join(roles(run.records)) + ". Each leadership has its own colour."
-    )
-    draw_faults(ax, run.records)
-    ax.set_title(title(run.records), pad=16)
-    ax.set(xlim=(0, max(1, facts.duration_ns) / 1e9), xlabel="time (s)")
+    label_rows(ax, rows)
+    legend_below(ax, list(legend.values()), 4, say("lanes-legend", roles="; ".join(roles(run.records))))
+    ax.set_title(title(run.records), pad=7 + draw_faults(ax, run.records))
+    time_axis(ax, facts.duration_ns / 1e9, facts.start.time_of_day_ns)
     return ax

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 import pandas as pd
 from matplotlib.axes import Axes
@@ -18,9 +18,12 @@ from analysis.plots.style import (
     legend_below,
     line_style,
     placeholder,
+    start_of,
     styled,
+    time_axis,
 )
 from analysis.result import Result
+from analysis.sweep import Sweep
 from analysis.tables.across_runs import By, group_columns, grouped
 from analysis.tables.per_run import Source, run_columns, sweeps
 
@@ -64,7 +67,7 @@ def availability_over_time(source: Source, by: By = None, ax: Axes | None = None
         downtime = format_duration(rows["downtime"].mean() * 1e9)
         return f"downtime {downtime} per run, {', '.join(harms) or 'no split brain'} (n = {len(rows):,})"
 
-    return _over_time(source, runs, changes, by, remark, end_s, "runs that serve all clients", ax)
+    return _over_time(source, loaded, runs, changes, by, remark, end_s, "runs that serve all clients", ax)
 
 
 @styled
@@ -98,11 +101,13 @@ def split_brain(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
         writes = f"in {stale:,}" if rows["stale_writes"].notna().any() else "not measured"
         return f"split brain in {split:,} of {len(rows):,} runs, stale writes {writes}"
 
-    return _over_time(source, runs, changes, by, remark, runs["duration_s"].max(), "runs in split brain", ax)
+    end_s = runs["duration_s"].max()
+    return _over_time(source, loaded, runs, changes, by, remark, end_s, "runs in split brain", ax)
 
 
 def _over_time(
     source: Source,
+    loaded: Sequence[Sweep],
     runs: pd.DataFrame,
     changes: pd.DataFrame,
     by: By,
@@ -135,5 +140,6 @@ def _over_time(
     if isinstance(source, Result):
         draw_faults(ax, source.records)
     ax.yaxis.set_major_formatter(PercentFormatter(1))
-    ax.set(xlim=(0, end_s or 1), ylim=(-0.03, 1.03), xlabel="time (s)", ylabel=quantity)
+    ax.set(ylim=(-0.03, 1.03), ylabel=quantity)
+    time_axis(ax, end_s, start_of(loaded))
     return ax

@@ -20,12 +20,15 @@ import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.patches import Patch
+from matplotlib.ticker import MultipleLocator
 from matplotlib.transforms import ScaledTranslation
 
-from analysis.answers.lanes import strikes
+from analysis.answers.lanes import Strike, strikes
 from analysis.answers.lanes.element import asset
-from analysis.formatting import format_value
+from analysis.formatting import format_time_of_day, format_value, round_steps
 from analysis.measures.state_history import started
+from analysis.sweep import Sweep
+from protocols.api import SECOND
 from sim.errors import UserError
 from sim.trace.records import Record
 
@@ -155,9 +158,9 @@ def rows_of(table: pd.DataFrame) -> list[dict[str, Any]]:
 
 
 def title(records: Sequence[Record]) -> str:
-    """Return the title for a run: its scenario, protocol and seed."""
+    """Return the title for a run: the title or name of its scenario, its protocol and its seed."""
     start = started(records)
-    return f"{truncated(start.scenario)}, {truncated(start.protocol)}, seed {start.seed}"
+    return f"{truncated(start.title or start.scenario, 60)}, {truncated(start.protocol)}, seed {start.seed}"
 
 
 def truncated(text: str, max_length: int = 28) -> str:
@@ -214,24 +217,70 @@ def legend_below(ax: Axes, handles: Sequence[Any], columns: int = 1, title: str 
     figure = figure_of(ax)
     below = ax.transAxes + ScaledTranslation(0, -0.45, figure.dpi_scale_trans)
     ax.legend(
-        handles=handles, ncols=columns, title=title or None, title_fontsize=8, alignment="left",
+        handles=handles, ncols=columns, title=fill(title, 100) or None, title_fontsize=8, alignment="left",
         borderaxespad=0, loc="upper left", bbox_to_anchor=(0, 0), bbox_transform=below,
     )  # fmt: skip
 
 
-def draw_faults(ax: Axes, records: Sequence[Record]) -> None:
-    """Shade the interval of each fault, and label it above the axes if there is room."""
-    free_at = -1.0
-    width = max(1, records[-1].at_ns - records[0].at_ns) / 1e9
+MAX_CLOCK_TICKS = 7
+
+
+def start_of(sweeps: Sequence[Sweep]) -> int | None:
+    """Return the time of day at which all runs start, in ns, or None if they have none in common."""
+    starts = {summary.setting("start_s") for sweep in sweeps for summary in sweep.summaries}
+    if len(starts) != 1 or None in starts:
+        return None
+    return round(float(starts.pop()) * SECOND)
+
+
+def time_axis(ax: Axes, end_s: float, time_of_day_ns: int | None) -> None:
+    """Set up the x axis, whose data are seconds since the start. A run with a `start` gets times of day."""
+    ax.set(xlim=(0, end_s or 1), xlabel="time (s)")
+    if time_of_day_ns is None:
+        return
+    step_ns = next(step for step in round_steps(on_clock=True) if step * MAX_CLOCK_TICKS >= end_s * SECOND)
+    ax.xaxis.set_major_locator(MultipleLocator(step_ns / SECOND, offset=-time_of_day_ns % step_ns / SECOND))
+    ax.xaxis.set_major_formatter(
+        lambda at_s, _: format_time_of_day(time_of_day_ns + at_s * SECOND, decimals=0)
+    )
+    ax.set_xlabel("time of day")
+
+
+MAX_LABEL_ROWS = 4
+_LABEL_ROW_POINTS = 9
+_CHARACTERS_ACROSS = 100
+"""About how many characters of a fault's label fit across a plot."""
+
+
+def draw_faults(ax: Axes, records: Sequence[Record]) -> float:
+    """Shade the interval of each fault, and label it above the axes if there is room.
+
+    A fault that the user has described may go into a further row. Returns the height of the rows in points.
+    """
+    free_at = [0.0] * MAX_LABEL_ROWS
+    end_s, rows = max(1, records[-1].at_ns) / SECOND, 1
     for band in strikes(records):
-        since, to = band.from_ns / 1e9, band.to_ns / 1e9
+        since, to = band.from_ns / SECOND, band.to_ns / SECOND
         ax.axvspan(since, to, color=FAINT, alpha=0.6, linewidth=0, zorder=0)
         ax.axvline(since, color=QUIET, linewidth=0.8, linestyle=":", zorder=0)
-        if since >= free_at:
-            nodes = f" ({', '.join(band.nodes)})" if band.nodes else ""
-            text, above = truncated(band.what + nodes, 40), ax.get_xaxis_transform()
-            ax.text(since, 1.01, text, transform=above, fontsize=7, color=SOFT, va="bottom")
-            free_at = since + width * (len(text) + 2) / 110
+        allowed = range(MAX_LABEL_ROWS if band.description else 1)
+        row = next((row for row in allowed if free_at[row] <= since), None)
+        if row is None:
+            continue
+        text = truncated(_fault_label(band), 50)
+        ax.annotate(
+            text, (since, 1), (0, 2 + row * _LABEL_ROW_POINTS), xycoords=ax.get_xaxis_transform(),
+            textcoords="offset points", fontsize=7, color=SOFT, va="bottom",
+        )  # fmt: skip
+        free_at[row] = since + end_s * (len(text) + 2) / _CHARACTERS_ACROSS
+        rows = max(rows, row + 1)
+    return rows * _LABEL_ROW_POINTS
+
+
+def _fault_label(band: Strike) -> str:
+    if band.description or not band.nodes:
+        return band.description or band.noun
+    return f"{band.noun} ({', '.join(band.nodes)})"
 
 
 HARMS = {"split_brain_time": "split brain", "lost_writes": "lost writes"}

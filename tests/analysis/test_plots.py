@@ -66,6 +66,35 @@ def test_lanes_have_the_colour_of_whose_leadership_it_is() -> None:
     assert ax.get_xlim() == (0, 10)
 
 
+INCIDENT: dict[str, Any] = {
+    "name": "incident",
+    "title": "INC-1",
+    "start": "23:59:57.5",
+    "duration": "5s",
+    "protocol": {"name": "raft", "nodes": 3},
+    "names": {"n1": "billing-worker-eu-central-1-blue"},
+    "faults": [{"at": "23:59:59", "crash": "leader", "description": "power cut"}],
+}
+
+
+@pytest.mark.parametrize("name", ["lanes", "availability_over_time", "split_brain"])
+def test_plots_over_time_have_ticks_at_round_times_of_day(name: str) -> None:
+    """The first whole second is half a second into the run, and the clock passes midnight."""
+    for source in (leadersim.run(INCIDENT), leadersim.sweep(INCIDENT, seeds=1, jobs=1)):
+        ax = getattr(plots, name)(source)
+        ticks = {label.get_position()[0]: label.get_text() for label in ax.get_xticklabels()}
+
+        assert (ticks[0.5], ticks[2.5]) == ("23:59:58", "00:00:00")
+
+
+def test_plots_of_one_run_have_the_words_of_the_scenario() -> None:
+    """The name of a node is not cut short."""
+    result = leadersim.run(INCIDENT)
+
+    assert {"INC-1, raft, seed 1", "power cut", INCIDENT["names"]["n1"]} <= set(texts(plots.lanes(result)))
+    assert "power cut at 23:59:59.0" in texts(plots.failover_phases(result))
+
+
 def test_lanes_mark_where_lost_writes_begin() -> None:
     """The loss is detected when the run ends, but begins with the first write after the partition at 10 s."""
     ax = plots.lanes(leadersim.run("sentinel-partition"))

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import count, groupby
+from itertools import groupby
 
 from analysis.answers.lanes import NOBODY, Part, parts, roles
-from analysis.formatting import format_duration, format_time_of_day
+from analysis.formatting import format_duration, format_time_of_day, round_steps
 from analysis.measures.state_history import end_ns, nodes_of, started
-from protocols.api import SECOND
 from sim.trace.records import FaultEnded, FaultStarted, LinksCut, Record, Violated
 
 
@@ -206,12 +205,9 @@ def _key(occurrences: list[Span]) -> str:
 # Time -----------------------------------------------------------------------------------------------
 
 
-_CLOCK_STEPS_S = (1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600)
-
-
 def time_axis(scale: Scale) -> str:
     """Return the time axis: labelled ticks at round times."""
-    step = next(step for step in _steps(scale) if _labels_fit(step, scale))
+    step = next(step for step in round_steps(scale.time_of_day_ns is not None) if _labels_fit(step, scale))
     ruler = [" "] * scale.columns
     for at_ns in range(0, scale.end_ns + 1, step):
         label = _label(at_ns, scale)
@@ -219,16 +215,6 @@ def time_axis(scale: Scale) -> str:
         if start + len(label) <= scale.columns:
             ruler[start : start + len(label)] = label
     return "".join(ruler).rstrip()
-
-
-def _steps(scale: Scale) -> Iterator[int]:
-    """Yield the round distances between ticks, in ascending order."""
-    unit_ns = 1
-    if scale.time_of_day_ns is not None:
-        yield from (seconds * SECOND for seconds in _CLOCK_STEPS_S)
-        unit_ns = 3600 * SECOND
-    for power in count():
-        yield from (factor * 10**power * unit_ns for factor in (1, 2, 5))
 
 
 def _label(at_ns: int, scale: Scale) -> str:
