@@ -8,6 +8,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from analysis.answers import html, markdown, terminal
 from leadersim._arguments import checked
 from leadersim._checking import screen
 from leadersim._checking.assessment import Assessment
@@ -20,6 +21,9 @@ if TYPE_CHECKING:
     import pandas as pd
 
 Files = str | Path | Iterable[str | Path]
+
+_RULE = f"\n{'-' * terminal.Look().width}\n\n"
+"""The line between the screens of two elections."""
 
 
 class Check:
@@ -36,8 +40,12 @@ class Check:
         self._assessments = assessments
         self._shown = [each for each in assessments if not each.is_problem]
         self.problems = [*errors, *(f"{e.where}: {e.obstacle}" for e in assessments if e.is_problem)]
-        self.status = "error" if self.problems else "fail" if any(e.fails for e in assessments) else "pass"
-        if self.status == "pass" and any(each.decidable != each.requirements for each in assessments):
+        self.status = "pass"
+        if self.problems:
+            self.status = "error"
+        elif any(each.fails for each in assessments):
+            self.status = "fail"
+        elif any(each.decidable != each.requirements for each in assessments):
             self.status = "inconclusive"
 
     def as_dict(self) -> dict[str, Any]:
@@ -58,11 +66,11 @@ class Check:
 
     def to_markdown(self) -> str:
         """Return the screens and the problems as Markdown, for a pull request."""
-        return screen.markdown(self._shown, self.problems)
+        return "\n".join(map(markdown.render, screen.answers(self._shown, self.problems)))
 
     def to_html(self) -> str:
         """Return the screens and the problems as a self-contained HTML page."""
-        return screen.html(self._shown, self.problems, is_page=True)
+        return html.page(screen.answers(self._shown, self.problems))
 
     def save(self, out: str | Path) -> list[Path]:
         """Write a scenario that replays each row, and one for `year`, into a directory for each election.
@@ -87,13 +95,13 @@ class Check:
         return paths
 
     def __str__(self) -> str:
-        return screen.text(self._shown)
+        return _RULE.join(map(terminal.render, screen.screens(self._shown))).rstrip("\n")
 
     def __repr__(self) -> str:
         return "\n".join(filter(None, [str(self), *self.problems]))
 
     def _repr_html_(self) -> str:
-        return screen.html(self._shown, self.problems, is_page=False)
+        return "\n".join(map(html.card, screen.answers(self._shown, self.problems)))
 
 
 @checked

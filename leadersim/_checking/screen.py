@@ -1,16 +1,12 @@
-"""The screen of an election, as blocks, and its forms: text, Markdown and HTML."""
+"""The screen of an election, as an `Answer`."""
 
 from __future__ import annotations
 
-import re
-import textwrap
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import chain
-from pathlib import Path
-from typing import Literal, NamedTuple
 
-import analysis
-from analysis.answers.html import template
+from analysis.answers import Answer, Block, Code, Column, Paragraph, Section, Table
 from analysis.formatting import format_duration
 from leadersim._checking import battery
 from leadersim._checking.assessment import Assessment, trade_off
@@ -22,7 +18,6 @@ from leadersim._checking.requirements import neighbours
 from leadersim._checking.systems import PROGRAMS, SYSTEMS
 from leadersim._checking.systems.base import System
 
-WIDTH = 80
 SAME = 0.05
 """A smaller relative change is within the sampling error."""
 _OBSTACLES = {
@@ -38,15 +33,18 @@ _OBSERVED = (
 _COLUMNS: dict[Kind, str] = {"survives": "survives", "always": "always lost", "stale": "stale leader"}
 
 
-class Block(NamedTuple):
-    """A part of a screen. A table starts with its header, and each row of notes is a label and a text."""
-
-    kind: Literal["title", "lines", "code", "table", "notes"]
-    rows: Sequence[Sequence[str]]
+def _lines(lines: Iterable[str]) -> list[Paragraph]:
+    return [Paragraph(line) for line in lines]
 
 
-def _lines(lines: Sequence[str], kind: Literal["title", "lines", "code"] = "lines") -> Block:
-    return Block(kind, [[line] for line in lines])
+def _code(lines: Sequence[str]) -> list[Block]:
+    return [Code("\n".join(f"  {line}" for line in lines))] if lines else []
+
+
+def _table(rows: Sequence[Sequence[str]]) -> Section:
+    """Return a table of figures from its header and its rows. The first cell of the header is its heading."""
+    (heading, *titles), *body = rows
+    return Section(heading, [Table([Column(), *(Column(title, "number") for title in titles)], body)])
 
 
 def _text(figure: Figure | None) -> str:
@@ -66,12 +64,13 @@ def headline(found: Assessment) -> list[str]:
     }
     survived = " and ".join(f"{limit.text} of {noun}" for noun, limit in limits.items() if limit.value)
     fatal = " or ".join(noun for noun, limit in limits.items() if not limit.value)
-    tolerance = [f"The leader survives {survived}."] * bool(survived)
-    tolerance += [f"Any {fatal} can cost the leader its role."] * bool(fatal)
+    tolerance = [f"The leader survives {survived}."] if survived else []
+    if fatal:
+        tolerance.append(f"Any {fatal} can cost the leader its role.")
     lines = [f"When the leader dies, failover takes {times}.", " ".join(tolerance)]
     for key in system.client_settings:
         setting = found.settings[key]
-        assumed = "an assumed " * (setting.origin == "guessed")
+        assumed = "an assumed " if setting.origin == "guessed" else ""
         lines[0] = f"When the elected client dies, failover takes {times}, with {assumed}{setting.spelled()}."
     if PROBES["server_dead"] in battery.probes(system):
         own = found.measured.failover(system, "server_dead")
@@ -110,7 +109,7 @@ def _failovers(found: Assessment) -> Block:
         if not probe.noun:
             times = found.measured.failover(found.system, probe.name)
             rows.append([times.label, *(times.format(times.percentile(name)) for name in STATISTICS)])
-    return Block("table", rows)
+    return _table(rows)
 
 
 def _cell(found: Assessment, probe: Probe, kind: Kind) -> str:
@@ -122,7 +121,9 @@ def _cell(found: Assessment, probe: Probe, kind: Kind) -> str:
         return "not seen" if seed is None else f"from {size_text(probe.name, beyond)}"
     if kind == "always":
         return f"from {text}" if size else "not seen"
-    return f"at least {text}" if seed is None else f"up to {text}" if size else "none"
+    if seed is None:
+        return f"at least {text}"
+    return f"up to {text}" if size else "none"
 
 
 def _limits(found: Assessment) -> Block:
@@ -130,7 +131,7 @@ def _limits(found: Assessment) -> Block:
     probes = [probe for probe in battery.probes(system) if battery.kinds(system, probe)]
     kinds = battery.kinds(system, probes[0])
     rows = [[p.label.format(system.coordinator), *(_cell(found, p, kind) for kind in kinds)] for p in probes]
-    return Block("table", [["Fault", *(_COLUMNS[kind] for kind in kinds)], *rows])
+    return _table([["Fault", *(_COLUMNS[kind] for kind in kinds)], *rows])
 
 
 def _timer_rows(found: Assessment, systems: Sequence[System]) -> list[list[str]]:
@@ -149,38 +150,44 @@ def _side_by_side(found: Assessment, title: str, columns: dict[str, System]) -> 
     rows = [[title, *columns], *_timer_rows(found, systems)]
     for requirement in found.decidable:
         judged = [found.judge(requirement, system) for system in systems]
-        rows.append([str(requirement), *("FAIL " * (not ok) + _text(figure) for ok, figure in judged)])
+        cells = [_text(figure) if ok else f"FAIL {_text(figure)}" for ok, figure in judged]
+        rows.append([str(requirement), *cells])
     for name in () if isinstance(found, DatabaseAssessment) else trade_off(found.system):
         if all(requirement.name != name for requirement in found.requirements):
             rows.append([name, *(_text(measured.figure(system, name)) for system in systems)])
-    return Block("table", rows)
+    return _table(rows)
 
 
 def _verdict(found: Assessment) -> Iterator[Block]:
-    yield _lines([
-        f"INCONCLUSIVE  {each}: {found.doubt(each)}"
-        if ok is None
-        else f"{'PASSED' if ok else 'FAILED'}  {each.name} is {figure.text if figure else 'not defined'}, "
-        f"required {each.operator} {each.bound}"
-        for each, ok, figure in found.outcomes()
-    ])  # fmt: skip
+    rows = []
+    for each, ok, figure in found.outcomes():
+        if ok is None:
+            rows.append(["INCONCLUSIVE", f"{each}: {found.doubt(each)}"])
+        else:
+            value = figure.text if figure else "not defined"
+            text = f"{each.name} is {value}, required {each.operator} {each.bound}"
+            rows.append(["PASSED" if ok else "FAILED", text])
+    if rows:
+        yield Table([Column(), Column()], rows)
     if found.advice is None:
         return
-    wanted = "all requirements" + " that can be judged" * (found.decidable != found.requirements)
+    wanted = "all requirements"
+    if found.decidable != found.requirements:
+        wanted = "all requirements that can be judged"
     if recommended := found.advice.recommended:
-        yield _lines([f"These values meet {wanted}:"])
-        yield _lines(found.changes(recommended), "code")
-        yield _lines([
+        yield Paragraph(f"These values meet {wanted}:")
+        yield from _code(found.changes(recommended))
+        yield from _lines([
             f"{setting.name} is set in the code of the clients."
             for key, setting in recommended.client_settings.items()
             if recommended.values[key] != found.system.values[key]
         ])  # fmt: skip
         if recommended.condition and not _is_exclusive(recommended):
-            yield _lines([_guarantee(found, recommended)])
+            yield Paragraph(_guarantee(found, recommended))
     else:
-        yield _lines([f"None of the values that were tried meets {wanted}."])
+        yield Paragraph(f"None of the values that were tried meets {wanted}.")
     if any(ok is False and each.name.startswith("graceful_stop") for each, ok, _ in found.outcomes()):
-        yield _lines([*filter(None, [found.system.faster_stop()])])
+        yield from _lines(filter(None, [found.system.faster_stop()]))
     others = {
         name: system for name, system in found.advice._asdict().items() if system not in (None, found.system)
     }
@@ -190,7 +197,7 @@ def _verdict(found: Assessment) -> Iterator[Block]:
 
 def _comparison(found: Assessment, before: Assessment) -> Block:
     if before.obstacle:
-        return _lines([f"Before: {headline(before)[0]}"])
+        return Paragraph(f"Before: {headline(before)[0]}")
     rows = [[*row, ""] for row in _timer_rows(found, [before.system, found.system])]
     if before.system.members != found.system.members:
         rows.append(
@@ -208,7 +215,7 @@ def _comparison(found: Assessment, before: Assessment) -> Block:
         elif abs(new.value - old.value) <= SAME * old.value:
             change = "same"
         rows.append([name, old.text, new.text, change])
-    return Block("table", [["Change", "before", "now", ""], *rows])
+    return _table([["Change", "before", "now", ""], *rows])
 
 
 def _is_exclusive(system: System) -> bool:
@@ -245,7 +252,7 @@ def _notes(group: Sequence[Assessment]) -> Block:
     sources: dict[str, dict[str, None]] = {}
     for setting in chain(*(each.settings.values() for each in group)):
         source, file = setting.source.replace("written", "option"), setting.location and setting.location.file
-        elsewhere = f"{file}, " * (file is not None and {file} != files)
+        elsewhere = f"{file}, " if file is not None and {file} != files else ""
         sources.setdefault(setting.spelled(), {})[elsewhere + source] = None
     rows = [["Read", f"{spelled} ({'; '.join(places)})"] for spelled, places in sources.items()]
     rows += [["Note", note] for note in _attributed(group, [each.notes for each in group])]
@@ -257,26 +264,21 @@ def _notes(group: Sequence[Assessment]) -> Block:
         rows.append(["Limits", _OBSERVED])
         if found.system.condition:
             rows.append(["Limits", _guarantee(found, found.system)])
-    return Block(
-        "notes",
+    return Table(
+        [Column(), Column()],
         [["" if i and rows[i - 1][0] == label else label, text] for i, (label, text) in enumerate(rows)],
     )
 
 
-def _results(found: Assessment) -> list[Block]:
+def _results(found: Assessment) -> Answer:
     """Return the screen of one election, the answer first, without its place and its notes."""
     product = PROGRAMS.get(found.election.program, SYSTEMS[found.election.system])
     size = "" if found.obstacle else f", {product.counted(found.system.members)}"
-    answers, is_database = headline(found), isinstance(found, DatabaseAssessment)
-    screen = [
-        _lines([f"{product.title}{size}"], "title"),
-        *(_lines(lines) for lines in ([[line] for line in answers] if is_database else [answers])),
-        *_verdict(found),
-    ]
+    screen = list(_verdict(found))
     if found.before and not found.obstacle:
         screen.append(_comparison(found, found.before))
     if isinstance(found, DatabaseAssessment) and not found.obstacle:
-        screen += [Block("table", rows) for rows in database_screen.tables(found)]
+        screen += [_table(rows) for rows in database_screen.tables(found)]
     elif not found.obstacle:
         system = found.system
         screen += [_failovers(found), _limits(found)]
@@ -287,85 +289,27 @@ def _results(found: Assessment) -> list[Block]:
                 for s in neighbours(system)
             }
             screen.append(_side_by_side(found, "Other timeouts", columns))
-    return [block for block in screen if block.rows]
+    title, lines = f"{product.title}{size}", _lines(headline(found))
+    if isinstance(found, DatabaseAssessment):  # its answers are long, and need space between them
+        return Answer(title, blocks=[*lines, *screen])
+    return Answer(title, lines, blocks=screen)
 
 
-def screens(assessments: Sequence[Assessment]) -> Iterator[list[Block]]:
+def screens(assessments: Sequence[Assessment]) -> Iterator[Answer]:
     """Yield the screens. Elections with the same settings and results share one, which lists their places."""
-    groups: dict[Hashable, tuple[list[Block], list[Assessment]]] = {}
+    groups: dict[Hashable, tuple[Answer, list[Assessment]]] = {}
     for each in assessments:
         results = _results(each)
         key = each.obstacle or each.system, repr(results)
         groups.setdefault(key, (results, []))[1].append(each)
-    for (title, *results), group in groups.values():
+    for results, group in groups.values():
         places = [each.where for each in group]
         where = f"{len(group)} elections with the same settings" if places[1:] else places[0]
-        head = [_lines([f"{title.rows[0][0]}: {where}"], "title"), _lines(places[1:] and places, "code")]
-        yield [block for block in (*head, *results, _notes(group)) if block.rows]
+        blocks = [*_code(places if places[1:] else []), *results.blocks, _notes(group)]
+        yield replace(results, title=f"{results.title}: {where}", blocks=blocks)
 
 
-# Forms ------------------------------------------------------------------------------------------------
-
-
-def _wrapped(line: str, first: str = "", indent: str = "") -> str:
-    # A no-break space keeps a number with its unit.
-    joined = re.sub(r"(?<=\d) (?=(m?s|%)(?!\w))", "\xa0", line)
-    wrapper = textwrap.TextWrapper(WIDTH, first, indent, break_on_hyphens=False, break_long_words=False)
-    return wrapper.fill(joined).replace("\xa0", " ")
-
-
-def _as_text(block: Block) -> str:
-    if block.kind == "notes":
-        return "\n".join(_wrapped(text, f"{label:<9}", " " * 9) for label, text in block.rows)
-    if block.kind != "table":
-        return "\n".join(f"  {line}" if block.kind == "code" else _wrapped(line) for (line,) in block.rows)
-    rows = [["  " * bool(number) + row[0], *row[1:]] for number, row in enumerate(block.rows)]
-    # A row without cells is a heading, and may be wider than the first column.
-    first, *widths = (
-        max(map(len, column)) for column in zip(*(row for row in rows if any(row[1:])), strict=True)
-    )
-    widths = [max(width + 2, 14) for width in widths]
-    first = max(first, WIDTH - 2 - sum(widths)) if len(widths) > 2 else max(first, 36)
-    return "\n".join(
-        (row[0].ljust(first) + "".join(map(str.rjust, row[1:], widths))).rstrip() for row in rows
-    )
-
-
-def text(assessments: Sequence[Assessment]) -> str:
-    """Return the screens for a terminal."""
-    return f"\n\n{'-' * WIDTH}\n\n".join("\n\n".join(map(_as_text, each)) for each in screens(assessments))
-
-
-def _as_markdown(block: Block) -> str:
-    if block.kind == "code":
-        return "\n".join(f"    {line}" for (line,) in block.rows)
-    # Names come from untrusted files, and must not become links, mentions or HTML.
-    rows = [
-        [re.sub(r"[\\`*\[\]<>|@#&~]|(?<!\w)_|:(?=//)", r"\\\g<0>", cell) for cell in row]
-        for row in block.rows
-    ]
-    if block.kind == "table":
-        rule = [":--", *["--:"] * (len(rows[0]) - 1)]
-        return "\n".join(f"| {' | '.join(row)} |" for row in (rows[0], rule, *rows[1:]))
-    if block.kind == "notes":
-        return "\n".join(f"- **{label}**\n" * bool(label) + f"  - {note}" for label, note in rows)
-    return "  \n".join("### " * (block.kind == "title") + line for (line,) in rows)
-
-
-def _all_blocks(assessments: Sequence[Assessment], problems: Sequence[str]) -> list[Block]:
-    unchecked = [_lines(["Not checked"], "title"), _lines(problems)] if problems else []
-    return [*chain(*screens(assessments)), *unchecked]
-
-
-def markdown(assessments: Sequence[Assessment], problems: Sequence[str]) -> str:
-    """Return the screens and the problems as GitHub's Markdown."""
-    return "\n\n".join(map(_as_markdown, _all_blocks(assessments, problems))) + "\n"
-
-
-def html(assessments: Sequence[Assessment], problems: Sequence[str], is_page: bool) -> str:
-    """Return the screens and the problems as a page, or as a fragment for a notebook."""
-    sheets = ("answers/lanes/lanes.css", "answers/page.css") if is_page else ()
-    style = "".join(Path(analysis.__file__).parent.joinpath(sheet).read_text("utf-8") for sheet in sheets)
-    return template(Path(__file__).with_name("screen.html")).render(
-        blocks=_all_blocks(assessments, problems), style=style
-    )
+def answers(assessments: Sequence[Assessment], problems: Sequence[str]) -> list[Answer]:
+    """Return the screens, followed by what could not be checked."""
+    unchecked = [Answer("Not checked", _lines(problems))] if problems else []
+    return [*screens(assessments), *unchecked]

@@ -60,10 +60,10 @@ def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run: Run) -
     lines = text.splitlines()
 
     assert (code, errors) == (0, "")
-    assert lines[2].startswith("When the leader dies, failover takes")
-    assert "4.9 s of API server latency" in lines[3]  # one step below half of the deadline
-    assert lines[4].startswith("A stale leader, which risks split brain, can follow")
-    assert "of pause: use a fencing token" in " ".join(lines[4:6])
+    assert lines[1].startswith("When the leader dies, failover takes")
+    assert "4.9 s of API server latency" in lines[2]  # one step below half of the deadline
+    assert lines[3].startswith("A stale leader, which risks split brain, can follow")
+    assert "of pause: use a fencing token" in " ".join(lines[3:5])
     assert "--leader-elect-lease-duration=15s (line 4)" in text
     assert "guaranteed only if no process pauses" in text
     assert "lease_duration" not in text
