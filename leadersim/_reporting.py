@@ -58,10 +58,11 @@ def _rerun(values: Mapping[str, Any], seed: int, trusted: Trusted) -> Result:
 def report(source: Source, *, trusted: Trusted = False) -> str:
     """Return a self-contained HTML report on one run, many runs or a comparison.
 
-    The report opens with the summary's findings and the scenario. For many runs, the summary's table, the
-    distribution of the outages and the worst run follow. A run is shown with its lanes, events and metrics,
-    and the messages of its most notable election or stale write. With trace level `full` it also has the
-    messages of its first 20 elections, and those that precede the first violation of each invariant.
+    The report opens with the verdict, the three results and the findings. For one run, what happened and the
+    lanes follow; for many runs, the distributions of the times and the worst run. Metrics, settings and
+    messages are folded away. A run has the messages of its most notable election or stale write. With trace
+    level `full` it also has those of its first 20 elections, and those that precede the first violation of
+    each invariant.
 
     Args:
         source: A `Result`, a `Sweep`, a path that `read` accepts, or a list of these. Single results are
@@ -78,7 +79,7 @@ def report(source: Source, *, trusted: Trusted = False) -> str:
 
     Example:
         >>> import leadersim
-        >>> "Split brain for 2.8 s" in leadersim.report(leadersim.examples.split_brain())
+        >>> "2.8 s, unfenced" in leadersim.report(leadersim.examples.split_brain())
         True
     """
     from analysis.report import report as page

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis.answers.blocks import Lanes
+from analysis.answers.catalogue import say
 from analysis.answers.lanes.element import asset, element
 from analysis.answers.model import Answer
 from analysis.measures.metrics import Metrics
@@ -24,35 +25,39 @@ FITTED = """
 if (frameElement) {
   const fit = () => {
     frameElement.style.height = document.body.scrollHeight + "px";
-    const { colorScheme } = getComputedStyle(frameElement);
-    document.documentElement.style.colorScheme = colorScheme === "normal" ? "" : colorScheme;
+    const [red, green, blue] = getComputedStyle(frameElement).color.match(/[0-9.]+/g).map(Number);
+    document.documentElement.style.colorScheme = red + green + blue > 384 ? "dark" : "light";
   };
   new ResizeObserver(fit).observe(document.body);
   new MutationObserver(fit).observe(parent.document.body, { attributes: true });
 }"""
-"""A script that fits the iframe's height to its content and copies the colour scheme of the page."""
+"""A script that fits the iframe's height to its content, and makes it dark if the text around it is light.
+
+The text decides, because some dark themes, such as that of nbconvert, declare no colour scheme.
+"""
 
 
 def card(answer: Answer) -> str:
     """Return an answer as a fragment of HTML with its own styles, which takes the colours of the page."""
-    body = _body(answer, 3, lambda lanes: framed(lanes.metrics, lanes.close_up))
-    return f"<style>{_style('answer.css')}</style>\n{body}"
+    body = _body(answer, 3, lambda lanes: framed(lanes.metrics, lanes.close_up, folded=True))
+    return f"<style>{_text('answer.css')}</style>\n{body}"
 
 
 def page(answers: Sequence[Answer], appendix: Sequence[Answer] = ()) -> str:
     """Return a whole page. The answers of the `appendix` follow the others, with smaller headings."""
     bodies = [_body(answer, 1, _in_page) for answer in answers]
     bodies += [_body(answer, 2, _in_page) for answer in appendix]
-    return template(_HERE / "page.html").render(
+    return _template("page.html").render(
         first=answers[0],
+        origin=say("page-simulated"),
         bodies=bodies,
-        style=asset("lanes.css") + _style("page.css") + _style("answer.css"),
+        style=asset("lanes.css") + _text("page.css") + _text("answer.css"),
         script=asset("lanes.js"),
     )
 
 
 def _body(answer: Answer, level: int, lanes: Callable[[Lanes], str]) -> str:
-    return template(_HERE / "answer.html").render(
+    return _template("answer.html").render(
         answer=answer,
         level=level,
         lanes=lanes,
@@ -66,30 +71,31 @@ def _in_page(lanes: Lanes) -> str:
     return element(lanes.metrics, lanes.close_up, every_excerpt=has_messages, folded=True)
 
 
-def _style(name: str) -> str:
+def _text(name: str) -> str:
     return (_HERE / name).read_text("utf-8")
 
 
-def framed(metrics: Metrics, close_up: Sequence[Any]) -> str:
+def framed(metrics: Metrics, close_up: Sequence[Any], folded: bool = False) -> str:
     """Return the lanes and their script in an iframe.
 
     The iframe needs no notebook extension, is saved with the notebook, and is isolated from the page's
-    styles.
+    styles. The messages of the `close_up` are open at first, unless they are `folded`.
     """
     page = [
         "<!doctype html><meta charset=utf-8><style>body { margin: 0 }", asset("lanes.css"), "</style>",
-        element(metrics, close_up), "<script type=module>", asset("lanes.js"), FITTED, "</script>",
+        element(metrics, close_up, folded=folded),
+        "<script type=module>", asset("lanes.js"), FITTED, "</script>",
     ]  # fmt: skip
     lanes = len(nodes_of(metrics.facts.run.records))
-    height = 130 + 48 * lanes  # an estimate, for viewers that run no scripts
-    if close_up:
+    height = 180 + 48 * lanes  # an estimate, for viewers that run no scripts
+    if close_up and not folded:
         height += 150 + 42 * lanes
     style = f'title="Leadership over time" loading="lazy" style="width: 100%; height: {height}px; border: 0"'
     return f'<iframe {style} srcdoc="{escape("".join(page))}"></iframe>'
 
 
 @cache
-def template(path: Path) -> Template:
+def _template(name: str) -> Template:
     """Load a Jinja template that escapes every value."""
     from jinja2 import Environment, StrictUndefined
 
@@ -99,4 +105,4 @@ def template(path: Path) -> Template:
         trim_blocks=True,
         lstrip_blocks=True,
     )
-    return environment.from_string(path.read_text("utf-8"))
+    return environment.from_string(_text(name))

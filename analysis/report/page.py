@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from io import BytesIO
 from typing import Any
@@ -16,6 +16,7 @@ from analysis.result import Result
 from analysis.summary.comparison import Comparison
 from analysis.summary.details import of_one_run
 from analysis.summary.events import events_table
+from analysis.summary.figures import has_slow_failover
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from analysis.tables.per_run import Source, sweeps
@@ -38,85 +39,130 @@ def report(source: Source, appendix: Mapping[str, Result] | None = None) -> str:
             answers.append(whole)
             configurations += parts
         else:
-            answers.append(_configuration(sweep, sweep.summary, sweep._answer(), with_plots=True))
+            answers.append(_configuration(sweep, sweep.summary, sweep._answer(), is_alone=True))
     if not answers:
         raise UserError("there are no runs to report on")
-    further = [
-        replace(run.summary._answer(), title=heading, blocks=_run(run), steps=_replay(run.replay))
-        for heading, run in (appendix or {}).items()
-    ]
+    further = [_further(heading, run) for heading, run in (appendix or {}).items()]
     return html.page(answers, [*configurations, *further])
+
+
+def _further(heading: str, run: Result) -> Answer:
+    answer = run._answer()
+    return replace(answer, title=heading, blocks=_run(run), steps=_with_replay(answer.steps, run.replay))
 
 
 def _comparison(sweep: Sweep, comparison: Comparison) -> Iterator[Answer]:
     """Yield the answer for the whole comparison, and then one for each configuration."""
     names = {summary: comparison.name(summary) for summary in sweep.summaries}
     worst = sorted(names, key=lambda summary: list(LABELS).index(summary.status))[:MAX_CONFIGURATIONS]
+    is_one_scenario = len({summary.scenario for summary in names}) == 1
     answer = sweep._answer()
+    subject = [*answer.subject, *_faults(sweep.summaries)] if is_one_scenario else answer.subject
     blocks = [*answer.blocks, *_distributions(names)]
     if len(worst) < len(names):
         blocks.append(Paragraph(say("configurations-left-out", count=len(names) - len(worst))))
-    yield replace(answer, blocks=blocks, steps=())
-    is_one_scenario = len({summary.scenario for summary in names}) == 1
+    yield replace(answer, subject=subject, blocks=blocks)
     for summary, name in names.items():
         if summary in worst:
             own = summary._answer()
             own = replace(own, title=name, subject=own.subject[-1:] if is_one_scenario else own.subject)
-            yield _configuration(sweep, summary, own, with_plots=False)
+            yield _configuration(sweep, summary, own, is_alone=False)
 
 
-def _configuration(sweep: Sweep, summary: Summary, answer: Answer, with_plots: bool) -> Answer:
-    """Add the only or the worst run of a configuration to its answer, and its settings."""
+def _faults(summaries: Sequence[Summary]) -> list[Paragraph]:
+    """Name the faults, which a table of many runs does only if they led to an election or an outage."""
+    names = dict.fromkeys(row["name"] for summary in summaries for row in summary.rows("faults"))
+    return [Paragraph(say("page-faults", faults="; ".join(names)), minor=True)] if names else []
+
+
+def _configuration(sweep: Sweep, summary: Summary, answer: Answer, is_alone: bool) -> Answer:
+    """Add the only or the worst run of a configuration to its answer, and its settings.
+
+    In a comparison the run is folded away, so that the results of the configurations stay close together.
+    """
     if not summary.runs:
         return answer
-    blocks: list[Block]
+    subject, steps = list(answer.subject), answer.steps
+    blocks: list[Block] = []
+    if is_alone and summary.runs > 1:
+        subject += _faults([summary])
+        blocks += _distributions({summary: ""})
+    elif is_alone:
+        subject.append(Paragraph(say("page-one-run"), minor=True))
+    settings = _settings(sweep, summary)
     try:
         run = sweep.result(summary=summary)
     except UserError as error:
-        blocks = [Paragraph(say("run-not-shown", problem=str(error)))]
+        blocks += [Paragraph(say("run-not-shown", problem=str(error))), *settings]
     else:
-        blocks = _run(run)
         if summary.runs > 1:
-            worst = Section(
-                say("heading-worst-run", seed=run.seed), [*run.summary._answer().figures, *blocks]
-            )
-            blocks = [*_distributions({summary: ""}), worst] if with_plots else [worst]
-    if values := sweep.scenarios.get(summary):
-        written = yaml.safe_dump(dict(values), sort_keys=False, default_flow_style=None, allow_unicode=True)
-        blocks.append(Section(say("heading-settings"), [Code(written)], folded=True))
-    return replace(answer, blocks=blocks, steps=_replay(summary.replay(summary.worst_seed)))
+            heading = say("heading-worst-run", seed=run.seed)
+            blocks += [Section(heading, [*_results(run), *_run(run)], folded=not is_alone), *settings]
+        else:
+            blocks += _run(run, settings)
+            steps = run._answer().steps
+    steps = _with_replay(steps, summary.replay(summary.worst_seed))
+    return replace(answer, subject=subject, blocks=blocks, steps=steps)
 
 
-def _replay(command: str) -> list[Step]:
-    return [Step("replay", command=command)] if command else []
+def _settings(sweep: Sweep, summary: Summary) -> list[Block]:
+    values = sweep.scenarios.get(summary)
+    if not values:
+        return []
+    written = yaml.safe_dump(dict(values), sort_keys=False, default_flow_style=None, allow_unicode=True)
+    return [Section(say("heading-settings"), [Code(written)], folded=True)]
 
 
-def _distributions(names: Mapping[Summary, str]) -> Iterator[Plot]:
-    """Yield the CDFs of the rows of `by_fault`: one figure for each quantity, or in a comparison each row."""
+def _with_replay(steps: Sequence[Step], command: str) -> list[Step]:
+    """Add the command that repeats the run. A page has it even if all went well, as it is sent on."""
+    if not command or any(step.command == command for step in steps):
+        return list(steps)
+    return [Step("replay", command=command), *steps]
+
+
+def _distributions(names: Mapping[Summary, str]) -> Iterator[Block]:
+    """Yield the CDFs of the rows of `by_fault`: one figure for each quantity, or in a comparison each row.
+
+    Failover times are folded away where they hardly differ from the election times.
+    """
     figures: dict[str, dict[str, Distribution]] = {}
     for summary, name in names.items():
         for row in summary.by_fault if summary.runs > 1 else ():
             title = f"{row.label}: {row.cause}" if name else row.label
             figures.setdefault(title[:1].upper() + title[1:], {})[name or row.cause] = row
+    is_failover_slow = any(map(has_slow_failover, names))
     for title, curves in figures.items():
-        if any(not observed.censored for row in curves.values() for observed in row.observations):
-            if len(curves) > MAX_CURVES:
-                title = say("first-curves", title=title, shown=MAX_CURVES, count=len(curves))
-            yield _plot(title, plots.cdf(dict([*curves.items()][:MAX_CURVES]), "duration"))
+        if all(observed.censored for row in curves.values() for observed in row.observations):
+            continue
+        if len(curves) > MAX_CURVES:
+            title = say("first-curves", title=title, shown=MAX_CURVES, count=len(curves))
+        plot = _plot(title, plots.cdf(dict([*curves.items()][:MAX_CURVES]), "duration"))
+        is_failover = any(row.metric == "failover_time" for row in curves.values())
+        yield _folded(plot) if is_failover and not is_failover_slow else plot
 
 
-def _run(run: Result) -> list[Block]:
+def _results(run: Result) -> list[Block]:
+    """Return the verdict and the main results of one of many runs."""
+    answer = run.summary._answer()
+    assert answer.conclusion is not None  # every run has a verdict
+    verdict = say("page-verdict", label=answer.conclusion.label, text=answer.conclusion.sentences)
+    return [Paragraph(verdict), *answer.figures]
+
+
+def _run(run: Result, settings: Sequence[Block] = ()) -> list[Block]:
     """Return what happened in a run and who led when, followed by folded details."""
     facts = run.metrics.facts
     blocks: list[Block] = []
     if events := events_table(facts, MAX_EVENTS):
         blocks.append(Section(say("heading-events"), events))
     blocks.append(Section(say("heading-lanes"), [Lanes(run.metrics, run.close_up)]))
+    details: list[Block] = []
     if any(change.onset and change.recovered for change in facts.leader_changes):
-        blocks.append(_folded(_plot(say("heading-phases"), plots.failover_phases(run))))
+        details.append(_folded(_plot(say("heading-phases"), plots.failover_phases(run))))
     if any(type(record) is Message for record in run.details):
-        blocks.append(_folded(_plot(say("heading-messages"), plots.message_cost(run))))
-    return [*blocks, *of_one_run(run.metrics, run.summary, with_definitions=True)]
+        details.append(_folded(_plot(say("heading-messages"), plots.message_cost(run))))
+    details += of_one_run(run.metrics, run.summary, with_definitions=True)
+    return [*blocks, Section(say("heading-more"), [*details, *settings])]
 
 
 def _folded(plot: Plot) -> Section:

@@ -37,11 +37,13 @@ def of_one_run(metrics: Metrics, runs: Runs, with_definitions: bool = False) -> 
 
 def _violations(metrics: Metrics) -> Table:
     facts = metrics.facts
-    rows = [
-        [format_instant(each.at_ns, facts.start.time_of_day_ns, decimals=6), each.property, each.evidence]
-        for each in facts.of(Violated)[:_VIOLATIONS_MAX]
-    ]
-    if hidden := len(facts.of(Violated)) - len(rows):
+    rows = []
+    for each in facts.of(Violated)[:_VIOLATIONS_MAX]:
+        time = format_instant(each.at_ns, facts.start.time_of_day_ns, decimals=6)
+        rows.append([time, each.property, each.evidence])
+        if each.broken_assumption:
+            rows.append(["", "", say("violation-after", assumption=each.broken_assumption)])
+    if hidden := len(facts.of(Violated)[_VIOLATIONS_MAX:]):
         rows.append(["", say("and-more", count=hidden), ""])
     return Table([_NUMBER, Column(), Column()], rows)
 

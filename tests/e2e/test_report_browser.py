@@ -41,14 +41,14 @@ class Report(Page):
 def test_every_election_can_be_opened(browser: Any, file: Path) -> None:
     """Each of the three elections is in the list, and a click on a vote shows the timer that caused it."""
     opened = Report(browser, file.as_uri())
-    section = opened.page.locator("#r0")
+    section = opened.page.locator("section.leadersim").first
     titles = section.locator("option", has_text="was elected").all_text_contents()
 
     assert len(titles) == 3
     for title in titles:
         section.get_by_label("Show messages").select_option(label=title)
         assert title.endswith(section.locator(".excerpt h2").inner_text())
-        section.locator(".message", has_text="yes").first.dispatch_event("click")
+        section.locator(".message", has_text="vote granted").first.dispatch_event("click")
         assert "timer “election”" in section.locator(".details").inner_text()
     assert opened.complaints == []
 
@@ -56,7 +56,7 @@ def test_every_election_can_be_opened(browser: Any, file: Path) -> None:
 def test_keyboard_is_enough(browser: Any, file: Path) -> None:
     """Enter opens an excerpt, selects a message and closes the excerpt."""
     opened = Report(browser, file.as_uri())
-    section = opened.page.locator("#r0")
+    section = opened.page.locator("section.leadersim").first
     section.get_by_role("button", name="was elected").first.press("Enter")
     section.get_by_role("button", name="request vote").first.press("Enter")
 
@@ -66,13 +66,15 @@ def test_keyboard_is_enough(browser: Any, file: Path) -> None:
     assert opened.complaints == []
 
 
-def test_report_opens_on_a_violation(browser: Any, tmp_path: Path) -> None:
+def test_a_violation_can_be_opened(browser: Any, tmp_path: Path) -> None:
     """Its excerpt belongs to no leadership, and includes the messages of clients."""
     result = run("leader-crash", trace="full", overrides=["duration=2s", "faults=[]"])
     result.records.insert(-1, Violated(result.records[-1].at_ns, "linearizability", (), "", ""))
     file = tmp_path / "violation.html"
     file.write_text(report([result]))
     opened = Report(browser, file.as_uri())
+    assert opened.page.locator(".excerpt").count() == 0
+    opened.page.get_by_role("button", name="Violation of linearizability").press("Enter")
     opened.page.locator(".message").first.wait_for(state="attached")
 
     assert opened.page.locator(".excerpt h2").inner_text() == "Violation of linearizability"
@@ -91,9 +93,41 @@ def test_names_of_a_scenario_stay_text(browser: Any, tmp_path: Path) -> None:
     opened = Report(browser, path.as_uri())
 
     assert opened.page.evaluate("window.pwned") is None
-    assert EVIL in opened.page.locator(".description").first.inner_text()
+    assert EVIL in opened.page.locator("h1").inner_text()
     assert EVIL in opened.page.locator(".lanes svg text").all_text_contents()
     assert opened.complaints == []
+
+
+@pytest.mark.parametrize("width", [390, 1000])
+def test_lanes_have_the_words_of_the_scenario(browser: Any, tmp_path: Path, width: int) -> None:
+    """The longest name and description stay on the page, and times are times of day."""
+    name, description = "billing-worker-eu-central-1-blue", "the switch in rack 12 rebooted " * 9
+    scenario = {
+        "name": "incident",
+        "start": "23:59:58",
+        "duration": "6s",
+        "protocol": {"name": "raft", "nodes": 3},
+        "names": {"n1": name},
+        "faults": [{"at": "00:00:01", "pause": name, "for": "1s", "description": description}],
+    }
+    (tmp_path / "incident.html").write_text(report(run(scenario)))
+    opened = Report(browser, (tmp_path / "incident.html").as_uri(), viewport={"width": width, "height": 800})
+    labels = opened.page.locator(".lanes > svg text")
+    boxes = [label.bounding_box() for label in labels.all()]
+
+    assert {name, "00:00:00"} <= set(labels.all_text_contents())
+    assert all(0 <= box["x"] <= width - box["width"] for box in boxes)
+    assert "from 00:00:01.0 to 00:00:02.0" in opened.page.locator(".caption title").text_content()
+    assert opened.complaints == []
+
+
+def test_a_card_is_dark_amid_light_text(browser: Any, tmp_path: Path) -> None:
+    """The dark theme of nbconvert declares no colour scheme, and dark names would be invisible on it."""
+    (tmp_path / "card.html").write_text(f'<body style="color: white">{split_brain()._repr_html_()}')
+    opened = Page(browser, (tmp_path / "card.html").as_uri())
+    root = opened.page.frame_locator("iframe").locator("html")
+
+    opened.until(lambda: root.evaluate("root => root.style.colorScheme") == "dark", most_s=10)
 
 
 def test_fits_a_phone(browser: Any, file: Path) -> None:

@@ -86,8 +86,14 @@ def test_report_of_many_runs_is_in_order_of_importance(saved: Path) -> None:
     """The worst run is the one with the longest failover."""
     sweep, page = read(saved), unescape(leadersim.report(saved))
     worst = sweep.runs.sort_values("failover_time").iloc[-1]
-    label = sweep.summary.table[1][0]
-    parts = [f">{sweep.summary.headline}</h1>", "killed once", f">{label}</th>", "<img", worst["digest"]]
+    parts = [
+        "one-crash</h1>",
+        '"conclusion fail"',
+        "killed once",
+        "election time</th>",
+        "<img",
+        worst["digest"],
+    ]
 
     assert [page.index(part) for part in parts] == sorted(map(page.index, parts))
     assert f"The worst run: seed {worst['seed']}" in page
@@ -121,7 +127,7 @@ def test_an_interrupted_comparison_is_not_ranked(tmp_path: Path) -> None:
     for part in (tmp_path / "runs").glob("0001-*"):
         part.unlink()
 
-    assert str(read(tmp_path)).startswith("NOT FINISHED  2 of 4 planned runs.")
+    assert "NOT FINISHED  Only 2 of 4 planned runs" in str(read(tmp_path))
     assert isinstance(read(tmp_path).summary, leadersim.Summary)
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from html import escape
+from html import unescape
 from pathlib import Path
 from typing import Any
 
@@ -39,7 +39,7 @@ def test_report_has_verdict_evidence_and_the_way_back(result: Result) -> None:
     page = report([result])
 
     assert report([result]) == page  # no time of day, no numbers that change
-    assert result.summary.verdict_line in page
+    assert f'class="conclusion {result.verdict.status}"' in page
     assert "detail.gaps.effective.longest" in page
     assert result.replay.startswith("leadersim run leader-crash --seed 1 --set ")
     assert result.replay in page
@@ -56,24 +56,24 @@ def test_report_is_whole_in_itself() -> None:
 
 
 def test_full_trace_gives_the_messages_of_every_election(result: Result) -> None:
-    """The initial election and the one after the crash are both included, and the second is open."""
+    """The initial election and the one after the crash are both included, and neither is open."""
     (data,) = viewer_data(report([result]))
 
     assert [index for index, _ in data["messages"]] == [0, 1]
     assert all("RequestVote" in {message[2] for message in messages} for _, messages in data["messages"])
-    assert data["initial"] == 1
+    assert data["initial"] is None
 
 
 def test_full_trace_gives_the_messages_before_a_violation() -> None:
-    """A violation far from any election gets its own excerpt, which is open. A repetition gets none."""
+    """A violation far from any election gets its own excerpt. A repetition gets none."""
     example = split_brain()
     example.records[-1:-1] = [Violated(at * SECOND, "log_matching", ("n3",), "", "") for at in (9, 10)]
     example.details.append(Message(9 * SECOND, 8_990 * MS, "n2", "n3", "Culprit", "delivered", {}, "culprit"))
     (data,) = viewer_data(report([example]))
-    lane, at_us, *_, title, _ = data["excerpts"][data["initial"]]
+    lane, at_us, *_, title, _ = data["excerpts"][-1]
 
     assert (data["nodes"][lane], at_us, title) == ("n3", 9_000_000, "Violation of log_matching")
-    assert dict(data["messages"])[data["initial"]][-1][2] == "Culprit"
+    assert dict(data["messages"])[len(data["excerpts"]) - 1][-1][2] == "Culprit"
     assert sum(excerpt[4] == title for excerpt in data["excerpts"]) == 1
 
 
@@ -89,16 +89,41 @@ def test_everything_from_outside_is_escaped() -> None:
     assert "&lt;script&gt;alert(1)&lt;/script&gt;" in page
 
 
+def test_the_words_of_a_scenario_are_shown_and_escaped() -> None:
+    """That holds for the page of one run and of many, and for the card."""
+    scenario = {
+        "name": "told",
+        "title": "<i>title",
+        "description": "<i>description",
+        "duration": "2s",
+        "protocol": {"name": "raft", "nodes": 3},
+        "faults": [{"at": "1s", "crash": "a follower", "description": "<i>fault"}],
+    }
+    first, second = (run(scenario, seed=seed) for seed in (1, 2))
+
+    for page in (report(first), report([first, second]), first._repr_html_()):
+        for word in ("title", "description", "fault"):
+            assert f"<i>{word}" not in page
+            assert f"&lt;i&gt;{word}" in page
+
+
+def test_a_violation_names_the_assumption_that_was_broken() -> None:
+    """Without it, the reader would take the violation for a flaw of the protocol."""
+    example = split_brain()
+    example.records.insert(-1, Violated(9 * SECOND, "log_matching", ("n3",), "", "the disk lied"))
+
+    assert "the disk lied</td>" in report(example)
+
+
 def test_report_opens_on_the_story() -> None:
     """What happened, the lanes, and the election after the first failover, though no message was kept."""
     found = run("leader-crash")
     page = report([found])
     (data,) = viewer_data(page)
     ((index, messages),) = data["messages"]
+    parts = ["</h1>", 'class="conclusion', "election time</th>", "n5 crashed", "<leader-lanes>", "<details>"]
 
-    assert (
-        page.index(f">{found.summary.headline}</h1>") < page.index("<leader-lanes>") < page.index("<table>")
-    )
+    assert [page.index(part) for part in parts] == sorted(map(page.index, parts))
     assert index == 1
     assert {"request vote", "vote granted", "append entries"} <= {message[3] for message in messages}
     assert len(page) <= 150_000
@@ -130,18 +155,18 @@ def test_results_in_files_have_the_same_story(tmp_path: Path) -> None:
 
 
 def test_run_in_which_nothing_happened_has_a_report() -> None:
-    """The headline and the lanes say that it never had a leader."""
+    """The conclusion and the lanes say that it never had a leader."""
     page = report(nothing_happened())
 
-    assert f">{nothing_happened().summary.headline}</h1>" in page
-    assert viewer_data(page)[0]["outages"] == [[0, 1_000_000, "never had a leader", ""]]
+    assert str(nothing_happened().summary.deciding) in unescape(page)
+    assert viewer_data(page)[0]["outages"] == [[0, 1_000_000, "never had a leader", "", ""]]
 
 
 def test_an_outage_that_did_not_end_has_no_duration_in_the_lanes() -> None:
     """The leaders crash at 10 s and at 25 s of 30 s."""
     (data,) = viewer_data(report(three_elections()))
 
-    assert [outage[2:] for outage in data["outages"]] == [["outage", "0.28 s"], ["not recovered", ""]]
+    assert [outage[2:4] for outage in data["outages"]] == [["outage", "0.28 s"], ["not recovered", ""]]
 
 
 def test_metrics_are_shown_in_their_units() -> None:
@@ -163,8 +188,8 @@ def test_card_shows_what_happened_the_lanes_and_metrics(result: Result) -> None:
     assert "<script" not in html
     assert "&lt;leader-lanes&gt;" in frame
     assert "customElements.define" in frame
-    assert escape(result.summary.headline) in html
-    assert result.summary.verdict_line in html
+    assert f'class="conclusion {result.verdict.status}"' in html
+    assert "election time" in html
     assert "leader_changes" in html
 
 
@@ -180,7 +205,7 @@ def test_command_writes_a_report_of_files_and_sweeps(result: Result, tmp_path: P
 
     assert status(["report", str(tmp_path / "run"), str(tmp_path / "sweep"), "-o", str(out)]) == 0
     page = out.read_text()
-    assert "2 of 2 runs" in page
+    assert "seeds 0..1" in page
     # The saved trace is full, so every election has its messages, with the timer that caused the first.
     data, _ = viewer_data(page)
     assert [index for index, _ in data["messages"]] == list(range(len(data["leaderships"])))
