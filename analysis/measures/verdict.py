@@ -138,7 +138,7 @@ def judge(
     reached = tuple(_outcome_in(values, condition) for condition in preconditions)
     expected = tuple(_outcome_in(values, each) for each in stated if not (among_many and each.percentile))
     violations = tuple(values.facts.of(Violated))
-    unexpected = {v.property: code for v in violations if (code := _code_of(v)) and not _allows(stated, v)}
+    unexpected = _unexpected_violations(stated, violations)
     harms = list(_harms(values))
 
     failures = [*unexpected.values(), *_unexpected(stated, harms)]
@@ -224,6 +224,15 @@ def _unexpected(
         violations = [VIOLATION_PREFIX + name for name, shown in _REVEALED_BY.items() if metrics[0] in shown]
         if named.isdisjoint(metrics) and demanded.isdisjoint([*violations, *_IMPLIED_BY.get(metrics[0], ())]):
             yield code
+
+
+def _unexpected_violations(stated: Sequence[Condition], violations: Sequence[Violated]) -> dict[str, str]:
+    """Return the code for each violated property that fails the run. Bugs of the protocol come first."""
+    codes: dict[str, str] = {}
+    for violation in sorted(violations, key=lambda each: bool(each.broken_assumption)):
+        if (code := _code_of(violation)) and not _allows(stated, violation):
+            codes.setdefault(violation.property, code)
+    return codes
 
 
 def _allows(stated: Sequence[Condition], violation: Violated) -> bool:

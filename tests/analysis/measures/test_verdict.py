@@ -13,6 +13,7 @@ from sim.trace.records import Followed, Led, Record, Served, Started, Violated
 from tests.support.handmade_runs import crash, crash_fault, elected, fault, recorded, run
 
 SERVICE: list[Record] = [Led(6, "a", 1), Served(10, "a", 1)]
+EXPECTED = "unsafe_as_expected"
 
 
 def line(text: str) -> Condition:
@@ -44,6 +45,7 @@ def test_all_that_was_asked_for_holds() -> None:
         (Outcome(line("detail.leaderships >= 1"), 1, True),),
         (),
         (),
+        (),
     )
 
 
@@ -51,7 +53,7 @@ def test_an_expectation_that_does_not_hold_fails() -> None:
     """And says what was expected and measured."""
     found = verdict(expect="detail.highest_term == 2")
 
-    assert (found.status, found.reasons) == ("fail", ("detail.highest_term is 1, expected == 2",))
+    assert (found.status, found.reasons) == ("fail", ("expectation-failed",))
     assert found.expectations == (Outcome(line("detail.highest_term == 2"), 1, False),)
 
 
@@ -59,10 +61,8 @@ def test_what_was_never_reached_is_inconclusive() -> None:
     """Unless the run failed already."""
     missed = verdict(preconditions="leader_changes >= 1", expect="detail.highest_term == 1")
 
-    assert (missed.status, missed.reasons) == (
-        "inconclusive",
-        ("precondition not met: leader_changes is 0, expected >= 1",),
-    )
+    assert (missed.status, missed.reasons) == ("inconclusive", ("precondition-failed",))
+    assert missed.preconditions == (Outcome(line("leader_changes >= 1"), 0, False),)
     assert verdict(preconditions="leader_changes >= 1", expect="detail.highest_term == 2").status == "fail"
     assert verdict(preconditions="detail.latency.p50 < 1").status == "inconclusive"
 
@@ -72,7 +72,7 @@ def test_an_expectation_that_compared_nothing_is_inconclusive() -> None:
     found = verdict(expect="detail.latency.p99 < 1,detail.highest_term == 1")
 
     assert found.status == "inconclusive"
-    assert found.reasons == ("detail.latency.p99 is not measured, expected < 1",)
+    assert found.reasons == ("expectation-undecided",)
     assert found.expectations[0] == Outcome(line("detail.latency.p99 < 1"), None, None)
 
 
@@ -81,41 +81,67 @@ def test_a_violation_fails_the_run() -> None:
     found = verdict(violated("election_safety"))
 
     assert found.status == "fail"
-    assert found.reasons == ("election_safety violated at 0.0 s by a, b: term 3",)
+    assert (found.reasons, found.unexpected) == (("invariant-violated",), ("election_safety",))
     assert found.violations == (violated("election_safety"),)
     assert verdict(violated("convergence")).status == "fail"
 
 
-def test_a_violation_outside_the_envelope_is_reported_only() -> None:
-    """The protocol had not promised to hold it."""
-    found = verdict(violated("election_safety", "lying fsync"))
+@pytest.mark.parametrize(
+    ("expect", "status"),
+    [
+        ("", "fail"),
+        ("detail.violations == 0", "fail"),  # this counts only the violations within the assumptions
+        ("detail.violations.assumptions_broken == 0", "fail"),
+        ("detail.violations.assumptions_broken >= 1", EXPECTED),
+        ("detail.violations.assumptions_broken >= 0", EXPECTED),
+    ],
+)
+def test_a_violation_beyond_the_assumptions_is_unsafe(expect: str, status: str) -> None:
+    """The protocol had not promised to prevent it, but the harm is the same."""
+    found = verdict(violated("monotone_term", "lying fsync"), expect=expect)
 
-    assert (found.status, found.violations) == ("pass", (violated("election_safety", "lying fsync"),))
+    assert (found.status, found.violations) == (status, (violated("monotone_term", "lying fsync"),))
+    assert expect or found.reasons == ("assumption-broken",)
+
+
+def test_expecting_violations_beyond_the_assumptions_excuses_no_bug() -> None:
+    """The same property was also violated while the assumptions held."""
+    both = [violated("monotone_term"), violated("monotone_term", "lying fsync")]
+
+    assert verdict(*both, expect="detail.violations.assumptions_broken >= 1").status == "fail"
+    assert verdict(*both).reasons[0] == "invariant-violated"
 
 
 @pytest.mark.parametrize(
-    ("name", "metric"),
+    ("name", "metric", "status"),
     [
-        ("election_safety", "detail.violations.election_safety"),
-        ("election_safety", "detail.violations"),
-        ("leader_completeness", "detail.violations.leader_completeness"),
-        ("convergence", "detail.violations.convergence"),
+        ("election_safety", "detail.violations.election_safety", EXPECTED),
+        ("election_safety", "detail.violations", EXPECTED),
+        ("leader_completeness", "detail.violations.leader_completeness", EXPECTED),
+        ("convergence", "detail.violations.convergence", "pass"),  # liveness is not safety
     ],
 )
-def test_a_violation_that_is_demanded_does_not_fail(name: str, metric: str) -> None:
-    """A scenario that demonstrates a flaw passes when the flaw shows; `< 9` is no such demand."""
-    assert verdict(violated(name), expect=f"{metric} >= 1").status == "pass"
+def test_a_violation_that_is_demanded_does_not_fail(name: str, metric: str, status: str) -> None:
+    """A scenario that demonstrates a flaw is accepted when the flaw shows; `< 9` is no such demand."""
+    assert verdict(violated(name), expect=f"{metric} >= 1").status == status
     assert verdict(violated(name), expect=f"{metric} < 9").status == "fail"
 
 
 @pytest.mark.parametrize(
-    ("broken", "status"), [("stale_write", "pass"), ("fencing", "fail"), ("election_safety", "fail")]
+    ("broken", "outside", "status"),
+    [
+        ("stale_write", "", EXPECTED),
+        ("fencing", "", "fail"),
+        ("election_safety", "", "fail"),
+        ("election_safety", "lying fsync", EXPECTED),
+        ("convergence", "", "fail"),
+    ],
 )
-def test_safety_forgives_only_what_nobody_can_promise(broken: str, status: str) -> None:
+def test_safety_forgives_only_what_nobody_can_promise(broken: str, outside: str, status: str) -> None:
     """A store without a fence takes late writes from every protocol; the run need not measure anything."""
     protocol = {"name": "raft", "nodes": 3}
     scenario = {"schema": 2, "name": "x", "duration": "1s", "protocol": protocol, "expect": "safety"}
-    events = recorded(*SERVICE, violated(broken))
+    events = recorded(*SERVICE, violated(broken, outside))
 
     assert judge(run(events), [], from_dict(scenario).expect).status == status
 
@@ -129,7 +155,7 @@ def test_one_demanded_violation_does_not_excuse_another() -> None:
         verdict(
             *both, expect="detail.violations.election_safety >= 1,detail.violations.monotone_term >= 1"
         ).status
-        == "pass"
+        == EXPECTED
     )
 
 
@@ -138,10 +164,12 @@ def test_a_demanded_level_of_split_brain_covers_its_properties() -> None:
     twin = [Led(20, "b", 1), Followed(30, "b", 1, "x")]
     later = [Led(20, "b", 2), Followed(30, "b", 2, "x")]
 
-    assert verdict(*twin, violated("election_safety"), expect="same_term >= 1").status == "pass"
+    assert verdict(*twin, violated("election_safety"), expect="same_term >= 1").status == EXPECTED
     assert verdict(*twin, violated("log_matching"), expect="same_term >= 1").status == "fail"
-    assert verdict(violated("log_matching"), expect="lost_writes >= 1").status == "pass"
-    assert verdict(*later, violated("exclusive_leadership"), expect="stale_leader_time > 0").status == "pass"
+    assert verdict(violated("log_matching"), expect="lost_writes >= 1").status == EXPECTED
+    assert (
+        verdict(*later, violated("exclusive_leadership"), expect="stale_leader_time > 0").status == EXPECTED
+    )
 
 
 def test_a_demanded_flaw_that_did_not_show_fails() -> None:
@@ -164,13 +192,6 @@ def test_a_censored_time_is_compared_with_what_it_must_exceed(text: str, ok: boo
 
     assert found.expectations[0] == Outcome(condition, None, ok, 1e-7)
     assert found.status == {True: "pass", False: "fail", None: "inconclusive"}[ok]
-
-
-def test_the_reason_of_a_censored_expectation() -> None:
-    """Says how long was waited in vain."""
-    found = judge(run(recorded()), [], [line("startup_time < 5e-8")])
-
-    assert "startup_time is > 100ns (not recovered), expected < 5e-8" in found.reasons
 
 
 @pytest.mark.parametrize(
@@ -206,11 +227,10 @@ def test_a_percentile_of_a_run_is_the_largest_of_any_fault() -> None:
     assert judge(run(recorded(*events)), [], [condition]).expectations == (Outcome(condition, 5e-9, True),)
 
 
-def test_an_expectation_on_a_change_that_was_not_timed_says_so() -> None:
+def test_an_expectation_on_a_change_that_was_not_timed_is_undecided() -> None:
     found = verdict(Followed(20, "a", 1, "x"), *elected(30, "b", 2), expect="election_time < 1")
 
-    assert found.status == "inconclusive"
-    assert found.reasons[0].endswith("the leader changed, but no fault is known to have begun that")
+    assert (found.status, found.reasons) == ("inconclusive", ("expectation-undecided",))
 
 
 def test_a_condition_on_no_metric_is_refused() -> None:
@@ -224,7 +244,7 @@ def test_a_condition_on_no_metric_is_refused() -> None:
     [
         ("", "fail"),
         ("detail.leaderships >= 1", "fail"),
-        ("same_term > 0", "pass"),
+        ("same_term > 0", EXPECTED),
         ("detail.violations.election_safety >= 1", "fail"),  # this run has no such record
     ],
 )
@@ -233,4 +253,4 @@ def test_damage_fails_a_run_unless_it_is_to_be_shown(demand: str, status: str) -
     found = verdict(Led(20, "b", 1), Followed(30, "b", 1, "x"), expect=demand)
 
     assert found.status == status
-    assert demand or "same_term is 1, expected 0" in found.reasons[0]
+    assert demand or found.reasons[0] == "same-term"
