@@ -10,6 +10,8 @@ from analysis.answers.finding import Finding
 from analysis.answers.model import Answer
 
 _MARKUP = re.compile(r"[\\`*\[\]<>|@#&~]|(?<!\w)_|:(?=//)")
+_LIST_MARKER = re.compile(r"^(\d+(?=[.)] )|(?=[-+]))")
+"""What precedes the character that would turn a paragraph into a list or a rule."""
 
 
 def render(answer: Answer) -> str:
@@ -47,7 +49,7 @@ def _blocks(blocks: Sequence[Block], level: int) -> Iterator[str]:
     for block in blocks:
         match block:
             case Paragraph():
-                yield _escaped(block.text)
+                yield _LIST_MARKER.sub(r"\1\\", _escaped(block.text))
             case Code():
                 yield _fenced(block.text)
             case Table() if block.rows:
