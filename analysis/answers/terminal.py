@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -194,8 +194,7 @@ class _Writer:
         room = self._look.width - len(label)
         lines = [command]
         if self._look.watched and _width(command) > room:
-            words = (word.replace(" ", _TIE) for word in _SHELL_WORD.findall(command))
-            lines = _wrapped(" ".join(words), room - len(" \\"))
+            lines = _filled(_SHELL_WORD.findall(command), room - len(" \\"))
         text = (" \\\n" + " " * len(label)).join(lines)
         return self._line((label, "dim"), (text, ""))
 
@@ -212,9 +211,22 @@ def _tied(text: str) -> str:
 
 
 def _wrapped(text: str, width: int) -> list[str]:
-    """Break text at spaces only. Unlike `textwrap`, this counts wide characters as two columns."""
-    lines = [""]
+    """Break text between words. Unlike `textwrap`, this counts wide characters as two columns."""
+    return _filled(_words(text, width), width)
+
+
+def _words(text: str, width: int) -> Iterator[str]:
+    """Yield the words of a text. Chinese and Japanese have no spaces, and are cut to the width instead."""
+    from rich.cells import chop_cells
+
     for word in text.split():
+        has_wide_characters = _width(word) > len(word)
+        yield from chop_cells(word, width) if has_wide_characters else [word]
+
+
+def _filled(words: Iterable[str], width: int) -> list[str]:
+    lines = [""]
+    for word in words:
         joined = f"{lines[-1]} {word}".lstrip()
         if lines[-1] and _width(joined) > width:
             lines.append(word)
@@ -248,8 +260,8 @@ def _least_width(table: Table, index: int) -> int:
     natural = _natural_width(table, index)
     if table.columns[index].kind not in _FLEXIBLE:
         return natural
-    words = (_width(word) + _INDENT for text in _texts(table, index) for word in _tied(text).split())
-    return min(natural, max([_NARROWEST_TEXT, *words]))
+    words = _words(_tied(" ".join(_texts(table, index))), _NARROWEST_TEXT)
+    return min(natural, max([_NARROWEST_TEXT, *(_width(word) + _INDENT for word in words)]))
 
 
 def _total(widths: Sequence[int]) -> int:
