@@ -109,6 +109,10 @@ class _Slots(Formatter):
                 return format_frequency(value)
             case "and" | "or":
                 return _listed(value, format_spec)
+            case "title":
+                return catalogue().findings[value].title
+            case "measured":
+                return say("not-measured") if value is None else str(value)
         return format(value, format_spec)
 
 

@@ -8,6 +8,8 @@
 #   {per_year:often}        16 times a year, once in 12 years
 #   {count:write|writes}    1 write, 1,200 writes
 #   {nodes:and}             n1, n2 and n3, from a list; likewise {nodes:or}
+#   {code:title}            stale writes, from the code of a finding
+#   {value:measured}        the value as it is, or the phrase `not-measured` for None
 #   {runs:,}                1,200, and any other format of Python
 #
 # Words that a user has chosen, such as the name of a fault, go into a cell of a table or behind a colon.
@@ -138,10 +140,10 @@ findings:
   expectation-failed:
     severity: error
     title: failed expectations
-    one: The scenario expects {name} to be {expected}, but it is {measured}.
+    one: The scenario expects {name} to be {expected}, but it is {measured:measured}.
     many: >-
       The scenario expects {name} to be {expected}, but in {runs:,} of {total:,} runs it is not. In the first of
-      them it is {measured}.
+      them it is {measured:measured}.
     about: >-
       A condition in `expect:` does not hold. A condition on a metric applies to each run, and one on a
       percentile, such as `failover_time.p99`, to all runs together.
@@ -151,7 +153,7 @@ findings:
   precondition-failed:
     severity: inconclusive
     title: unmet preconditions
-    one: A precondition needs {name} to be {expected}, but it is {measured}.
+    one: A precondition needs {name} to be {expected}, but it is {measured:measured}.
     many: A precondition needs {name} to be {expected}, but in {runs:,} of {total:,} runs it is not.
     about: >-
       A condition in `preconditions:` does not hold, so the run did not reach the situation that it is meant
@@ -159,8 +161,10 @@ findings:
   expectation-undecided:
     severity: inconclusive
     title: undecided expectations
-    one: Whether {name} is {expected} cannot be decided, because it is {measured}.
-    many: Whether {name} is {expected} cannot be decided in {runs:,} of {total:,} runs, because it is {measured}.
+    one: Whether {name} is {expected} cannot be decided, because it is {measured:measured}.
+    many: >-
+      Whether {name} is {expected} cannot be decided in {runs:,} of {total:,} runs, because it is
+      {measured:measured}.
     about: >-
       The run had nothing to measure for a condition in `expect:`, as for stale writes without a store, or it
       ended before the measured interval did.
@@ -476,14 +480,14 @@ findings:
   goal-not-measured:
     severity: note
     title: an unmeasured goal
-    one: The {goal} was not measured, so there is nothing to rank.
+    one: There is nothing to rank, because {goal} was not measured.
     about: >-
       The runs had nothing to measure for the figure that is minimised, ended before the measured interval did,
       or are too few for the percentile.
   also-found:
     severity: note
     title: repeated findings
-    one: "There is also a finding of {title} in: {place}."
+    one: There is also a finding of {code:title}.
     about: A comparison repeats a finding for up to three configurations, and names the others that have it.
   limits-of-advice:
     severity: note
@@ -678,7 +682,6 @@ phrases:
 
   none: none
   not-measured: not measured
-  more-than: over {value}
   many-times: median {median}, longest {longest} ({count:,} changes of leader)
   election-after-no-quorum: "{times}, not counting {blocked:seconds} without a quorum"
   election-after-blocked: "{times}, not counting {blocked:seconds} in which no election was possible"

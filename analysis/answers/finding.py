@@ -21,6 +21,7 @@ class Finding:
         place: Where it was found, such as the configurations of a comparison, or "".
         detail: Further lines, such as a traceback.
         metric: The metric that is above zero in the runs that have it, or "".
+        short_place: What a screen shows instead of a long `place`, such as "every configuration", or "".
 
     Example:
         >>> import leadersim
@@ -35,6 +36,7 @@ class Finding:
     place: str = ""
     detail: str = ""
     metric: str = ""
+    short_place: str = ""
 
     @property
     def severity(self) -> Severity:
@@ -59,7 +61,7 @@ class Finding:
         return self.severity.rank <= Severity.WARNING.rank
 
     def __str__(self) -> str:
-        return f"{self.place}: {self.text}" if self.place else self.text
+        return f"{self.short_place or self.place}: {self.text}" if self.place else self.text
 
     @classmethod
     def from_dict(cls, saved: Mapping[str, Any]) -> Finding:

@@ -33,6 +33,8 @@ class Distribution:
         fault: For leader changes and outages, the index in `faults:` of their cause. Otherwise None.
         metric: For leader changes, "election_time", "failover_time" or "handover_time". Otherwise empty.
         cause: For leader changes and outages, the name of that fault, or what is known of their cause.
+        name: What identifies the quantity, however `label` is worded: the name of a metric, "untimed_change",
+            "outage", "outage_without_fault" or "outage_of_unknown_cause".
     """
 
     label: str
@@ -41,6 +43,7 @@ class Distribution:
     fault: int | None = None
     metric: str = ""
     cause: str = ""
+    name: str = ""
 
     def add(self, seed: int, observed: Observed) -> None:
         """Add an observation.
@@ -113,8 +116,8 @@ class Distribution:
             name: (observed := self.percentile(name)) and observed._asdict() for name in PERCENTILES
         }
         counts = {"runs": self.runs, "count": sum(map(len, self.by_seed.values()))}
-        subject = {"label": self.label, "unit": self.unit, "metric": self.metric}
-        return subject | {"fault": self.fault, "cause": self.cause} | counts | percentiles
+        subject = {"name": self.name, "unit": self.unit, "metric": self.metric, "fault": self.fault}
+        return subject | counts | percentiles | {"text": {"label": self.label, "cause": self.cause}}
 
 
 def largest(distributions: Sequence[Distribution], percentile: str) -> Observed | None:

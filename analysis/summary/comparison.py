@@ -223,7 +223,7 @@ class Comparison(Displayed):
         unmeasured = [s for s in self.summaries if s.objection is None and not self.is_ranked(s)]
         if unmeasured and not (self.purpose == "tune" and self._is_too_few):
             place = ", ".join(map(self.name, unmeasured))
-            yield Finding("goal-not-measured", {"goal": self._goal.label}, place=place)
+            yield Finding("goal-not-measured", {"goal": self.goal}, place=place)
         if self._outlasts and self.best and self.goal == "downtime":
             yield Finding("outage-outlasts-duration")
 

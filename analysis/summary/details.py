@@ -8,7 +8,7 @@ from analysis.answers import LABELS, Block, Column, Section, Table, say
 from analysis.formatting import format_duration, format_instant, format_value
 from analysis.measures.metrics import METRICS, Metrics, format_metric
 from analysis.measures.verdict import bounds
-from analysis.summary.findings import measured_text
+from analysis.summary.findings import measured_value
 from analysis.summary.runs import Runs
 from protocols.api import SECOND
 from sim.trace.expectation import DETAIL
@@ -49,7 +49,12 @@ def _violations(metrics: Metrics) -> Table:
 def _expectations(runs: Runs) -> Table:
     columns = [Column(), Column("expected"), Column("measured", "number"), Column()]
     rows = [
-        [f"{row['section']}: {row['name']}", row["expected"], measured_text(row), row["outcome"]]
+        [
+            f"{row['section']}: {row['name']}",
+            row["expected"],
+            measured_value(row) or say("not-measured"),
+            row["outcome"],
+        ]
         for row in runs.rows("expectations")
     ]
     return Table(columns, rows)

@@ -71,13 +71,13 @@ def missed_in_every_run(runs: Runs) -> list[Row]:
     return list(missed.values())
 
 
-def measured_text(row: Row) -> str:
-    """Return the value in a row of `expectations`, in the notation of a scenario file."""
+def measured_value(row: Row) -> str | None:
+    """Return the value in a row of `expectations`, in the notation of a scenario file, or None."""
     metric, _ = split_percentile(row["name"])
     if row["at_least"] is not None:
-        return say("more-than", value=format_metric(metric, row["at_least"]))
+        return f"> {format_metric(metric, row['at_least'])}"
     if row["measured"] is None:
-        return say("not-measured")
+        return None
     return format_metric(metric, row["measured"])
 
 
@@ -321,7 +321,7 @@ class _Finder:
 def _unmet(row: Row) -> Finding:
     """Return the finding for a row of `expectations` whose condition does not hold, or is undecided."""
     metric, percentile = split_percentile(row["name"])
-    fields = {"name": row["name"], "expected": row["expected"], "measured": measured_text(row)}
+    fields = {"name": row["name"], "expected": row["expected"], "measured": measured_value(row)}
     finding = Finding("expectation-undecided", fields)
     if row["section"] == "preconditions":
         return replace(finding, code="precondition-failed")

@@ -35,6 +35,7 @@ ANOMALY_CODES = {
 }
 """The metrics that count anomalies, the most severe first, each with the code of its finding."""
 _REPAIRS = ("heal", "restart")
+_OUTAGES = {"": "outage", "none": "outage_without_fault", "unknown": "outage_of_unknown_cause"}
 
 
 def anomaly_title(metric: str) -> str:
@@ -165,14 +166,14 @@ class Runs:
                 self.times(metric), key=lambda row: row.percentile("p50") or Observed(0), default=None
             )
             if slowest is None:
-                return Distribution(label or metric, "seconds", metric=metric)
+                return Distribution(label or metric, "seconds", metric=metric, name=metric)
             return replace(slowest, label=label or slowest.label)
         by_seed = {seed: [Observed(v)] for seed, v in self.values(metric).items() if v or not affected}
         by_seed |= {seed: [Observed(v, True)] for seed, v in self.values(metric + AT_LEAST).items()}
         if metric == "split_brain_time":
             ongoing = (seed for seed, value in self.values("detail.at_end.split_brain").items() if value)
             by_seed |= {seed: [Observed(self.values(metric)[seed], censored=True)] for seed in ongoing}
-        return Distribution(label or metric, METRICS[metric].unit, by_seed)
+        return Distribution(label or metric, METRICS[metric].unit, by_seed, name=metric)
 
     def percentile(self, metric: str, name: str) -> Observed | None:
         """Return the percentile that `expect:` checks, as `value` and `censored`, or None for too few runs.
@@ -203,7 +204,9 @@ class Runs:
             changes = [row for row in self._rows["leader_changes"] if row["fault"] == index]
             distributions += [_times_after(fault, metric, changes) for metric in TIMES]
             distributions.append(self._outages(index, fault["name"]))
-        untimed = Distribution(say("untimed-changes-label"), "seconds", cause=say("cause-unknown"))
+        untimed = Distribution(
+            say("untimed-changes-label"), "seconds", cause=say("cause-unknown"), name="untimed_change"
+        )
         for row in self._rows["leader_changes"]:
             if row["onset_s"] is None:
                 untimed.add(row["seed"], Observed(row["downtime_s"], not row["recovered"]))
@@ -217,7 +220,9 @@ class Runs:
 
         That is the index of a `fault` or, if this is None, the `cause` "none" or "unknown".
         """
-        durations = Distribution(say("outages-label"), "seconds", fault=fault, cause=name)
+        durations = Distribution(
+            say("outages-label"), "seconds", fault=fault, cause=name, name=_OUTAGES[cause]
+        )
         for row in self._rows["outages"]:
             has_cause = row["fault"] == fault and (fault is not None or row["cause"] == cause)
             if has_cause and not row["leader_change"]:
@@ -257,7 +262,9 @@ class Runs:
 
 def _times_after(fault: Row, metric: str, changes: Sequence[Row]) -> Distribution:
     """Return the distribution of one of `TIMES` over the leader changes that a fault caused."""
-    times = Distribution(metric.replace("_", " "), "seconds", {}, fault["fault"], metric, fault["name"])
+    times = Distribution(
+        metric.replace("_", " "), "seconds", {}, fault["fault"], metric, fault["name"], metric
+    )
     for row in changes:
         if observed := observed_in(row, metric):
             times.add(row["seed"], observed)

@@ -141,18 +141,18 @@ def _merged(alike: Sequence[tuple[Summary, Finding]], names: Names) -> Iterator[
         else:
             same.append(summary)
     for finding, owners in variants[:_SEPARATE_MAX]:
-        yield replace(finding, place=_place(owners, names))
+        yield _placed(finding, owners, names)
     if others := [summary for _, owners in variants[_SEPARATE_MAX:] for summary in owners]:
         finding = variants[0][0]
         if finding.is_serious:
-            fields = {"title": finding.title, "code": finding.code, "place": _place(others, names)}
-            yield Finding("also-found", fields)
+            yield _placed(Finding("also-found", {"code": finding.code}), others, names)
 
 
-def _place(owners: Sequence[Summary], names: Names) -> str:
+def _placed(finding: Finding, owners: Sequence[Summary], names: Names) -> Finding:
     distinct = [names[summary] for summary in dict.fromkeys(owners)]
+    short = ""
     if len(distinct) == len(names) > 1:
-        return say("every-configuration")
-    if len(distinct) > _NAMED_MAX:
-        return say("some-configurations", count=len(distinct), total=len(names))
-    return ", ".join(distinct)
+        short = say("every-configuration")
+    elif len(distinct) > _NAMED_MAX:
+        short = say("some-configurations", count=len(distinct), total=len(names))
+    return replace(finding, place=", ".join(distinct), short_place=short)
