@@ -15,6 +15,7 @@ import leadersim
 from analysis.linearizability import METRIC, Conflict, Linearizable, Undecided, check
 from leadersim.protocol import MS, workload
 from sim.trace.records import Operation
+from tests.support.answers import finding_of
 from tests.support.scenarios import scenario_file
 
 PENDING = -1
@@ -236,7 +237,7 @@ def test_a_stale_read_among_many_concurrent_writes_fails_the_run() -> None:
     assert isinstance(conflict, Conflict)
     assert not is_linearizable(proof(conflict, [each for each in result.details if type(each) is Operation]))
     assert (result.verdict.status, result.metrics[METRIC]) == ("fail", 1)
-    assert result.verdict.reasons[0].endswith(conflict.evidence)
+    assert finding_of(result.summary, "invariant-violated").fields["evidence"] == conflict.evidence
 
 
 def test_many_concurrent_writes_pass_unless_a_stale_read_is_added() -> None:
@@ -268,7 +269,8 @@ def test_a_run_that_cannot_be_checked_is_inconclusive(scenario: Any, trace: Any,
     result = leadersim.run(scenario, trace=trace)
 
     assert (result.verdict.status, result.metrics[METRIC]) == ("inconclusive", None)
-    assert result.verdict.reasons[0].startswith(f"linearizability cannot be checked: {reason}")
+    assert result.summary.deciding == finding_of(result.summary, "history-undecided")
+    assert result.summary.deciding.fields["obstacle"].startswith(reason)
 
 
 def test_the_metric_is_not_zero_merely_because_the_scenario_did_not_ask_for_the_check() -> None:

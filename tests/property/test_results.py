@@ -4,7 +4,7 @@
 2. Equivalent faults give the same answer.
 3. Downtime agrees with what a client sees.
 4. How long an unrecovered run is extended changes no result.
-5. The first three lines report split brain, anomalies and the lack of a leader.
+5. Every output reports split brain, anomalies and the lack of a leader.
 6. No configuration with a failed or unrecovered run is ranked first or recommended.
 
 The first few scenarios of each test run in CI, and the others in `make soak`. A failed test
@@ -14,6 +14,7 @@ prints its scenario.
 from __future__ import annotations
 
 import ast
+import json
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -27,6 +28,7 @@ import pytest
 import yaml
 
 import leadersim
+from analysis.answers import say
 from leadersim import Result
 from leadersim._cli.output.console import OF_VERDICT, Exit
 from leadersim._play.playground import Playground
@@ -38,21 +40,23 @@ from tests.property import generated_scenarios as generated
 from tests.property import write_oracle
 from tests.property.generated_scenarios import CLIENT_TIMEOUT_S, WRITE_INTERVAL_S, Written
 from tests.support import screens
-from tests.support.screens import command, says, shows
+from tests.support.screens import command, shows
 from tests.support.years import first_round_only
 
 pytestmark = pytest.mark.slow
 
 Save = Callable[[Written], Path]
 ENOUGH_TO_RECOMMEND = 100
-HARM = {
-    "split_brain_incidents": screens.SPLIT_BRAIN,
-    "stale_writes": screens.STALE_WRITES,
-    "lost_writes": screens.LOST_WRITES,
-    "detail.anomalies.jobs_missed": screens.MISSED_JOBS,
-    "detail.anomalies.jobs_run_twice": screens.DUPLICATE_JOBS,
+Codes = tuple[str, ...]
+"""The codes of findings, of which any one reports something."""
+HARM: dict[str, Codes] = {
+    "split_brain_incidents": ("split-brain", "fenced-split-brain"),
+    "stale_writes": ("stale-write",),
+    "lost_writes": ("lost-write",),
+    "detail.anomalies.jobs_missed": ("missed-job",),
+    "detail.anomalies.jobs_run_twice": ("duplicate-job",),
 }
-"""Metrics that must be reported if they are above zero, and the words that report them."""
+"""Metrics that must be reported if they are above zero, and the codes that report them."""
 
 
 def sample(always: int, soak: int) -> pytest.MarkDecorator:
@@ -93,16 +97,17 @@ def has_no_leader_at_the_end(result: Result) -> bool:
     return are_all_down or result.records[-1].reason == "no leader"
 
 
-def findings(results: Sequence[Result]) -> set[str]:
-    """Return the words for everything in these runs that an operator must be told."""
-    found = {words for result in results for metric, words in HARM.items() if result.metrics[metric]}
+def findings(results: Sequence[Result]) -> set[Codes]:
+    """Return the codes for everything in these runs that an operator must be told."""
+    found = {codes for result in results for metric, codes in HARM.items() if result.metrics[metric]}
     for result in filter(has_no_leader_at_the_end, results):
-        # A leader that is elected without reaching anybody is ready, but has served no client.
-        either = f"{screens.NOT_RECOVERED}|{screens.NEVER_LED}"
         if not any(type(record) is Served for record in result.records):
-            found.add(screens.NEVER_LED)
+            found.add(("no-leader",))
+        elif result.metrics["startup_time"] is None:
+            # A leader that is elected without reaching anybody is ready, but has served no client.
+            found.add(("not-recovered", "no-leader"))
         else:
-            found.add(either if result.metrics["startup_time"] is None else screens.NOT_RECOVERED)
+            found.add(("not-recovered",))
     return found
 
 
@@ -139,13 +144,21 @@ def compare(path: Path, protocols: Sequence[str], seeds: int, *more: str) -> scr
     return command("compare", path, "--protocol", ",".join(protocols), "--seeds", seeds, *more)
 
 
+def best(document: screens.Screen) -> list[tuple[str, list[str]]]:
+    """Return the protocol and the varied settings of each configuration that is ranked first."""
+    return [
+        (each["protocol"], [f"{key}={value}" for key, value in each["vary"].items()])
+        for each in document.json["best"]
+    ]
+
+
 def year(path: Path, *more: str) -> screens.Screen:
     """Run `year` with as few incidents as it allows."""
     with first_round_only():
         return command("year", path, *more)
 
 
-# The generator and the readers ---------------------------------------------------------------------
+# The generator and the oracle ----------------------------------------------------------------------
 
 
 @pytest.mark.soak
@@ -158,21 +171,6 @@ def test_generator_covers_every_protocol_workload_and_fault_kind() -> None:
     assert {written.get("workload", {}).get("name") for written in scenarios} == set(generated.WORKLOADS)
     assert {written["protocol"].get("nodes", 3) for written in scenarios} == {1, 2, 3, 5}
     assert set(FAULTS) - kinds == set()
-
-
-@pytest.mark.parametrize(
-    ("text", "is_reported"),
-    [
-        ("split brain in 3 of 5 runs.", True),
-        ("no leader for 3 s, then split brain.", True),
-        ("no split brain.", False),
-        ("no stale writes or split brain.", False),
-        ("split brain was not measured.", False),
-    ],
-)
-def test_denial_is_not_read_as_a_report(text: str, is_reported: bool) -> None:
-    """Otherwise a screen that says "no split brain" would satisfy property 5."""
-    assert says(text, screens.SPLIT_BRAIN) is is_reported
 
 
 def test_oracle_imports_only_the_standard_library() -> None:
@@ -231,7 +229,8 @@ def test_1_outputs_of_many_runs_agree_with_the_single_runs(number: int, save: Sa
     if any(each["startup_time"] is None for each in metrics):
         return
     downtime_s = fmean(each["downtime"] for each in metrics)
-    assert not downtime_s or shows(swept.text, downtime_s)
+    # Of two runs, the median is the shorter downtime and the maximum the longer.
+    assert all(shows(swept.text, each["downtime"]) for each in metrics if each["downtime"])
     longest_split_s = max(each["split_brain_time"] for each in metrics)
     assert not longest_split_s or shows(swept.text, longest_split_s)
     for document in (
@@ -342,7 +341,7 @@ def test_4_extension_changes_no_measurement(number: int, save: Save) -> None:
         return result.records[-1].at_ns, {
             **{name: result.metrics[name] for name in names},
             "verdict": result.verdict.status,
-            "first lines of many runs": screens.durations(command("run", path, "--seeds", 2).head),
+            "screen of many runs": screens.durations(command("run", path, "--seeds", 2).text),
         }
 
     end_ns, expected = measure()
@@ -368,27 +367,30 @@ def test_4_extension_changes_no_recommendation(number: int, save: Save) -> None:
     ranks, advice = [], []
     for protocol in protocols:
         with extended(lambda cluster, name=protocol: cluster.protocol.name == name) as postponed:  # type: ignore[misc]
-            ranks.append(screens.ranked_first(compare(path, protocols, 2), protocols))
+            ranks.append(best(compare(path, protocols, 2, "--json")))
         assert postponed
     for size in (written["protocol"]["nodes"], other_size(written)):
         with extended(lambda cluster, size=size: len(cluster.contenders) == size) as postponed:  # type: ignore[misc]
-            advice.append(screens.recommended(tune(path, written, ENOUGH_TO_RECOMMEND), "nodes"))
+            advice.append(best(tune(path, written, ENOUGH_TO_RECOMMEND, "--json")))
         assert postponed
 
     assert (ranks[0], advice[0]) == (ranks[1], advice[1])
 
 
-# 5. The first three lines report what went wrong ---------------------------------------------------
+# 5. Every output reports what went wrong -----------------------------------------------------------
 
 
-def assert_reports(text: str, results: Sequence[Result]) -> None:
-    """Assert that the text reports every finding of the runs, and does not reassure if there is one."""
-    expected = findings(results)
-    assert {words for words in expected if not says(text, words)} == set(), text
-    # Among several configurations, it can be true of one that it never lost its leader.
-    is_about_one = len({(result.protocol, result.records[0].contenders) for result in results}) == 1
-    reassurances = set(re.findall(screens.REASSURANCE, text)) - (set() if is_about_one else {"never lost"})
-    assert not (expected and reassurances), text
+def assert_reports(screen: screens.Screen, results: Sequence[Result]) -> None:
+    """Assert that a screen reports every finding of the runs."""
+    assert [codes for codes in findings(results) if screen.codes.isdisjoint(codes)] == [], screen.out
+
+
+def assert_words(text: str, summary: leadersim.Summary, results: Sequence[Result]) -> None:
+    """Assert that a text that need not show codes has the sentences of every finding."""
+    sentences = {finding.code: " ".join(finding.text.lower().split()) for finding in summary.findings}
+    shown = {code for code, sentence in sentences.items() if sentence in text}
+
+    assert [codes for codes in findings(results) if shown.isdisjoint(codes)] == [], text
 
 
 @sample(26, 400)
@@ -398,10 +400,11 @@ def test_5_run(number: int, save: Save) -> None:
     path = save(written)
     (result,), screen = runs(path, 1), command("run", path, "--seed", 0)
 
-    assert_reports(screen.head, [result])
-    assert {words for words in HARM.values() if says(screen.head, words)} <= findings([result])
+    assert_reports(screen, [result])
+    assert {codes for codes in HARM.values() if screen.codes.intersection(codes)} <= findings([result])
     if must_fail(result, written):
         assert screen.code is Exit.FAIL
+        assert say("passed").lower() not in screen.text
     if has_no_leader_at_the_end(result):
         assert screen.code is not Exit.PASS
 
@@ -411,7 +414,7 @@ def test_5_run_with_many_seeds(number: int, save: Save) -> None:
     """One bad run among several is enough."""
     path = save(generated.mixed(number))
 
-    assert_reports(command("run", path, "--seeds", 3).head, runs(path, 3))
+    assert_reports(command("run", path, "--seeds", 3), runs(path, 3))
 
 
 @sample(6, 100)
@@ -421,7 +424,7 @@ def test_5_compare(number: int, save: Save) -> None:
     path, rival = save(written), generated.rival(written, number)
     screen = compare(path, (written["protocol"]["name"], rival), 2)
 
-    assert_reports(screen.head, [*runs(path, 2), *runs(path, 2, protocol=rival)])
+    assert_reports(screen, [*runs(path, 2), *runs(path, 2, protocol=rival)])
 
 
 @sample(6, 100)
@@ -431,7 +434,7 @@ def test_5_tune(number: int, save: Save) -> None:
     path = save(written)
     results = [*runs(path, 2), *runs(path, 2, overrides=[f"protocol.nodes={other_size(written)}"])]
 
-    assert_reports(tune(path, written, 2).head, results)
+    assert_reports(tune(path, written, 2), results)
 
 
 @sample(3, 52)
@@ -440,32 +443,33 @@ def test_5_explain(number: int, save: Save) -> None:
     path = save(generated.mixed(number, cheap(number)))
     (result,), screen = runs(path, 1), command("explain", path, "--seed", 0)
 
-    assert_reports(screen.head, [result])
+    assert_words(screen.text, result.summary, [result])
     if not any(not violation.broken_assumption for violation in result.violations):
         assert not re.search(r"\bis a bug in\b", screen.text)
 
 
 @sample(1, 24)
 def test_5_year(number: int, save: Save) -> None:
-    """Every harm in the JSON is in the first lines. With Kubernetes, a long pause is sure to cause some."""
+    """Every harm in the JSON is on the screen. With Kubernetes, a long pause is sure to cause some."""
     written, _ = generated.equivalent(number, cheap(number) if number else ("kubernetes",))
     pause = {"pause": "leader", "for": written["faults"][0]["for"]}
     path = save(generated.yearly(written | {"faults": [pause]}))
-    document, head = year(path, "--json"), year(path).head
+    document, shown = year(path, "--json"), year(path).codes
 
-    assert [name for name in HARM if screens.per_year(document, name) and not says(head, HARM[name])] == []
+    assert [name for name in HARM if screens.per_year(document, name) and shown.isdisjoint(HARM[name])] == []
 
 
 @sample(3, 52)
 def test_5_pages(number: int, save: Save, tmp_path: Path) -> None:
-    """The notebook card and the report of many runs have the findings in their first 300 characters."""
+    """The notebook card and the report of many runs have the findings."""
     path = save(generated.mixed(number))
     results = runs(path, 2)
     command("run", path, "--seeds", 2, "--out", tmp_path / "out")
     command("report", tmp_path / "out", "-o", tmp_path / "report.html")
+    page = (tmp_path / "report.html").read_text("utf-8")
 
-    assert_reports(screens.visible(results[0]._repr_html_())[:300], results[:1])
-    assert_reports(screens.visible((tmp_path / "report.html").read_text("utf-8"))[:300], results)
+    assert_words(screens.visible(results[0]._repr_html_()), results[0].summary, results[:1])
+    assert_words(screens.visible(page), leadersim.sweep(path, seeds=2, jobs=1).summaries[0], results)
 
 
 @sample(3, 52)
@@ -474,8 +478,9 @@ def test_5_play(number: int, save: Save) -> None:
     playground = Playground(save(generated.mixed(number)))
     setup = playground.start()["setup"]
     result = leadersim.run(playground.scenario(setup), seed=setup["seed"])
+    answer = json.dumps(playground.draw(setup)["answer"], ensure_ascii=False)
 
-    assert_reports(" ".join(playground.draw(setup)["answer"][:3]).lower(), [result])
+    assert_words(screens.visible(answer), result.summary, [result])
 
 
 # 6. No configuration with a failed or unrecovered run is ranked first or recommended ---------------
@@ -487,7 +492,7 @@ def test_6_compare(number: int, save: Save) -> None:
     written = generated.mixed(number)
     path, protocols = save(written), (written["protocol"]["name"], generated.rival(written, number))
 
-    for name in screens.ranked_first(compare(path, protocols, 2), protocols):
+    for name, _ in best(compare(path, protocols, 2, "--json")):
         assert all(is_acceptable(result, written) for result in runs(path, 2, protocol=name)), name
 
 
@@ -501,8 +506,8 @@ def test_6_tune(number: int, save: Save) -> None:
         return  # its fault needs the workload's store
     path = save(written)
 
-    if size := screens.recommended(tune(path, written, ENOUGH_TO_RECOMMEND), "nodes"):
-        results = runs(path, ENOUGH_TO_RECOMMEND, overrides=[f"protocol.nodes={size}"])
+    for _, settings in best(tune(path, written, ENOUGH_TO_RECOMMEND, "--json")):
+        results = runs(path, ENOUGH_TO_RECOMMEND, overrides=settings)
         assert [result.seed for result in results if not is_acceptable(result, written)] == []
 
 
@@ -523,7 +528,8 @@ def test_6_the_better_of_two_sound_configurations_is_named(save: Save) -> None:
             "faults": faults,
         }
     )
-    tuned = command("tune", path, "--vary", "protocol.lease_duration=30s,15s", "--seeds", ENOUGH_TO_RECOMMEND)
+    leases = "protocol.lease_duration=30s,15s"
+    tuned = command("tune", path, "--vary", leases, "--seeds", ENOUGH_TO_RECOMMEND, "--json")
 
-    assert screens.ranked_first(compare(path, protocols, 2), protocols) == {"kubernetes"}
-    assert screens.recommended(tuned, "lease_duration") == "15s"
+    assert best(compare(path, protocols, 2, "--json")) == [("kubernetes", [])]
+    assert best(tuned) == [("kubernetes", ["protocol.lease_duration=15s"])]

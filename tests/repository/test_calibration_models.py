@@ -378,7 +378,9 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
     alone_with_client = load(scenario_file("etcd-cut-off-acknowledges-nothing"), like_etcd, alone)
     verdict = run(alone_with_client, seed=1).verdict
     assert verdict.status == "fail"
-    assert any("detail.operations.ok" in reason for reason in verdict.reasons)
+    assert "detail.operations.ok" in [
+        each.condition.name for each in verdict.expectations if each.ok is False
+    ]
 
 
 @pytest.mark.slow

@@ -16,6 +16,7 @@ import yaml
 
 import leadersim
 from sim.trace.records import Led
+from tests.support.answers import codes
 from tests.support.paths import ROOT
 from tests.support.scenarios import scenario_file
 
@@ -167,4 +168,4 @@ def test_overlapping_leaders_are_reported_without_writes() -> None:
     _, second, *_ = sorted(record.at_ns for record in found.records if type(record) is Led)
 
     assert found.metrics["split_brain_time"] == pytest.approx((found.records[-1].at_ns - second) / 1e9)
-    assert "split_brain" in [finding.kind for finding in found.summary.findings]
+    assert "split-brain" in codes(found.summary)

@@ -42,11 +42,11 @@ def test_a_misnamed_expectation_is_refused(metric: str) -> None:
 @pytest.mark.slow
 def test_explain_does_not_blame_raft_for_the_reads_that_its_settings_allow() -> None:
     expect = "expect={detail.violations.linearizability: 0}"
-    text = str(explain(load(scenario_file("cut-off-leader-unsafe-lease"), [expect]), jobs=1))
+    found = explain(load(scenario_file("cut-off-leader-unsafe-lease"), [expect]), jobs=1).as_dict()
 
-    assert "led to a history that is not linearizable" in " ".join(text.split())
-    assert "bug in raft" not in text
-    assert "did not recur" not in text
+    assert found["finding"]["fields"]["property"] == "linearizability"
+    assert found["blame"] is None
+    assert found["failures"] > 0  # it recurs under other seeds
 
 
 def test_a_precondition_has_the_history_checked_too() -> None:

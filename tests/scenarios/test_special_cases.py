@@ -35,7 +35,7 @@ def test_writes_that_are_lost_during_the_extension_are_not_failures_of_earlier_r
 
 
 @pytest.mark.parametrize(
-    ("limit", "status"), [("< 5s", "inconclusive"), ("< 0.5s", "fail"), ("> 0.5s", "pass")]
+    ("limit", "status"), [("< 5s", "inconclusive"), ("< 0.5s", "fail"), ("> 0.5s", "unsafe_as_expected")]
 )
 def test_split_brain_that_goes_on_at_the_end_is_a_lower_bound(limit: str, status: str) -> None:
     """The old holder resumes 1 s before the end, and would go on for its renew deadline of 10 s."""

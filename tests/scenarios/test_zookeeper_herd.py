@@ -63,7 +63,7 @@ def split_brain(recipe: str, seed: int) -> Any:
         "expect": "safety",
     }
     result = run(scenario, seed=seed)
-    assert result.verdict.status == "pass"
+    assert result.verdict.ok
     return result.metrics["split_brain_time"]
 
 

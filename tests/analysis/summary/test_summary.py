@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
 from dataclasses import replace
-from typing import Any
 
 import pytest
 
-from analysis.measures.columns import rows_of
+from analysis.answers import say
 from analysis.measures.distribution import Distribution, Observed
-from analysis.measures.verdict import judge
 from analysis.summary.comparison import Comparison
 from analysis.summary.events import events
-from analysis.summary.summary import SUMMARY_METRICS, TABLES, Summary
-from leadersim import Result
+from analysis.summary.summary import Summary
 from protocols.api import MS
 from sim.trace.expectation import Condition
 from sim.trace.records import (
@@ -25,89 +21,81 @@ from sim.trace.records import (
     ProcessRaised,
     Record,
     Resumed,
-    RunEnded,
     Started,
     Violated,
     WriteJudged,
 )
-from tests.support.cli_fakes import S, all_started, begun, result
+from tests.support.answers import codes, figures_of, finding_of, main_table, serious_codes
+from tests.support.cli_fakes import S
 from tests.support.handmade_runs import crash, crash_fault, elected, fault
-
-
-def ten_seconds(*happened: Record, seed: int = 0, **start: Any) -> Result:
-    """Return a run in which n1 leads from 1 s on."""
-    first = replace(begun(), **start)
-    stores = [Started(0, store, 0) for store in first.resources]
-    records = [first, *all_started(), *stores, *elected(S, "n1", 1), *happened]
-    return result([*records, RunEnded(10 * S, "duration")], seed=seed)
-
-
-def failover(duration_ns: int | None, at_ns: int = 4 * S, number: int = 0) -> list[Record]:
-    """Return a crash of n1, and its successor unless the duration is None."""
-    successor = [] if duration_ns is None else elected(at_ns + duration_ns, "n2", 2)
-    return [fault(at_ns, number, "crash", "n1"), *crash(at_ns, "n1", 1), *successor]
-
-
-def summary_of(
-    happened: Callable[[int], Iterable[Record]], runs: int, name: str = "raft", expect: Any = (), **start: Any
-) -> Summary:
-    """Return the summary of runs whose events depend on the seed. A `name` with "=" is a varied setting."""
-    varied = dict([name.split("=")]) if "=" in name else {}
-    summary = Summary("toy", "raft" if varied else name, varied, expect)
-    for seed in range(runs):
-        one = ten_seconds(*happened(seed), seed=seed, **start)
-        summary.add(rows_of(one.metrics, judge(one, (), expect, among_many=True), SUMMARY_METRICS, TABLES))
-    return summary
-
+from tests.support.handmade_summaries import failover, summary_of, ten_seconds
 
 PAUSE = [fault(2 * S, 0, "pause", "n1"), Paused(2 * S, "n1"), *elected(4 * S, "n2", 2), Resumed(5 * S, "n1")]
 SPLIT = [*PAUSE, Followed(7 * S, "n1", 1, "lease lost")]
 
 
+def conclusion(summary: Summary | Comparison) -> str:
+    """Return the sentences that follow the verdict."""
+    found = summary._answer().conclusion
+    assert found is not None
+    return found.sentences
+
+
 def test_reassurance_needs_the_whole_summary() -> None:
     """A violation takes it away, although the leader was never lost."""
     violation = Violated(8 * S, "log_matching", ("n1",), "entry 3 differs", "")
+    untested = ten_seconds(faults=("crash of n2",)).summary
 
-    assert ten_seconds().summary.headline == "No outage: the cluster never lost its leader."
-    assert "never lost" not in str(ten_seconds(violation).summary)
-    assert ten_seconds(faults=("crash of n2",)).summary.headline == "No fault struck."
+    assert conclusion(ten_seconds().summary) == say("passed")
+    assert say("passed") not in conclusion(ten_seconds(violation).summary)
+    assert (serious_codes(untested), conclusion(untested)) == (
+        ["no-fault-struck"],
+        say("passed-but-untested"),
+    )
 
 
 def test_one_run_names_the_cause_the_duration_and_the_period() -> None:
     """The period of the availability begins with the first leader."""
     run = ten_seconds(*failover(900 * MS), faults=("crash of the leader",))
+    (event,) = events(run.metrics.facts)
 
-    assert run.summary.lines == [
-        "Election time after crash of the leader: 0.90 s. Failover time: 0.90 s.",
-        "Downtime 0.90 s in 9.0 s (availability 90%).",
-    ]
-    assert [event.effect for event in events(run.metrics.facts)] == ["n2 elected after 0.90 s"]
+    assert figures_of(run.summary) == {
+        "election time": ["0.90 s"],
+        "split brain": [say("none")],
+        "downtime": [say("downtime", downtime=0.9, period=9, availability=0.9)],
+        "writes": [say("writes-not-checked")],
+    }
+    assert (event.at_ns, event.what) == (4 * S, run.metrics.facts.faults[0].start.event)
+    assert event.effects == (say("event-elected", new="n2", duration=0.9),)
 
 
 def test_an_unrecovered_outage_is_never_a_duration() -> None:
     """Only the downtime, which ends with the scenario, has the 6 s."""
     summary = ten_seconds(*failover(None)).summary
 
-    assert summary.headline.startswith("The cluster did not recover")
-    assert [finding.kind for finding in summary.findings if "6.0 s" in finding.text] == ["availability"]
+    assert "not-recovered" in serious_codes(summary)
+    assert [label for label, lines in figures_of(summary).items() if "6.0 s" in str(lines)] == ["downtime"]
+    assert not any("6.0 s" in finding.text for finding in summary.findings)
     assert summary.mean("failover_time") is None
 
 
-def test_all_serious_findings_are_in_the_first_three_lines() -> None:
-    """There are five of them here, in the order of severity."""
+def test_all_serious_findings_are_shown_in_the_order_of_severity() -> None:
+    """None hides another."""
     happened = [
-        *SPLIT, WriteJudged(7 * S, "r1", "n1", 1, True, 2), Violated(8 * S, "log_matching", ("n1",), "x", ""),
+        *SPLIT, WriteJudged(7 * S, "r1", "n1", 1, True, 2),
+        Violated(8 * S, "monotone_term", ("n1",), "x", ""),
         *crash(9 * S, "n2", 2), ProcessRaised(9 * S, "n2", "KeyError", "'k'", "frames", True),
         AnomalyTotal(10 * S, "jobs_missed", 4),
     ]  # fmt: skip
     summary = ten_seconds(*happened, resources=("r1",)).summary
-    head = " ".join(summary.lines[:3])
-    positions = [
-        head.index(word) for word in ("KeyError", "log_matching", "1 stale write", "Split brain", "recover")
-    ]
+    screen = " ".join(str(summary).split())
 
-    assert positions == sorted(positions)
-    assert "4 missed jobs" in head
+    assert serious_codes(summary) == [
+        "invariant-violated", "stale-write", "split-brain", "uncaught-exception", "not-recovered",
+        "missed-job",
+    ]  # fmt: skip
+    assert finding_of(summary, "missed-job").fields["count"] == 4
+    assert all(screen.count(finding.text) == 1 for finding in summary.findings if finding.is_serious)
 
 
 def test_fenced_split_brain_is_reported_but_passes() -> None:
@@ -115,18 +103,50 @@ def test_fenced_split_brain_is_reported_but_passes() -> None:
     rejected = [*PAUSE, WriteJudged(6 * S, "r1", "n1", 1, False, 2), SPLIT[-1]]
     fenced = ten_seconds(*rejected, resources=("r1",), fenced=True).summary
 
-    assert fenced.headline == "Split brain for 2.0 s. The store checks fencing tokens, and rejected 1 write."
-    assert (fenced.status, fenced.objection) == ("pass", "")
+    assert fenced.deciding == finding_of(fenced, "fenced-split-brain")
+    assert fenced.deciding.fields == {"duration": 2, "incidents": 1, "rejected": 1}
+    assert (fenced.status, fenced.objection) == ("pass", None)
     assert ten_seconds(*SPLIT, quorum="to_elect").summary.status == "fail"
 
 
 def test_a_stale_raft_leader_is_not_split_brain() -> None:
-    """It cannot commit. The margins come last."""
+    """It cannot commit. The margin is a mere detail."""
     summary = ten_seconds(*SPLIT, BoundMeasured(10 * S, "pause", 4 * S, None, 3 * S, "n1")).summary
+    margin = finding_of(summary, "safety-margin")
 
     assert (summary.status, summary.runs_with("split_brain_incidents")) == ("pass", 0)
-    assert "for 3.0 s (stale leader)" in summary.lines[-2]
-    assert summary.lines[-1] == "Safety margins used: pause 3.0 s (limit 4.0 s)."
+    assert figures_of(summary)["split brain"] == [say("stale-without-quorum", duration=3)]
+    assert (margin.severity, margin.fields["measured"], margin.fields["assumed"]) == (
+        "detail",
+        "3.0 s",
+        "4.0 s",
+    )
+
+
+def test_a_censored_expectation_says_how_long_was_waited() -> None:
+    """The leader crashes at 4 s, and has no successor at 10 s."""
+    condition = Condition("failover_time", "<", 1, "< 1s")
+    summary = replace(ten_seconds(*failover(None)), expect=(condition,)).summary
+
+    assert finding_of(summary, "expectation-failed").fields["measured"] == "> 6s"
+
+
+def test_an_expectation_on_a_change_that_was_not_timed_says_so() -> None:
+    """The leader changed, but no fault is known to have begun that."""
+    changed = ten_seconds(Followed(4 * S, "n1", 1, "x"), *elected(5 * S, "n2", 2))
+    summary = replace(changed, expect=(Condition("election_time", "<", 9, "< 9s"),)).summary
+
+    assert (summary.status, summary.deciding) == ("inconclusive", finding_of(summary, "nothing-to-time"))
+
+
+def test_the_violation_that_fails_a_run_decides_its_verdict() -> None:
+    """An earlier one that the scenario expects does not hide it."""
+    allowed = Condition("detail.violations.log_matching", ">=", 1, ">= 1")
+    both = [Violated(8 * S, name, ("n1",), "x", "") for name in ("log_matching", "monotone_term")]
+    deciding = replace(ten_seconds(*both), expect=(allowed,)).summary.deciding
+
+    assert deciding is not None
+    assert deciding.fields["property"] == "monotone_term"
 
 
 @pytest.mark.parametrize(
@@ -134,11 +154,11 @@ def test_a_stale_raft_leader_is_not_split_brain() -> None:
     [(29, ["p50", "max"]), (30, ["p50", "p90", "max"]), (300, ["p50", "p90", "p99", "max"])],
 )
 def test_high_percentiles_need_enough_runs(runs: int, shown: list[str]) -> None:
-    """With fewer, a note says how many."""
+    """With fewer, the legend says how many."""
     summary = summary_of(lambda seed: failover(S), runs)
 
-    assert summary.table[0][2:-1] == shown
-    assert any("p99 needs 300" in note for note in summary.notes) == (runs < 300)
+    assert [column.title for column in main_table(summary).columns[2:-1]] == shown
+    assert (say("legend-p99", needed=300) in summary.as_markdown()) == (runs < 300)
 
 
 def test_each_fault_has_its_own_row() -> None:
@@ -147,11 +167,10 @@ def test_each_fault_has_its_own_row() -> None:
         lambda seed: failover((1 + 4 * (seed % 2)) * S, number=seed % 2), 4, faults=("x", "y")
     )
 
-    assert [row[:4] for row in summary.table[1:5]] == [
-        ["election time after x", "2", "1.0 s", "1.0 s"],
-        ["failover time after x", "2", "1.0 s", "1.0 s"],
-        ["election time after y", "2", "5.0 s", "5.0 s"],
-        ["failover time after y", "2", "5.0 s", "5.0 s"],
+    assert [row[:4] for row in main_table(summary).rows[:3]] == [
+        ["election time", "", "", ""],
+        ["  x", "2", "1.0 s", "1.0 s"],
+        ["  y", "2", "5.0 s", "5.0 s"],
     ]
     assert summary.percentile("failover_time", "p50") == Observed(5)
 
@@ -203,7 +222,7 @@ def test_an_expectation_on_a_percentile(limit: float, runs: int, status: str) ->
     summary = summary_of(lambda seed: failover((seed + 1) * 100 * MS), runs, expect=[condition])
 
     assert (summary.status, summary.verdicts["pass"]) == (status, runs)
-    assert ("failover_time.p90" in summary.verdict_line) == (status != "pass")
+    assert ("failover_time.p90" in conclusion(summary)) == (status != "pass")
 
 
 # Comparisons --------------------------------------------------------------------------------------
@@ -220,8 +239,12 @@ def test_a_configuration_that_fails_once_is_shown_but_not_ranked() -> None:
     comparison = Comparison([risky, taking("slow", 3000, 10), taking("fast", 1000, 10)], "compare")
 
     assert [summary.protocol for summary in comparison.best] == ["fast"]
-    assert comparison.lines[1] == "Did not recover: risky."
-    assert [row[-1] for row in comparison.table[1:]] == ["not ranked", "", "best"]
+    assert finding_of(comparison, "not-recovered").place == "risky"
+    assert [row[-1] for row in main_table(comparison).rows] == [
+        "INCONCLUSIVE",
+        "PASSED",
+        f"PASSED, {say('best')}",
+    ]
 
 
 @pytest.mark.parametrize("runs", [10, 100])
@@ -229,7 +252,8 @@ def test_a_tie_is_called_a_tie(runs: int) -> None:
     """Each is faster in half of the runs."""
     comparison = Comparison([taking("a", 1000, runs), taking("b", 1001, runs, -1)], "compare")
 
-    assert comparison.headline.startswith("a and b tie")
+    assert comparison.best == comparison.summaries
+    assert [row[-1] for row in main_table(comparison).rows] == [f"PASSED, {say('tie')}"] * 2
 
 
 def test_tune_recommends_nothing_without_an_effect_or_enough_runs() -> None:
@@ -239,23 +263,24 @@ def test_tune_recommends_nothing_without_an_effect_or_enough_runs() -> None:
 
     assert Comparison([taking(short, 1000), taking(long, 1000)], "tune").best == []
     assert Comparison([taking(short, 1000, 99), taking(long, 2000, 99)], "tune").status == "inconclusive"
-    assert useful.headline.startswith("Use ttl=1s")
-    assert "nothing that a short timeout would suffer from" in useful.lines[1]
+    assert useful.best == useful.summaries[:1]
+    assert "short-timeout-untested" in codes(useful)
 
 
 def test_tune_shows_the_needless_failovers_of_a_short_timeout() -> None:
     """The short timeout still has less downtime."""
     needless = [Followed(8 * S, "n2", 2, "timeout"), *elected(8 * S + 100 * MS, "n3", 3)]
     short = summary_of(lambda seed: [*failover(S), *needless], 100, "protocol.ttl=1s")
+    finding = finding_of(Comparison([short, taking("protocol.ttl=2s", 2000)], "tune"), "less-stable")
 
-    assert Comparison([short, taking("protocol.ttl=2s", 2000)], "tune").lines[1] == (
-        "It loses its leader 2 times per run, against 1 with ttl=2s."
-    )
+    assert (finding.place, finding.fields) == ("ttl=1s", {"ours": 2, "theirs": 1, "other": "ttl=2s"})
 
 
 def test_a_tie_goes_to_the_configuration_without_anomalies() -> None:
     """Missed jobs do not fail a run."""
     missing = summary_of(lambda seed: [AnomalyTotal(10 * S, "jobs_missed", 1)], 5, "a")
     complete = summary_of(lambda seed: [AnomalyTotal(10 * S, "jobs_missed", 0)], 5, "b")
+    comparison = Comparison([missing, complete], "compare")
 
-    assert Comparison([missing, complete], "compare").headline.endswith("but has no missed jobs.")
+    assert comparison.best == [complete]
+    assert finding_of(missing, "missed-job").title in conclusion(comparison)

@@ -11,6 +11,7 @@ from leadersim._loading import from_dict
 from leadersim.errors import ScenarioError
 from sim.run import simulate
 from sim.trace.records import Led
+from tests.support.answers import codes, finding_of, serious_codes
 
 LONG_JOB = {"name": "shedlock", "lock_at_most_for": "90s"}
 
@@ -40,7 +41,7 @@ def test_a_job_that_outlasts_its_lock_runs_on_several_nodes(job: dict[str, Any])
     """The second node starts at 2 min, and the third at 4 min."""
     result = leadersim.run(from_dict({"duration": "6min", **job}))
 
-    assert result.summary.findings[0].text.startswith("The job ran on several nodes at once.")
+    assert {"split-brain", "job-overlap"} <= {*serious_codes(result.summary)}
     assert result.metrics["split_brain_time"] == pytest.approx(240, abs=0.1)
 
 
@@ -85,10 +86,10 @@ def test_the_runs_that_a_dead_holder_blocks_are_missed(workload: str | None) -> 
 
 
 def test_the_summary_shows_missed_jobs_and_no_lost_writes() -> None:
-    summary = str(leadersim.run("shedlock-node-killed").summary)
+    summary = leadersim.run("shedlock-node-killed").summary
 
-    assert "9 missed jobs" in summary
-    assert "lose writes" not in summary
+    assert finding_of(summary, "missed-job").fields["count"] == 9
+    assert {"lost-write", "asynchronous-replication"}.isdisjoint(codes(summary))
 
 
 def test_a_job_that_outlasts_the_interval_misses_every_other_run_with_a_notice() -> None:

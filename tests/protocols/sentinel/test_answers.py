@@ -7,9 +7,11 @@ from typing import Any
 import pytest
 
 import leadersim
+from analysis.answers import say
 from leadersim._loading import from_dict
 from protocols.api import SECOND
 from protocols.lease import shedlock
+from tests.support.answers import codes, figures_of, finding_of
 
 
 def scenario(*faults: dict[str, Any], rate: str = "2/s", **settings: Any) -> dict[str, Any]:
@@ -27,8 +29,8 @@ def scenario(*faults: dict[str, Any], rate: str = "2/s", **settings: Any) -> dic
     }
 
 
-def findings(fault: dict[str, Any], **settings: Any) -> str:
-    return " ".join(finding.text for finding in leadersim.run(scenario(fault, **settings)).summary.findings)
+def summary(fault: dict[str, Any], **settings: Any) -> leadersim.Summary:
+    return leadersim.run(scenario(fault, **settings)).summary
 
 
 @pytest.mark.slow
@@ -43,23 +45,27 @@ def findings(fault: dict[str, Any], **settings: Any) -> str:
 def test_the_reason_for_no_failover_is_named(
     killed: list[str], settings: dict[str, Any], reason: str
 ) -> None:
-    text = findings({"crash": killed}, **settings)
-    assert reason in text
-    assert "fault prevented" not in text
+    found = summary({"crash": killed}, **settings)
+    assert reason in finding_of(found, "failover-impossible").fields["obstacle"]
+    assert "recovery-overdue" not in codes(found)
 
 
 @pytest.mark.parametrize("fault", [{"crash": "servers"}, {"partition": [["n1"], ["others"]]}])
 def test_a_master_does_not_depend_on_the_sentinels(fault: dict[str, Any]) -> None:
-    assert "ended too early" not in findings(fault)
+    assert "ended-too-early" not in codes(summary(fault))
 
 
 def test_lost_writes_are_not_called_failed() -> None:
-    assert "failed, were lost or" in findings({"partition": [["n1"], ["others"]]})
+    """They were confirmed at once, and count among the failed requests only because they were lost later."""
+    found = summary({"partition": [["n1"], ["others"]]})
+    (share,) = found.values("failed_writes").values()
+
+    assert say("writes-failed-or-lost", share=share, timeout=1) in figures_of(found)["writes"]
 
 
 def test_a_comparison_says_how_clients_find_the_master() -> None:
     result = leadersim.compare(scenario({"crash": "leader"}), ["redis-sentinel", "raft"], seeds=1, jobs=1)
-    assert "Clients stay with a primary" in str(result)
+    assert finding_of(result.summary, "no-health-check").place == "redis-sentinel"
 
 
 def test_a_failover_does_not_wait_for_a_rare_write() -> None:
@@ -83,7 +89,8 @@ def test_a_short_job_has_a_notice() -> None:
 
 
 def test_a_partitioned_master_without_an_eligible_replica_awaits_no_failover() -> None:
-    assert "ended too early" not in findings({"partition": [["n1"], ["others"]]}, replica_priority="100 0 0")
+    found = summary({"partition": [["n1"], ["others"]]}, replica_priority="100 0 0")
+    assert "ended-too-early" not in codes(found)
 
 
 def test_a_job_that_is_shorter_than_the_client_timeout_is_no_failure_to_recover() -> None:

@@ -22,6 +22,7 @@ from sim.cluster.fault_model import Bound
 from sim.cluster.topology import Topology
 from sim.run import build
 from sim.trace.records import BoundMeasured, Violated
+from tests.support.answers import finding_of
 from tests.support.faults import at, scenario, world
 
 LOCK: dict[str, Any] = {
@@ -225,7 +226,8 @@ def test_verdict_tells_a_bug_from_what_is_outside() -> None:
     assert outside.verdict.status == "pass"
     assert [found.property for found in outside.violations] == ["exclusive_leadership"]
     assert inside.verdict.status == "fail"
-    assert "within must_tolerate, but beyond the protocol's assumptions: pause" in inside.verdict.reasons[0]
+    evidence = finding_of(inside.summary, "invariant-violated").fields["evidence"]
+    assert "within must_tolerate, but beyond the protocol's assumptions: pause" in evidence
 
 
 def test_bounds_are_in_the_result() -> None:

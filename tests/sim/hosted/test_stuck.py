@@ -20,6 +20,7 @@ from leadersim._diagnosis.failure import FailureSignature, full_trace
 from sim.hosted import fork_server
 from sim.trace.records import ProcessWaiting
 from tests.sim.hosted.test_locks import scenario
+from tests.support.answers import finding_of
 
 
 def pop() -> None:
@@ -68,7 +69,7 @@ def case(**settings: Any) -> dict[str, Any]:
 
 @pytest.mark.slow
 def test_each_thread_and_task_is_shown_once_with_its_nodes() -> None:
-    (finding,) = (each for each in leadersim.run(case(nodes=2)).summary.findings if each.kind == "no_leader")
+    finding = finding_of(leadersim.run(case(nodes=2)).summary, "no-leader")
     lines = finding.detail.splitlines()[1:]
     numbers = re.findall(r"test_stuck.py:(\d+)", finding.detail)
 

@@ -5,7 +5,9 @@ from typing import Any
 import pytest
 
 import leadersim
+from analysis.answers import say
 from protocols.replication import Branch, Position
+from tests.support.answers import codes, figures_of, finding_of, serious_codes
 
 CUT_FROM_REPLICA = {"at": "10s", "partition": [["n1"], ["others"]]}
 CLIENTS_ON_BOTH_SIDES = {"at": "10s", "partition": [["n1", "c1"], ["others", "c2"]], "for": "11s"}
@@ -27,22 +29,23 @@ def scenario(*faults: dict[str, Any], synchronous: bool = False, **workload: Any
 
 def test_clients_that_stay_with_the_old_primary_lose_all_its_writes() -> None:
     result = leadersim.run(scenario(CUT_FROM_REPLICA))
+    writes = figures_of(result.summary)["writes"]
     assert result.metrics["lost_writes"] == pytest.approx(100, abs=2)  # from the partition to the demotion
     assert result.metrics["lost_write_period"] == pytest.approx(10, abs=0.25)
     assert result.metrics["split_brain_time"] == pytest.approx(5)
     assert result.verdict.status == "fail"
-    assert "lost writes" in result.summary.headline
+    assert result.summary.deciding == finding_of(result.summary, "lost-write")
     assert result.metrics["election_time"] == 5
     assert result.metrics["failover_time"] == pytest.approx(10.1, abs=0.1)  # the first write after 20 s
     assert result.metrics["downtime"] == pytest.approx(0.1, abs=0.1)
-    assert "(RPO)" in result.summary.headline
-    assert any("Clients stay with a primary" in note for note in result.summary.notes)
+    assert say("lost-write-period", duration=result.metrics["lost_write_period"]) in writes
+    assert "no-health-check" in codes(result.summary)
 
 
 def test_a_health_check_moves_the_clients_at_the_promotion() -> None:
     result = leadersim.run(scenario(CUT_FROM_REPLICA, health_check="100ms"))
     assert result.metrics["lost_writes"] == pytest.approx(50, abs=2)
-    assert any("health check every" in note for note in result.summary.notes)
+    assert finding_of(result.summary, "health-check").fields == {"interval": 0.1}
 
 
 def test_clients_stop_writing_after_three_unanswered_health_checks() -> None:
@@ -144,7 +147,7 @@ def test_the_first_primary_does_not_wait_for_a_rare_write() -> None:
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_a_request_that_happens_to_meet_the_failover_is_not_the_headline(seed: int) -> None:
+def test_a_request_that_happens_to_meet_the_failover_is_no_finding(seed: int) -> None:
     """With about five requests in a run, each that fails is a fifth of them."""
     rare = scenario({"at": "12s", "power_off": "n1"}, rate="12/min", arrival="poisson", clients=1)
-    assert leadersim.run(rare, seed=seed).summary.headline.startswith("Election time")
+    assert serious_codes(leadersim.run(rare, seed=seed).summary) == []

@@ -18,6 +18,7 @@ from sim.run import simulate
 from sim.scenario import Scenario
 from sim.trace.records import Crashed, FaultStarted, Followed, LeaderKnown, Led, Started
 from tests.sim.hosted.patroni.support import SHORT, logged, needs_patroni, primaries, scenario
+from tests.support.answers import finding_of
 from tests.support.paths import ROOT
 
 pytestmark = [needs_patroni, pytest.mark.slow]
@@ -222,16 +223,18 @@ def test_the_log_names_the_member_that_defeats_failsafe_mode_and_does_not_repeat
     assert lines.count("No standbys available!") <= 2  # at the start, and after the standby has died
 
 
-def test_the_headline_names_the_tag_of_the_only_standby() -> None:
+def test_a_finding_names_the_tag_of_the_only_standby() -> None:
     config = {"etcd3": {}, "tags": {"nofailover": True}}
     result = run(short({"at": "8s", "power_off": "leader"}, duration="10s", nodes=2, config=config))
+    obstacle = finding_of(result.summary, "failover-impossible").fields["obstacle"]
 
-    assert result.summary.headline.endswith("No replica that may be promoted is running (nofailover: n2).")
+    assert obstacle.endswith("No replica that may be promoted is running (nofailover: n2).")
 
 
 @pytest.mark.slow
-def test_the_headline_quotes_why_no_standby_was_promoted() -> None:
+def test_a_finding_quotes_why_no_standby_was_promoted() -> None:
     lags = {"at": "6s", "cut": {"from": "leader", "to": "followers"}, "for": "11s"}
     result = run(short(lags, {"at": "16s", "power_off": "leader"}, duration="20s", maximum_lag_on_failover=1))
+    obstacle = finding_of(result.summary, "failover-impossible").fields["obstacle"]
 
-    assert result.summary.headline.endswith('exceeds maximum replication lag".')
+    assert obstacle.endswith('exceeds maximum replication lag".')
