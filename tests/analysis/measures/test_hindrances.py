@@ -1,0 +1,87 @@
+"""An outage names what kept clients from being served. Each value follows from the scenario's fault."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import leadersim
+from analysis.answers import say
+from analysis.measures.timeline import Hindrance
+from protocols.api import SECOND
+from tests.support.answers import figures_of
+
+RAFT = {"name": "raft", "nodes": 3}
+LOCK = {"name": "lock-server", "nodes": 2, "ttl": "3s"}
+STORE = {"name": "external-store", "rate": "20/s"}
+CLIENTS = {"name": "database-primary", "rate": "20/s", "arrival": "steady"}
+
+
+def run(
+    protocol: dict[str, Any], workload: dict[str, Any] | None, *faults: dict[str, Any]
+) -> leadersim.Result:
+    """Return a run of 16 s in which the faults strike at 4 s."""
+    scenario = {"duration": "16s", "protocol": protocol, "network": {"latency": "1ms"}}
+    if workload:
+        scenario["workload"] = workload
+    return leadersim.run(scenario | {"faults": [{"at": "4s", **fault} for fault in faults]})
+
+
+@pytest.mark.parametrize(
+    ("protocol", "workload", "fault", "hindrance", "phrase"),
+    [
+        (RAFT, None, {"crash": "followers", "restart_after": "6s"}, Hindrance.NO_QUORUM, "no-quorum"),
+        (RAFT, None, {"partition": [["n1"], ["n2"], ["n3"]], "for": "6s"}, Hindrance.NO_QUORUM, "no-quorum"),
+        (LOCK, None, {"crash": "contenders", "restart_after": "6s"}, Hindrance.NO_ELECTION, "no-election"),
+        (RAFT, CLIENTS, {"isolate": "clients", "for": "6s"}, Hindrance.UNREACHABLE, "leader-unreachable"),
+        (LOCK, STORE, {"isolate": "r1", "for": "6s"}, Hindrance.NO_STORE, "store-unreachable"),
+    ],
+)
+def test_a_hindrance_lasts_as_long_as_its_fault(
+    protocol: dict[str, Any], workload: Any, fault: dict[str, Any], hindrance: Hindrance, phrase: str
+) -> None:
+    """The election that may follow it is downtime too, but no part of the hindrance."""
+    result = run(protocol, workload, fault)
+    outage, *_ = result.metrics.facts.outages
+
+    assert (outage.hindrance, outage.hindered_ns) == (hindrance, 6 * SECOND)
+    assert outage.downtime_ns >= outage.hindered_ns
+    assert say(f"downtime-{phrase}", duration=6) in figures_of(result.summary)["downtime"]
+
+
+def test_a_lock_server_that_is_down_is_no_lost_quorum() -> None:
+    """The holder serves until its lease of 3 s ends. It renewed that up to 1 s before the crash."""
+    (outage,) = run(LOCK, None, {"crash": "servers", "restart_after": "6s"}).metrics.facts.outages
+
+    assert outage.hindrance is Hindrance.NO_ELECTION
+    assert 3 * SECOND <= outage.hindered_ns <= 4.1 * SECOND
+    assert outage.hindered_ns == 10 * SECOND - outage.from_ns
+
+
+def test_clients_that_do_not_reach_the_leader_count_by_their_share() -> None:
+    """One of four clients is cut off for 6 s."""
+    (outage,) = run(RAFT, CLIENTS | {"clients": 4}, {"isolate": "c1", "for": "6s"}).metrics.facts.outages
+
+    assert (outage.hindrance, outage.hindered_ns) == (Hindrance.UNREACHABLE, 1.5 * SECOND)
+
+
+def test_a_leader_whose_disk_stalls_is_not_called_absent() -> None:
+    """It stalls with its next write, which comes within 50 ms, and leads until the others replace it."""
+    facts = run(RAFT, CLIENTS, {"disk": {"of": "leader", "stall": True}, "for": "6s"}).metrics.facts
+    (outage,), (change,) = facts.outages, facts.leader_changes
+
+    assert outage.hindrance is Hindrance.STALLED
+    assert change.new is not None
+    assert outage.hindered_ns == pytest.approx(change.new.since_ns - 4 * SECOND, abs=0.05 * SECOND)
+
+
+@pytest.mark.parametrize(
+    "fault", [{"crash": "leader"}, {"isolate": "leader"}, {"pause": "leader", "for": "6s"}]
+)
+@pytest.mark.parametrize(("protocol", "workload"), [(RAFT, CLIENTS), (LOCK, STORE), (LOCK, None)])
+def test_an_ordinary_failover_has_no_hindrance(protocol: Any, workload: Any, fault: dict[str, Any]) -> None:
+    """The others can elect a successor, and merely wait for their timeout."""
+    outage, *_ = run(protocol, workload, fault).metrics.facts.outages
+
+    assert (outage.hindrance, outage.hindered_ns) == (None, 0)
