@@ -11,10 +11,13 @@ from pathlib import Path
 
 import pytest
 
-from leadersim import run
+from analysis.answers import Severity
+from analysis.answers.terminal import Look, render
+from leadersim import Result, run
 from leadersim._loading import load
 from protocols.registry import BUILT_IN
 from sim.scenario import find
+from tests.support.answers import too_wide
 from tests.support.paths import ROOT
 from tests.support.scenarios import TEST_SCENARIOS, all_scenarios
 
@@ -26,12 +29,33 @@ DEV = {"0": [], "1": [], "42": ["-X", "dev"]}
 
 @pytest.mark.parametrize("name", FILES)
 def test_scenario_passes_with_its_own_seed(name: str) -> None:
-    """What a scenario is about was reached, and every expectation holds; each has its argument beside it."""
-    verdict = run(FILES[name]).verdict
+    """What a scenario is about was reached, and every expectation holds; each has its argument beside it.
 
-    assert verdict.reasons == ()
-    assert verdict.status == "pass"
-    assert len(verdict.expectations) >= 1
+    The verdict and the screen are checked on the same run, because the runs take most of the time.
+    """
+    result = run(FILES[name])
+
+    assert result.verdict.reasons == ()
+    assert len(result.verdict.expectations) >= 1
+    assert_passed_means_safe(result)
+    if FILES[name].is_relative_to(FOLDER):
+        assert_screen_fits(result)
+
+
+def assert_passed_means_safe(result: Result) -> None:
+    """Assert that the verdict is "pass" exactly if nothing unsafe was found, and that all harm is found."""
+    is_unsafe = any(finding.severity is Severity.UNSAFE for finding in result.summary.findings)
+    harms = [result.metrics[name] for name in ("stale_writes", "lost_writes", "same_term")]
+
+    assert result.verdict.status == result.summary.status == ("unsafe_as_expected" if is_unsafe else "pass")
+    assert is_unsafe or not any(harms)
+
+
+def assert_screen_fits(result: Result) -> None:
+    """Assert that no line exceeds a terminal of 80 or 120 columns, with or without --verbose."""
+    for answer in (result._answer(), result._answer(verbose=True)):
+        for columns in (80, 120):
+            assert too_wide(render(answer, Look(width=columns, watched=True)), columns) == []
 
 
 @pytest.mark.soak
