@@ -693,7 +693,7 @@ phrases:
   none: none
   not-measured: not measured
   many-times: median {median}, longest {longest} ({count:,} changes of leader)
-  election-after-no-quorum: "{times}, not counting {blocked:seconds} without a quorum"
+  election-after-no-quorum: "{times}, not counting {blocked:seconds} of waiting for a quorum"
   election-after-blocked: "{times}, not counting {blocked:seconds} in which no election was possible"
   handovers: "planned handover: {times}"
   untimed-changes: not timed for {count:change|changes} of leader without a single known cause
@@ -709,7 +709,7 @@ phrases:
   stale-and-paused: none; a leader was stale for {duration:seconds}, but two never ran at once
 
   downtime: "{downtime:seconds} of {period:seconds} (availability {availability:percent})"
-  downtime-no-quorum: of which {duration:seconds} without a quorum
+  downtime-no-quorum: of which {duration:seconds} for lack of a quorum
   downtime-no-election: of which {duration:seconds} while no election was possible
   downtime-leader-unreachable: of which {duration:seconds} with a leader that clients could not reach
   downtime-store-unreachable: of which {duration:seconds} with a leader that could not reach the store
@@ -744,7 +744,9 @@ phrases:
   leader-unreachable-label: leader not reachable
   store-unreachable-label: store not reachable
   leader-stalled-label: leader too slow
-  availability-label: availability {availability:percent}
+  availability-label: "mean {downtime:seconds}, availability {availability:percent}"
+  stale-leader-label: stale leader only
+  rejected-label: writes rejected by fencing
   outages-label: other outages
   untimed-changes-label: downtime of an untimed change of leader
   cause-none: without a fault
@@ -787,8 +789,8 @@ phrases:
   no-difference: These settings make no difference in this scenario.
   too-few-for-advice: A recommendation needs {needed} runs of each setting, and there were {count:,}. Raise --seeds.
   guarantee-broken: "A guarantee of the protocol itself did not hold for: {names:and}."
-  sweep-all: This is the verdict of every configuration.
-  sweep-some: "This is the verdict of {count:,} of the {total:,} configurations: {names:and}."
+  sweep-all: All {total:,} configurations have this verdict.
+  sweep-some: "This verdict is that of {names:and} ({count:,} of {total:,} configurations)."
   sweep-passed-with-warnings: Nothing unsafe happened in {total:,} runs, but there are warnings.
 
   # Verdicts and next steps ------------------------------------------------------------------------------

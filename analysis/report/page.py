@@ -29,8 +29,8 @@ MAX_CURVES = 12
 MAX_EVENTS = 30
 
 
-def report(source: Source, appendix: Mapping[str, Result] | None = None) -> str:
-    """Return the page that `leadersim.report` describes. `appendix` has further runs by their headings."""
+def report(source: Source) -> str:
+    """Return the page that `leadersim.report` describes."""
     answers: list[Answer] = []
     configurations: list[Answer] = []
     for sweep in sweeps(source):
@@ -42,13 +42,7 @@ def report(source: Source, appendix: Mapping[str, Result] | None = None) -> str:
             answers.append(_configuration(sweep, sweep.summary, sweep._answer(), is_alone=True))
     if not answers:
         raise UserError("there are no runs to report on")
-    further = [_further(heading, run) for heading, run in (appendix or {}).items()]
-    return html.page(answers, [*configurations, *further])
-
-
-def _further(heading: str, run: Result) -> Answer:
-    answer = run._answer()
-    return replace(answer, title=heading, blocks=_run(run), steps=_with_replay(answer.steps, run.replay))
+    return html.page(answers, configurations)
 
 
 def _comparison(sweep: Sweep, comparison: Comparison) -> Iterator[Answer]:

@@ -294,8 +294,7 @@ class Comparison(Displayed):
     def _conclusion(self) -> Conclusion:
         status = self.status
         if self.purpose == "sweep" or status == "crashed":
-            names = [self.name(summary) for summary in self.summaries if summary.status == status]
-            return Conclusion(status, LABELS[status], self._verdict_of_sweep(status, names))
+            return self._verdict_of_sweep(status)
         if self._broken:
             return Conclusion(
                 status, LABELS[status], say("guarantee-broken", names=[*map(self.name, self._broken)])
@@ -305,13 +304,18 @@ class Comparison(Displayed):
         label = "RANKED" if status == "pass" else "NOT RANKED"
         return Conclusion(status, label, " ".join(map(self._ranking, self._groups)))
 
-    def _verdict_of_sweep(self, status: str, names: Sequence[str]) -> str:
+    def _verdict_of_sweep(self, status: str) -> Conclusion:
         if status == "pass":
             has_warnings = any(finding.is_serious for finding in self.findings)
-            return say("sweep-passed-with-warnings" if has_warnings else "passed-many", total=self.runs)
-        if len(names) == len(self.summaries):
-            return say("sweep-all")
-        return say("sweep-some", count=len(names), total=len(self.summaries), names=names)
+            key = "sweep-passed-with-warnings" if has_warnings else "passed-many"
+            return Conclusion(status, LABELS[status], say(key, total=self.runs))
+        worst = [summary for summary in self.summaries if summary.status == status]
+        key = "sweep-all" if len(worst) == len(self.summaries) else "sweep-some"
+        text = say(key, count=len(worst), total=len(self.summaries), names=[*map(self.name, worst)])
+        # The merged finding has the same fields as the configuration's own, and says where it was found.
+        own = worst[0].deciding
+        merged = (f for f in self.findings if own and (f.code, f.fields) == (own.code, own.fields))
+        return Conclusion(status, LABELS[status], text, next(merged, None))
 
     def _advice(self, status: str) -> Conclusion:
         is_any_sound = any(summary.objection is None for summary in self.summaries)

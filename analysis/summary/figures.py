@@ -239,6 +239,9 @@ def _split_brain_lines(runs: Runs) -> Iterator[_Line]:
         yield say("fenced-label" if runs.setting("fencing") == "fenced" else "unfenced-label"), times
     else:
         yield "split brain", say("none")
+        stale = runs.distribution("stale_leader_time", affected=True)
+        if stale.runs:
+            yield f"  {say('stale-leader-label')}", stale
 
 
 def _downtime_lines(runs: Runs) -> Iterator[_Line]:
@@ -248,4 +251,5 @@ def _downtime_lines(runs: Runs) -> Iterator[_Line]:
     yield say("downtime-label", period=fmean(runs.values("period_s").values())), runs.distribution("downtime")
     for key, hindered in _hindered(runs).items():
         yield f"  {say(f'{key}-label')}", hindered
-    yield say("availability-label", availability=fmean(runs.values("availability").values())), ""
+    means = {name: fmean(runs.values(name).values()) for name in ("downtime", "availability")}
+    yield f"  {say('availability-label', **means)}", ""

@@ -238,6 +238,7 @@ class Runs:
         rows = [self.distribution(metric, anomaly_title(metric), affected=True) for metric in ANOMALY_CODES]
         rows += [
             self.distribution("lost_write_period", say("lost-write-period-label"), affected=True),
+            self.distribution("detail.writes.refused", say("rejected-label"), affected=True),
             self.distribution("acquire_time", say("acquire-time-label")),
             self.distribution("failed_writes", say("failed-writes-label")),
             self.distribution("detail.latency.p99", say("latency-label")),

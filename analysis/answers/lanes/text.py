@@ -25,7 +25,7 @@ class State:
 
 
 STATES = (
-    State("crashed", "\u00d7", "x"),
+    State("down", "\u00d7", "x"),
     State("leader, paused", "▚", "&"),
     State("paused", "=", "="),
     State("leader, partitioned", "▓", "%"),
@@ -54,7 +54,7 @@ class Cell:
     def style(self) -> str:
         """The rich style of the cell."""
         if self.leadership < 0:
-            return "" if self.state.name in ("crashed", "candidate") else "dim"
+            return "" if self.state.name in ("down", "candidate") else "dim"
         hue = HUES[self.leadership % len(HUES)]
         return hue if self.state.name.startswith("leader") else f"dim {hue}"
 
@@ -95,8 +95,9 @@ def lanes(records: Sequence[Record], scale: Scale) -> dict[str, list[Cell]]:
 def _rank(part: Part) -> int:
     if part.role == "leads":
         return _RANK[f"leader, {part.condition}" if part.condition else "leader"]
-    names = {"serves": "service leader", "campaigns": "candidate", "follows": "follower"}
-    return _RANK[part.condition or names[part.role]]
+    names = {"serves": "service leader", "campaigns": "candidate", "follows": "follower", "crashed": "down"}
+    state = part.condition or part.role
+    return _RANK[names.get(state, state)]
 
 
 def violations(records: Sequence[Record], scale: Scale) -> list[int]:
