@@ -789,7 +789,7 @@ phrases:
   no-difference: These settings make no difference in this scenario.
   too-few-for-advice: A recommendation needs {needed} runs of each setting, and there were {count:,}. Raise --seeds.
   guarantee-broken: "A guarantee of the protocol itself did not hold for: {names:and}."
-  sweep-all: All {total:,} configurations have this verdict.
+  sweep-all: Every configuration has this verdict.
   sweep-some: "This verdict is that of {names:and} ({count:,} of {total:,} configurations)."
   sweep-passed-with-warnings: Nothing unsafe happened in {total:,} runs, but there are warnings.
 
@@ -797,6 +797,7 @@ phrases:
 
   passed: Nothing unsafe happened.
   passed-many: Nothing unsafe happened in {total:,} runs.
+  passed-longest-outage: The longest outage lasted {duration:seconds}.
   expectations-met: The scenario's expectations are met.
   passed-with-warning: Nothing unsafe happened, but there is a warning.
   passed-but-untested: Nothing unsafe happened, but the scenario may not have tested what it was meant to.

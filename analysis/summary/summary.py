@@ -244,6 +244,9 @@ class Summary(Runs, Displayed):
         else:
             key = "passed-with-warning"
         sentences = [say(key, total=self.runs)]
+        # A page leads with the verdict, and a long outage must not hide behind it.
+        if self.runs == 1 and (longest := self.setting("longest_outage")):
+            sentences.append(say("passed-longest-outage", duration=longest))
         has_expectations = self._expect or any(
             row["section"] == "expect" for row in self.rows("expectations")
         )

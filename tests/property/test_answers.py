@@ -142,8 +142,8 @@ def executed(line: str, stream: type[io.StringIO] = io.StringIO) -> Screen:
 
 PROSE = ("text", "detail")
 """The keys of JSON that hold sentences, and the further lines of a finding."""
-QUOTING = ("assumption", "broken_assumption", "digest", "notice", "reason")
-"""Findings and violations quote the messages of a protocol, and the digest of a run covers its violations."""
+QUOTING = ("assumption", "broken_assumption", "notice", "reason")
+"""Findings and violations quote the messages of a protocol."""
 
 
 def noise(text: str) -> str:

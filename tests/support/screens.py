@@ -19,7 +19,7 @@ from leadersim._cli import status
 from leadersim._cli.output.console import Exit
 from protocols.api import SECOND
 
-REASSURANCE = "never lost|no difference|nothing went wrong|kept (?:its|their) guarantees"
+REASSURANCE = r"PASSED|no\s+difference"
 
 _UNITS_S = {"ms": 0.001, "s": 1, "min": 60, "h": 3600}
 
