@@ -568,7 +568,7 @@ findings:
   fixed-fault-times:
     severity: note
     title: faults at fixed times
-    one: "A fault strikes at the same time in every run. For typical figures, give it a range: at: {window}"
+    one: "A fault strikes at the same time in every run. For typical figures, give it a range such as `at: {window}`."
     about: >-
       A fault at a fixed time may meet the protocol's timers in the same phase in every run, so that the runs
       differ less than real incidents do.
@@ -594,7 +594,7 @@ findings:
     title: notices on the settings
     one: "Caveat: {notice}."
     about: >-
-      A setting or a fault does something else than its name suggests, a setting is unsafe, or the model is known
+      A setting or a fault does something other than its name suggests, a setting is unsafe, or the model is known
       to deviate from the real system under this scenario's faults.
   model-remark:
     severity: detail
@@ -965,7 +965,7 @@ phrases:
     With the scenario unchanged, this outage lasts {threshold:seconds} or more in {failures:,} of {runs:run|runs}, each
     with another seed.
   column-fault: fault
-  column-without: "without it,\nhappens in"
+  column-without: "happens\nwithout it"
   column-change: if
   column-setting: setting
   column-happens: happens in
