@@ -344,10 +344,10 @@ findings:
     about: A subscriber kept an old configuration for notably longer than the outages explain.
   safety-not-guaranteed:
     severity: warning
-    title: safety that is not guaranteed
+    title: a risk of harm
     one: >-
-      With other timing these faults may do harm. The largest {bound} was {measured} ({where}), and without
-      fencing {protocol} is safe only up to {assumed}.
+      A {bound} of {measured} ({where}) is more than {protocol} tolerates without fencing. It did no harm here,
+      but may with other timing.
     about: >-
       Nothing unsafe happened, but the faults exceeded a limit on which the protocol's safety rests, and no
       store checks fencing tokens. Whether that does harm depends on when they strike. Run more seeds, let the
@@ -414,8 +414,8 @@ findings:
   late-job:
     severity: note
     title: late jobs
-    one: The scheduler started {count:job|jobs} late.
-    many: Jobs started late in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    one: The scheduler started {count:job|jobs} late, by up to {delay:seconds}.
+    many: Jobs started late in {runs:,} of {total:,} runs, up to {count:,} in a run and by up to {delay:seconds}.
     about: A job started more than `late_after` behind its schedule. This usually reflects an outage.
   refused-below-the-limit:
     severity: note
@@ -425,6 +425,15 @@ findings:
       The rate limiter refused requests although it was below its limit in {runs:,} of {total:,} runs, up to
       {count:,} in a run.
     about: A new leader must assume that the budget of the current window has been spent.
+  writes-not-replicated:
+    severity: note
+    title: writes that were not replicated
+    one: >-
+      A primary confirmed these writes, but the last primary lacks them. Either it took over before they had
+      reached it, or it restarted without them and its replicas copied it.
+    about: >-
+      With asynchronous replication, a primary confirms a write before any replica has it. Without an fsync for
+      each write, it also confirms it before its own disk has it.
   asynchronous-replication:
     severity: note
     title: asynchronous replication
@@ -450,9 +459,9 @@ findings:
   onset-assumed:
     severity: note
     title: an assumed onset
-    one: The fault did not plainly disable the leader, so the election time is counted from the start of the fault.
+    one: The leader failed at no clear moment, so the election time counts from the start of the fault.
     many: >-
-      In {runs:,} of {total:,} runs the fault did not plainly disable the leader, so the election time is counted
+      In {runs:,} of {total:,} runs the leader failed at no clear moment, so the election time counts
       from the start of the fault.
     about: >-
       Under packet loss or with a slow disk, no single moment ends a leadership. If only one fault can be the
@@ -478,15 +487,10 @@ findings:
   assumption-exceeded:
     severity: note
     title: an exceeded assumption
-    one: The safety of {protocol} rests on a {bound} of at most {assumed}. The largest was {measured} ({where}).
+    one: A {bound} of {measured} ({where}) is more than {protocol} tolerates without fencing.
     about: >-
       A protocol's assumptions are sufficient for its safety. Exceeding one need not do harm, but voids the
       guarantee.
-  assumed-absent:
-    severity: note
-    title: an assumption that did not hold
-    one: The safety of {protocol} rests on there being no {bound}. The largest was {measured} ({where}).
-    about: A lease is safe without fencing only if its holder is never paused between its check and its write.
   goal-not-measured:
     severity: note
     title: an unmeasured goal
@@ -696,7 +700,7 @@ phrases:
   election-after-no-quorum: "{times}, not counting {blocked:seconds} of waiting for a quorum"
   election-after-blocked: "{times}, not counting {blocked:seconds} in which no election was possible"
   handovers: "planned handover: {times}"
-  untimed-changes: not timed for {count:change|changes} of leader without a single known cause
+  untimed-changes: "{count:change|changes} of leader, with no single fault to time from"
   no-successor: no new leader was elected before the run ended
   never-elected: no leader was ever elected
   no-leader-change: no change of leader
@@ -705,16 +709,18 @@ phrases:
 
   split-brain-unfenced: "{duration}, unfenced"
   split-brain-fenced: "{duration}, fenced; the store rejected {rejected:write|writes}"
-  stale-without-quorum: none; a stale leader for {duration:seconds} could not commit
+  stale-without-quorum: none; an old leader was stale for {duration:seconds}, but could not commit
   stale-and-paused: none; a leader was stale for {duration:seconds}, but two never ran at once
+  stale-and-wrote: none, but a leader that had been replaced wrote late
 
   downtime: "{downtime:seconds} of {period:seconds} (availability {availability:percent})"
-  downtime-no-quorum: of which {duration:seconds} for lack of a quorum
-  downtime-no-election: of which {duration:seconds} while no election was possible
-  downtime-leader-unreachable: of which {duration:seconds} with a leader that clients could not reach
-  downtime-store-unreachable: of which {duration:seconds} with a leader that could not reach the store
-  downtime-leader-stalled: of which {duration:seconds} with a leader whose writes stalled
+  downtime-no-quorum: "{part} of it for lack of a quorum"
+  downtime-no-election: "{part} of it because no election was possible"
+  downtime-leader-unreachable: "{part} of it with a leader that clients could not reach"
+  downtime-store-unreachable: "{part} of it with a leader that could not reach the store"
+  downtime-leader-stalled: "{part} of it with a leader whose writes stalled"
   downtime-ongoing: the last outage had not ended when the run did
+  nearly-all: nearly all
   downtime-some-clients: this is the mean of all clients; some waited for {duration:seconds}
   downtime-beyond-duration: one outage went on after that, and lasted {duration:seconds} in all
   downtime-without-split-brain: the time of split brain counts as available
@@ -725,12 +731,15 @@ phrases:
   stale-and-lost: "{stale:,} stale, {lost:,} lost"
   some-stale: "{stale:,} stale"
   some-lost: "{lost:,} lost"
-  lost-write-period: the lost ones were confirmed within {duration:seconds} (RPO)
-  writes-rejected: fencing rejected {rejected:write|writes} of replaced leaders
+  lost-write-period: the loss covers {duration:seconds} of confirmed writes (RPO)
+  writes-rejected: fencing rejected {rejected:outdated write|outdated writes}
   writes-failed: "{share:share} of the requests failed or took over {timeout:seconds}"
   writes-failed-or-lost: "{share:share} of the requests failed, were lost or took over {timeout:seconds}"
   writes-not-checked: not checked, since nothing in this scenario writes
   write-latency: "latency: median {median:seconds}, p99 {p99:seconds}"
+  latency-of-the-rest: "latency if successful: median {median:seconds}, p99 {p99:seconds}"
+  no-anomalies: no {titles:or}
+  anomaly-count: "{title}: {count:,}"
 
   # The figures of many runs -----------------------------------------------------------------------------
 
@@ -744,7 +753,8 @@ phrases:
   leader-unreachable-label: leader not reachable
   store-unreachable-label: store not reachable
   leader-stalled-label: leader too slow
-  availability-label: "mean {downtime:seconds}, availability {availability:percent}"
+  availability-label: availability {availability:percent}
+  no-election-after: "no election after: {fault}"
   stale-leader-label: stale leader only
   rejected-label: writes rejected by fencing
   outages-label: other outages
@@ -761,31 +771,33 @@ phrases:
   legend-censored: '">" marks a time that had not ended when its run did.'
   legend-split-brain: The time of split brain counts as available.
   legend-no-writes: Stale and lost writes were not checked, since nothing in this scenario writes.
-  legend-p99: A p99 needs {needed} runs.
+  legend-p99: The column p99 needs {needed} runs.
+  legend-mean: The mean downtime is {downtime:seconds}.
+  legend-some-clients: Downtime is that of the average client; some were cut off for longer.
 
   # Comparisons ------------------------------------------------------------------------------------------
 
   some-runs: "{share:share}"
   runs-unfenced: "{share:share}, unfenced"
   runs-fenced: "{share:share}, fenced"
-  legend-means: Downtime and availability are means over runs of about {period:seconds}.
+  legend-means: Downtime adds up the outages of a run. It and the availability are means, over runs of about {period:seconds}.
   legend-slowest-fault: Election times are those after the fault for which they are longest.
   every-configuration: every configuration
   some-configurations: "{count:,} of {total:,} configurations"
   goal-mean: mean {metric}
   goal-failed-writes: share of failed requests
+  goal-leaders-lost: leaders lost per run
   best: best
   tie: tie
   not-ranked: not ranked
 
   ranked-best: "{name} has the lowest {goal}: {value}."
-  ranked-tie: "{names:and} tie, with no significant difference in the {goal} over these runs."
-  ranked-alone: The findings rule out all but {name}. Its {goal} is {value}.
+  ranked-tie: "{names:and} tie: the difference in the {goal} is not significant."
+  ranked-alone: Only {name} can be ranked. Its {goal} is {value}.
   ranked-by-warnings: "{name} ties for the lowest {goal} ({value}), and has no {avoided}."
   ranked-by-longest-outage: "{name} ties for the lowest {goal} ({value}), and recovers soonest."
-  ranked-without: That leaves out {names:and}; see the findings.
-  none-sound: None of {names:and} was safe and recovered in every run.
-  none-measured: None of {names:and} was safe, recovered, and has a {goal} to compare.
+  ranked-without: "The ranking leaves out {names:and}, because of: {titles:and}."
+  none-sound: "None of {names:and} qualifies, because of: {titles:and}."
   no-difference: These settings make no difference in this scenario.
   too-few-for-advice: A recommendation needs {needed} runs of each setting, and there were {count:,}. Raise --seeds.
   guarantee-broken: "A guarantee of the protocol itself did not hold for: {names:and}."
@@ -799,7 +811,7 @@ phrases:
   passed-many: Nothing unsafe happened in {total:,} runs.
   passed-longest-outage: The longest outage lasted {duration:seconds}.
   expectations-met: The scenario's expectations are met.
-  passed-with-warning: Nothing unsafe happened, but there is a warning.
+  passed-with-warning: "Nothing unsafe happened, but there is a warning: {title}."
   passed-but-untested: Nothing unsafe happened, but the scenario may not have tested what it was meant to.
   passed-with-allowed-error: Nothing unsafe happened, and the scenario allows for the error.
   not-finished: Only {count:,} of {planned:,} planned runs have finished.
@@ -817,6 +829,8 @@ phrases:
   event-leader-lost: "{old} lost its role"
   event-elected: "{new} elected after {duration:seconds}"
   event-elected-again: "{new} elected again after {duration:seconds}"
+  event-took-over: "{new} took over after {duration:seconds}"
+  event-stepped-down: "{old} stopped leading after {duration:seconds}"
   event-elected-untimed: "{new} elected"
   event-downtime: downtime {duration:seconds}
   event-blocked: no election was possible for {duration:seconds} of that
@@ -838,8 +852,9 @@ phrases:
   event-split-brain: split brain began
   event-led-together: "{nodes:and} led for {duration:seconds}"
   event-losing-writes: "{node} confirmed the first write that was later lost"
-  event-lost-writes: "{count:write|writes}, {detail}"
+  event-lost-writes: "{count:write was|writes were} lost"
   event-violated: "{property} was violated"
+  event-first-anomaly: "{title} began"
   event-wrote-late: "{node} wrote as a stale leader"
   event-stale-writes: the store accepted {count:write|writes}
   event-made-at: made at {place}
@@ -935,6 +950,8 @@ phrases:
   chain-write-sent: "{node} sent a write that it had decided on as leader of term {term}"
   chain-stale-write: "the store accepted a write of term {term} from {node}, although it had seen term {highest}"
   chain-lost-writes: "{count:write was|writes were} found to be lost ({detail})"
+  chain-confirmed-then-lost: "{node} confirmed the first of the writes that were later lost"
+  chain-primary-lacks: "the run ended, and the primary lacked {count:confirmed write|confirmed writes}"
   chain-overwritten-update: "{node} overwrote an update that it had not read ({detail})"
   chain-sections-overlap: "{node} entered the critical section while another node was in it ({detail})"
   chain-duplicate-job: "{node} started a job that had already run ({detail})"
@@ -1102,6 +1119,7 @@ phrases:
 
   lanes-contenders: "contenders: {nodes}"
   lanes-servers: "coordination servers: {nodes}"
+  lanes-clients: "clients: {nodes}"
   lanes-store: "store: {nodes}"
   lanes-legend: "{roles}. Each leadership has its own colour."
   failover-at: "{cause} at {time}"

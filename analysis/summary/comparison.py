@@ -31,6 +31,7 @@ from sim.trace.expectation import PERCENTILES
 
 Purpose = Literal["sweep", "compare", "tune"]
 _TIMER = re.compile(r"protocol\.(\w*(tick|multiplier|limit).*|.*=.*\d\s*(us|ms|s|m|min|h)\b.*)")
+_SYSTEMS_MAX = 4
 _LEADERS_LOST = Goal("leadership_lost")
 _BUGS = ("simulation-failed", "uncaught-exception", "invariant-violated", "liveness-violated")
 """The findings that show that a protocol has broken one of its own guarantees."""
@@ -266,13 +267,14 @@ class Comparison(Displayed):
         )
 
     def _systems(self) -> list[Block]:
-        """Return what was simulated: for each protocol, its best configuration or else its first."""
+        """Return what was simulated. Of many configurations, each protocol shows its best or first."""
         if len({summary.scenario for summary in self.summaries}) > 1:
             return []
         by_protocol: dict[str, Summary] = {}
         for summary in (*self.best, *self.summaries):
             by_protocol.setdefault(summary.protocol, summary)
-        rows = [[self.name(s), s.system] for s in self.summaries if s in by_protocol.values()]
+        shown = self.summaries if len(self.summaries) <= _SYSTEMS_MAX else by_protocol.values()
+        rows = [[self.name(s), s.system] for s in self.summaries if s in shown]
         return [Table([Column(), Column(say("heading-simulated"))], rows)]
 
     def _marks(self) -> dict[Summary, str]:
@@ -332,9 +334,14 @@ class Comparison(Displayed):
     def _ranking(self, group: Sequence[Summary]) -> str:
         """Return whole sentences on which configurations of a group are the best."""
         best, goal = self._best_of(group), self._goal
+        excluded = [summary for summary in group if not self.is_ranked(summary)]
+        reasons = (summary.objection or Finding("goal-not-measured") for summary in excluded)
+        exclusion = {
+            "names": [*map(self.name, excluded)],
+            "titles": [*dict.fromkeys(f.title for f in reasons)],
+        }
         if not best:
-            key = "none-measured" if any(s.objection is None for s in group) else "none-sound"
-            return say(key, names=[*map(self.name, group)], goal=goal.label)
+            return say("none-sound", **exclusion)
         others = [summary for summary in group if summary not in best and self.is_ranked(summary)]
         equals = [other for other in others if not goal.is_worse(other, best[0])]
         avoided = [
@@ -347,15 +354,15 @@ class Comparison(Displayed):
         if len(best) > 1:
             sentences = [say("ranked-tie", names=[*map(self.name, best)], **fields)]
         elif not others:
-            return say("ranked-alone", **fields)
+            sentences = [say("ranked-alone", **fields)]
         elif avoided:
             sentences = [say("ranked-by-warnings", avoided=avoided[0], **fields)]
         elif equals:
             sentences = [say("ranked-by-longest-outage", **fields)]
         else:
             sentences = [say("ranked-best", **fields)]
-        if excluded := [self.name(summary) for summary in group if not self.is_ranked(summary)]:
-            sentences.append(say("ranked-without", names=excluded))
+        if excluded:
+            sentences.append(say("ranked-without", **exclusion))
         return " ".join(sentences)
 
     def as_dict(self) -> dict[str, Any]:

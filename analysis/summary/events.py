@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from math import inf, isclose
 
 from analysis.answers import Block, Column, Paragraph, Table, say
+from analysis.answers.lanes import first_anomalies
 from analysis.formatting import format_instant
 from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import LeaderChange
@@ -17,6 +18,8 @@ from analysis.measures.verdict import violation_code
 from protocols.api import SECOND
 from sim.trace.records import AnomalyDetected, Exited, Led, Logged, Violated, WriteJudged
 
+_NEGLIGIBLE = 0.2
+"""Times that differ by less than this fraction are not both shown."""
 _OUTAGES = {
     Hindrance.NO_QUORUM: "event-no-quorum",
     Hindrance.NO_ELECTION: "event-no-election",
@@ -62,9 +65,9 @@ def events(facts: Facts) -> list[Event]:
     listed = []
     for change in facts.leader_changes:
         if change.onset and change.onset.at_ns == change.onset.fault.at_ns:
-            by_fault[id(change.onset.fault)].append(_leader_change(change))
+            by_fault[id(change.onset.fault)].append(_leader_change(change, facts))
         else:
-            listed.append(_leader_change(change))
+            listed.append(_leader_change(change, facts))
     for outage in outages:
         if (
             outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND
@@ -89,25 +92,40 @@ def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
     return Event(fault.at_ns, what, effects, max([least, *(event.weight for event in caused)]))
 
 
-def _leader_change(change: LeaderChange) -> Event:
+def _step_down(change: LeaderChange, facts: Facts) -> list[str]:
+    """Return how long an impaired leader went on, if it gave up notably before it had a successor."""
+    old, onset = change.old, change.onset
+    own = [each for each in facts.leaderships if (each.node, each.term) == (old.node, old.term)]
+    if onset is None or change.planned or not own or own[0].ended_by == "end":
+        return []
+    went_on_ns = own[0].to_ns - onset.at_ns
+    elapsed_ns = (change.new.since_ns if change.new else facts.duration_ns) - onset.at_ns
+    if not _NEGLIGIBLE * elapsed_ns < went_on_ns < (1 - _NEGLIGIBLE) * elapsed_ns:
+        return []
+    return [say("event-stepped-down", old=old.node, duration=went_on_ns / SECOND)]
+
+
+def _leader_change(change: LeaderChange, facts: Facts) -> Event:
     old, new, onset = change.old.node, change.new, change.onset
     downtime = say("event-downtime", duration=change.downtime_ns / SECOND)
     if new is None:
         effects = [say("event-no-successor")]
     elif onset is None:
         effects = [say("event-elected-untimed", new=new.node), downtime]
+    elif change.planned and change.recovered:
+        effects = [say("event-took-over", new=new.node, duration=(change.to_ns - onset.at_ns) / SECOND)]
     else:
         elapsed_ns = new.since_ns - onset.at_ns
         key = "event-elected-again" if new.node == old else "event-elected"
         effects = [say(key, new=new.node, duration=elapsed_ns / SECOND)]
         if change.blocked_ns:
             effects.append(say("event-blocked", duration=change.blocked_ns / SECOND))
-        if not isclose(change.downtime_ns, elapsed_ns, rel_tol=0.2):
+        if not isclose(change.downtime_ns, elapsed_ns, rel_tol=_NEGLIGIBLE):
             effects.append(downtime)
     weight = change.to_ns - change.from_ns if change.recovered else inf
     at_ns = onset.at_ns if onset else change.from_ns
     key = "event-leader-replaced" if new and new.node != old else "event-leader-lost"
-    return Event(at_ns, say(key, old=old), tuple(effects), weight)
+    return Event(at_ns, say(key, old=old), (*_step_down(change, facts), *effects), weight)
 
 
 def _outage(outage: Outage) -> Event:
@@ -144,12 +162,15 @@ def _harms(facts: Facts) -> Iterator[Event]:
         yield Event(incident.from_ns, say("event-split-brain"), (effect,), inf)
     for lost in facts.of(AnomalyDetected):
         if lost.anomaly == "updates_lost" and lost.since_ns >= 0:
-            effect = say("event-lost-writes", count=lost.amount, detail=lost.detail)
+            effect = say("event-lost-writes", count=lost.amount)
             yield Event(lost.since_ns, say("event-losing-writes", node=lost.node), (effect,), inf)
     for violation in {each.property: each for each in reversed(facts.of(Violated))}.values():
         code = violation_code(violation.property, bool(violation.broken_assumption))
         if code in ("invariant-violated", "assumption-broken", "liveness-violated"):
             yield Event(violation.at_ns, say("event-violated", property=violation.property), (), inf)
+    for mark in first_anomalies(facts.run.records):
+        if mark.code not in ("", "lost-write"):  # those have their events above
+            yield Event(mark.at_ns, say("event-first-anomaly", title=mark.title), (), inf)
     yield from _stale_writes(facts)
 
 

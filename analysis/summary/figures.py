@@ -11,8 +11,8 @@ from analysis.answers import Block, Column, Paragraph, Table, say
 from analysis.measures.columns import Row, observed_in
 from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.timeline import Hindrance
-from analysis.summary.runs import Runs
-from sim.trace.expectation import PERCENTILES
+from analysis.summary.runs import ANOMALY_CODES, Runs, anomaly_title
+from sim.trace.expectation import DETAIL, PERCENTILES
 
 _LISTED_MAX = 4
 """Up to this many times of one run are listed one by one."""
@@ -44,6 +44,11 @@ def has_slow_failover(runs: Runs) -> bool:
     return False
 
 
+def has_partial_outages(runs: Runs) -> bool:
+    """Return whether some clients were served during an outage of others, for a notable part of it."""
+    return any(_NOTABLE * row["unserved"] < 1 for row in runs.rows("outages"))
+
+
 def _hindered(runs: Runs) -> dict[str, Distribution]:
     """Return the downtime in each run that each notable hindrance accounts for, by the key of its phrase."""
     total = sum(runs.values("downtime").values())
@@ -70,6 +75,7 @@ def _of_one_run(runs: Runs) -> Table:
         "downtime": list(_downtime(run, runs)),
         "failover time": list(_listed(changes, "failover_time")) if has_slow_failover(runs) else [],
         "writes": list(_writes(run)),
+        "workload": list(_anomalies(run)),
     }
     rows = [
         ["" if number else label, line] for label, lines in cells.items() for number, line in enumerate(lines)
@@ -121,6 +127,8 @@ def _split_brain(run: Row) -> str:
         return say("split-brain-unfenced", duration=duration)
     if not run["stale_leader_time"]:
         return say("none")
+    if run["stale_writes"]:
+        return say("stale-and-wrote")
     return say(
         "stale-and-paused" if run["acts_alone"] else "stale-without-quorum", duration=run["stale_leader_time"]
     )
@@ -132,7 +140,9 @@ def _downtime(run: Row, runs: Runs) -> Iterator[str]:
         return
     yield say("downtime", downtime=run["downtime"], period=run["period_s"], availability=run["availability"])
     for key, hindered in _hindered(runs).items():
-        yield say(f"downtime-{key}", duration=hindered.observations[0].value)
+        (observed,) = hindered.observations
+        is_nearly_all = _NOTABLE * observed.value >= run["downtime"]
+        yield say(f"downtime-{key}", part=say("nearly-all") if is_nearly_all else _SECONDS.format(observed))
     outages = runs.rows("outages")
     longest = max(outages, key=lambda row: row["duration_s"], default=None)
     # A run that `stop_when` ends at an election is not known to have had a lasting outage.
@@ -163,7 +173,16 @@ def _writes(run: Row) -> Iterator[str]:
         key = "writes-failed-or-lost" if lost else "writes-failed"
         yield say(key, share=run["failed_writes"], timeout=run["timeout_s"])
     if run["detail.latency.p50"] is not None:
-        yield say("write-latency", median=run["detail.latency.p50"], p99=run["detail.latency.p99"])
+        key = "latency-of-the-rest" if run["failed_writes"] else "write-latency"
+        yield say(key, median=run["detail.latency.p50"], p99=run["detail.latency.p99"])
+
+
+def _anomalies(run: Row) -> Iterator[str]:
+    """Yield what the workload checks in addition to writes. That it found nothing is a result too."""
+    checked = [m for m in ANOMALY_CODES if m.startswith(DETAIL) and run[m] is not None]
+    yield from (say("anomaly-count", title=anomaly_title(m), count=run[m]) for m in checked if run[m])
+    if absent := [anomaly_title(metric) for metric in checked if not run[metric]]:
+        yield say("no-anomalies", titles=absent)
 
 
 # Many runs ------------------------------------------------------------------------------------------
@@ -198,6 +217,10 @@ def _of_many_runs(runs: Runs) -> list[Block]:
 
 
 def _legend(runs: Runs, counts: Sequence[int]) -> Iterator[str]:
+    if runs.runs_with("downtime"):
+        yield say("legend-mean", downtime=fmean(runs.values("downtime").values()))
+    if has_partial_outages(runs):
+        yield say("legend-some-clients")
     if any(count < runs.runs for count in counts):
         yield say("legend-runs", total=runs.runs)
     if any(row["blocked_s"] for row in runs.rows("leader_changes")):
@@ -223,7 +246,9 @@ def _election_lines(runs: Runs) -> Iterator[_Line]:
     elections = runs.times("election_time")
     yield from _by_cause(elections)
     if elections:
-        yield from ((f"  {name}", say("none")) for name in runs.faults_without_election)
+        yield from (
+            ("  " + say("no-election-after", fault=name), "") for name in runs.faults_without_election
+        )
     elif any(row["onset_s"] is None for row in runs.rows("leader_changes")):
         yield "election time", say("untimed")
     else:
@@ -251,5 +276,4 @@ def _downtime_lines(runs: Runs) -> Iterator[_Line]:
     yield say("downtime-label", period=fmean(runs.values("period_s").values())), runs.distribution("downtime")
     for key, hindered in _hindered(runs).items():
         yield f"  {say(f'{key}-label')}", hindered
-    means = {name: fmean(runs.values(name).values()) for name in ("downtime", "availability")}
-    yield f"  {say('availability-label', **means)}", ""
+    yield say("availability-label", availability=fmean(runs.values("availability").values())), ""

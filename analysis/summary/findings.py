@@ -19,6 +19,7 @@ from analysis.summary.runs import ANOMALY_CODES, Runs
 from protocols.api import SECOND
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX, split_percentile
 
+LATEST_START = "detail.anomalies.late_start.max"
 _UNEXPLAINED = 0.05
 """From this fraction of failed requests beyond the outages on, downtime does not describe the service."""
 _STUCK = ("convergence", "lasting_split")
@@ -160,10 +161,17 @@ class _Finder:
 
     def anomalies(self) -> Iterator[Finding]:
         runs = self._runs
-        found = [each for m, code in ANOMALY_CODES.items() for each in self._largest(code, m, "count")]
+        found: list[Finding] = []
+        for metric, code in ANOMALY_CODES.items():
+            fields = (
+                {"delay": max(runs.values(LATEST_START).values(), default=0)} if code == "late-job" else {}
+            )
+            found += self._largest(code, metric, "count", **fields)
         yield from found or self._largest("anomaly", "detail.anomalies", "count")
         has_replicas = runs.setting("health_check_s") is not None
-        if has_replicas and runs.rows("leader_changes") and not runs.runs_with("lost_writes"):
+        if has_replicas and runs.runs_with("lost_writes"):
+            yield Finding("writes-not-replicated")
+        elif has_replicas and runs.rows("leader_changes"):
             yield Finding("asynchronous-replication")
 
     def split_brain(self) -> Iterator[Finding]:
@@ -285,7 +293,7 @@ class _Finder:
     # Notes --------------------------------------------------------------------------------------
 
     def assumptions(self, was_unsafe: bool) -> Iterator[Finding]:
-        is_at_risk = not was_unsafe and self._runs.setting("fencing") != "fenced"
+        is_fenced = self._runs.setting("fencing") == "fenced"
         rows = (
             row for row in self._runs.rows("assumptions") if row["assumed"] is not None and row["measured"]
         )
@@ -299,10 +307,8 @@ class _Finder:
                 "where": worst["worst_of"],
             }
             is_notable = worst["bound"] != "delay" or worst["measured"] >= worst["assumed"] / 10
-            if worst["exceeded_by"] and is_at_risk:
-                yield Finding("safety-not-guaranteed", fields, worst["seed"])
-            elif worst["exceeded_by"]:
-                code = "assumption-exceeded" if worst["assumed"] else "assumed-absent"
+            if worst["exceeded_by"] and not is_fenced:
+                code = "assumption-exceeded" if was_unsafe else "safety-not-guaranteed"
                 yield Finding(code, fields, worst["seed"])
             elif is_notable:  # every run has some delay
                 yield Finding("safety-margin", fields, worst["seed"])

@@ -31,11 +31,8 @@ class Goal:
         """The goal in words, such as "mean downtime" or "failover_time.p99"."""
         if self.percentile:
             return f"{self.metric}.{self.percentile}"
-        return (
-            say("goal-failed-writes")
-            if self.metric == "failed_writes"
-            else say("goal-mean", metric=self.metric)
-        )
+        key = {"failed_writes": "goal-failed-writes", "leadership_lost": "goal-leaders-lost"}.get(self.metric)
+        return say(key or "goal-mean", metric=self.metric)
 
     def value(self, runs: Runs) -> float | None:
         """Return its value, or None if it was not measured, is censored, or needs more runs."""

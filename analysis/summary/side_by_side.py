@@ -6,11 +6,12 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from statistics import median
+from textwrap import wrap
 
 from analysis.answers import LABELS, Block, Column, Finding, Paragraph, Table, say
 from analysis.formatting import format_duration
 from analysis.measures.distribution import Distribution
-from analysis.summary.figures import has_slow_failover
+from analysis.summary.figures import has_partial_outages, has_slow_failover
 from analysis.summary.goal import Goal
 from analysis.summary.runs import ANOMALY_CODES, anomaly_title
 from analysis.summary.summary import Summary
@@ -23,6 +24,7 @@ _Cell = Callable[[Summary], str]
 _SEPARATE_MAX = 3
 """A finding is repeated with the figures of up to this many configurations."""
 _NAMED_MAX = 4
+_TITLE_WIDTH = 12
 
 
 def table(names: Names, goals: Sequence[Goal], marks: Mapping[Summary, str]) -> list[Block]:
@@ -47,6 +49,8 @@ def _legend(summaries: Sequence[Summary]) -> Iterator[str]:
     periods = [period for summary in summaries for period in summary.values("period_s").values()]
     if periods:
         yield say("legend-means", period=median(periods))
+    if any(map(has_partial_outages, summaries)):
+        yield say("legend-some-clients")
     if any(len(summary.times("election_time")) > 1 for summary in summaries):
         yield say("legend-slowest-fault")
     if any(row["blocked_s"] for summary in summaries for row in summary.rows("leader_changes")):
@@ -82,7 +86,7 @@ def _columns(summaries: Sequence[Summary], goals: Sequence[Goal]) -> Iterator[tu
         yield "write\nlatency p50", _latency
     for goal in goals:
         if goal not in shown:
-            yield goal.label.replace(" ", "\n", 1), goal.text
+            yield "\n".join(wrap(goal.label, _TITLE_WIDTH, break_long_words=False)), goal.text
     counted = {"not_recovered": "no recovery"} | {metric: anomaly_title(metric) for metric in ANOMALY_CODES}
     for metric, title in counted.items():
         if any(summary.runs_with(metric) for summary in summaries):

@@ -25,7 +25,7 @@ from analysis.measures.metrics import headlines
 from analysis.measures.verdict import ACCEPTED, Outcome, outcome_of_percentile
 from analysis.summary.details import of_many_runs
 from analysis.summary.figures import figures
-from analysis.summary.findings import findings, missed_in_every_run, objection
+from analysis.summary.findings import LATEST_START, findings, missed_in_every_run, objection
 from analysis.summary.runs import ANOMALY_CODES, Runs
 from sim.trace.expectation import Condition
 
@@ -35,7 +35,7 @@ SUMMARY_METRICS = tuple(
         "detail.writes.refused", "detail.latency.p50", "detail.latency.p99", "detail.leaderships",
         "detail.at_end.paused_leaders", "detail.at_end.split_brain",
         "detail.operations.unexplained",
-        "detail.anomalies.staleness.max",
+        "detail.anomalies.staleness.max", LATEST_START,
     ))
 )  # fmt: skip
 """The metrics that a summary needs of each run."""
@@ -243,7 +243,7 @@ class Summary(Runs, Displayed):
             key = "passed-but-untested"
         else:
             key = "passed-with-warning"
-        sentences = [say(key, total=self.runs)]
+        sentences = [say(key, total=self.runs, title=deciding and deciding.title)]
         # A page leads with the verdict, and a long outage must not hide behind it.
         if self.runs == 1 and (longest := self.setting("longest_outage")):
             sentences.append(say("passed-longest-outage", duration=longest))

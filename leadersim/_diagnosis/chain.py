@@ -105,6 +105,8 @@ def _incident(facts: Facts, traffic: Traffic, subject: Subject) -> _Incident:
             return _split_brain(facts, subject)
         case WriteJudged():
             return _harm(facts, _stale_write(traffic, subject), [subject.resource], subject.node)
+        case AnomalyDetected() if facts.start.replication and subject.anomaly == "updates_lost":
+            return _harm(facts, _lost_by_primary(subject), [subject.resource], subject.node)
         case AnomalyDetected():
             return _harm(facts, [_anomaly(facts, subject)], [subject.resource], subject.node)
         case Violated():
@@ -149,6 +151,14 @@ def _stale_write(traffic: Traffic, write: WriteJudged) -> list[ChainStep]:
         if message.source == write.node and message.fields.get("term") == write.term
     ]
     return [*sending[:1], step(write.at_ns, "chain-stale-write", highest=write.highest, **fields)]
+
+
+def _lost_by_primary(lost: AnomalyDetected) -> list[ChainStep]:
+    """Return when the first lost write was confirmed, and the end of the run, at which they are counted."""
+    return [
+        step(lost.since_ns, "chain-confirmed-then-lost", node=lost.node),
+        step(lost.at_ns, "chain-primary-lacks", count=lost.amount),
+    ]
 
 
 def _anomaly(facts: Facts, anomaly: AnomalyDetected) -> ChainStep:

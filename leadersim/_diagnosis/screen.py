@@ -117,7 +117,8 @@ def answer(incident: Result, explained: Explained, verbose: bool = False) -> Ans
     own = incident.summary._answer()
     happened = Section(say("heading-events"), list(_what_happened(incident, explained, verbose)))
     blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(explained)]
-    others = [finding for finding in own.findings if finding.is_serious and finding != explained.finding]
+    relevant = (f for f in own.findings if f.is_serious or f.code == "writes-not-replicated")
+    others = [finding for finding in relevant if finding != explained.finding]
     others += incident.notices
     conclusion = _conclusion(incident, explained)
     return Answer(own.title, own.subject, [happened], blocks, others, conclusion, list(_steps(explained)))

@@ -32,6 +32,8 @@ Summaries = dict[tuple[str, ...], Summary]
 """The summary of each configuration, by its `key`."""
 PROBE_S = 0.25
 """The CPU seconds for which the first seeds run in this process, to measure the cost of a run."""
+_SUDDEN = ("crash", "pause", "partition", "clock")
+"""The categories of faults whose effect depends on the phase of the timers at which they begin."""
 _WITHOUT_CONDITIONS = ("preconditions=[]", "expect={}")
 """With these overrides `compare` drops the conditions, which were written for the scenario's protocol."""
 
@@ -90,7 +92,11 @@ def _check_tunable(scenarios: Sequence[str], goal: str) -> None:
 
 def _fixed_times(configuration: Configuration) -> Iterator[Finding]:
     """Yield a finding if a fault strikes at the same phase of the protocol's timers in every run."""
-    times = [fault.fixed_at for fault in configuration.load().faults if fault.fixed_at]
+    times = [
+        fault.fixed_at
+        for fault in configuration.load().faults
+        if fault.fixed_at and fault.category in _SUDDEN
+    ]
     if times:
         first = times[0]
         window = "..".join(map(written_duration, (first, first + min(first, 5 * SECOND))))

@@ -77,7 +77,7 @@ class SentinelParameters:
         kind="safeguard",
         mitigation=(
             1,
-            "clients must send WAIT, which delays each write; split brain remains",
+            "clients must send WAIT, which delays each write; this does not prevent split brain",
         ),
     )
     replica_priority: str = parameter(

@@ -11,7 +11,7 @@ from pydantic import Field, model_validator
 
 from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration
 from sim.faults.triggers import ClassName
-from sim.faults.wording import in_words, listed, named, selected, were
+from sim.faults.wording import LISTED_MAX, in_words, listed, named, selected, were
 from sim.schema.base import Model, PositiveDuration, keys_of, validation_error
 from sim.schema.links import LinkChanges
 from sim.schema.selectors import Nodes, Targets, Word, candidates
@@ -51,7 +51,8 @@ class Partition(Fault):
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 was partitioned from n2 and n3"."""
         first, *others = (group for group in on.groups if group)
-        return were(first, f"partitioned from {' and from '.join(map(named, others))}")
+        sides = [named(side) if len(side) <= LISTED_MAX else f"{len(side)} other nodes" for side in others]
+        return were(first, f"partitioned from {' and from '.join(sides)}")
 
 
 def between_groups(groups: Sequence[Sequence[str]]) -> list[Pair]:

@@ -121,10 +121,13 @@ def _split(part: Part, heard: Sequence[tuple[int, int]]) -> Iterator[Part]:
 def roles(records: Sequence[Record]) -> list[str]:
     """Return the entries of a legend that say what the nodes are, such as "contenders: n1..n3"."""
     start = started(records)
+    # Clients have no lanes, but faults may name them.
+    targeted = {node for span in fault_spans(records) for node in span.start.targets}
     by_phrase = {
         "lanes-contenders": start.contenders,
         "lanes-servers": [node for node in start.servers if node not in start.contenders],
         "lanes-store": start.resources,
+        "lanes-clients": [node for node in start.clients if node in targeted],
     }
     return [say(key, nodes=_abridged(nodes)) for key, nodes in by_phrase.items() if nodes]
 

@@ -9,6 +9,7 @@ from itertools import groupby
 from analysis.answers.lanes import NOBODY, Part, parts, roles
 from analysis.formatting import format_duration, format_time_of_day, round_steps
 from analysis.measures.state_history import end_ns, nodes_of, started
+from analysis.measures.verdict import violation_code
 from sim.trace.records import FaultEnded, FaultStarted, LinksCut, Record, Violated
 
 
@@ -102,8 +103,9 @@ def _rank(part: Part) -> int:
 
 def violations(records: Sequence[Record], scale: Scale) -> list[int]:
     """Return the distinct columns in which an invariant was violated, in order."""
-    columns = (scale.column(record.at_ns) for record in records if isinstance(record, Violated))
-    return list(dict.fromkeys(columns))
+    violated = (record for record in records if isinstance(record, Violated))
+    reported = (each for each in violated if violation_code(each.property, bool(each.broken_assumption)))
+    return list(dict.fromkeys(scale.column(each.at_ns) for each in reported))
 
 
 # Faults ---------------------------------------------------------------------------------------------
