@@ -704,6 +704,20 @@ RELEASED = ("released", "resigned")
 """The reasons for `Host.follow` that mean that a leader gave up its leadership on purpose."""
 
 
+class Hazard(str):
+    """A notice that the settings are unsafe, even if the faults of a scenario do no harm.
+
+    Unless a store checks fencing tokens, it is a warning, and the settings are never recommended.
+
+    Example:
+        >>> from leadersim.protocol import Hazard
+        >>> Hazard("these timers allow split brain")
+        'these timers allow split brain'
+    """
+
+    __slots__ = ()
+
+
 class Remark(str):
     """A notice that only gives background, such as a derived default or a general trait of a client library.
 
@@ -778,7 +792,8 @@ class ProtocolSpec:
         hosting: Executes the runs of a hosted program; `service` sets it. None for a state machine.
         notices: A function from the parameters to what the user should know about them: one line for each
             value that the real program derives, rounds or caps, and for each default that is unsafe. A line
-            that holds for the defaults too should be a `Remark`.
+            that holds for the defaults too should be a `Remark`, and one that the settings are unsafe
+            a `Hazard`.
         loss_notice: A function from the parameters to what the user should know if the scenario has packet
             loss, such as a limit of the model, or to an empty string.
         not_modelled: The keys of settings that users expect and the model lacks, each with an explanation.

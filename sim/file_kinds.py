@@ -25,6 +25,8 @@ class FileKind(Enum):
     BASELINE = "a baseline"
     PYTHON = "a Python file"
     PAGE = "an HTML page"
+    MARKDOWN = "a Markdown document"
+    JSON_OUTPUT = "the output of --json"
 
 
 _ADVICE = {
@@ -36,6 +38,8 @@ _ADVICE = {
     FileKind.BASELINE: "use: leadersim run --baseline {path}",
     FileKind.PYTHON: "if it defines a protocol SPEC, use: leadersim run SCENARIO --protocol {module}:SPEC",
     FileKind.PAGE: "open it in a browser",
+    FileKind.MARKDOWN: "open it in an editor",
+    FileKind.JSON_OUTPUT: "to save a result, use: leadersim run SCENARIO -o DIRECTORY",
 }
 _ADVICE_OF_FUZZ = {
     FileKind.SCENARIO: "use: leadersim fuzz PROTOCOL {path}",
@@ -47,6 +51,7 @@ _PARTS = ("result.json", "sweep.json", "close-up.json")
 _OWN_FORMAT = re.compile(r'\s*\{\s*"format":\s*"leadersim-(\w+)"')
 _SCENARIO_KEY = re.compile(r"""^["']?(schema|duration|protocol|faults|workload|expect)["']?:""", re.MULTILINE)
 _INLINE_SCENARIO = re.compile(r"""\s*\{(?=.*\bduration["']?:)(?=.*\bprotocol["']?:)""", re.DOTALL)
+_JSON_OUTPUT = re.compile(r'\s*[\[{](?=.*"findings": \[)(?=.*"text": \{)', re.DOTALL)
 _PAGE = re.compile(r"\s*<(!doctype html|html)", re.IGNORECASE)
 _MANIFEST = re.compile(r'^(apiVersion|[ \t{]*"apiVersion"):', re.MULTILINE)
 _CONFIGURATION = re.compile(
@@ -114,6 +119,10 @@ def _of_output(path: Path, text: str) -> FileKind | None:
         return FileKind.RESULT
     if path.name in _PARTS and any(os.path.isfile(path.with_name(name)) for name in _TRACES):
         return FileKind.PART_OF_RESULT
+    if _JSON_OUTPUT.match(text):
+        return FileKind.JSON_OUTPUT
+    if path.suffix == ".md":
+        return FileKind.MARKDOWN
     return FileKind.PAGE if _PAGE.match(text) else None
 
 

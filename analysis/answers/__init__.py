@@ -8,8 +8,8 @@ Nothing reads the text back: decisions use `Finding.code`, `Finding.severity` an
 from analysis.answers.blocks import Block, Code, Column, Lanes, Paragraph, Plot, Section, Table
 from analysis.answers.catalogue import Severity, say
 from analysis.answers.displayed import Displayed
-from analysis.answers.finding import Finding
-from analysis.answers.model import LABELS, Answer, Conclusion, Step
+from analysis.answers.finding import Finding, by_severity
+from analysis.answers.model import LABELS, Answer, Conclusion, Step, rank_of
 
 __all__ = [
     "LABELS",
@@ -27,5 +27,7 @@ __all__ = [
     "Severity",
     "Step",
     "Table",
+    "by_severity",
+    "rank_of",
     "say",
 ]

@@ -108,7 +108,7 @@ findings:
     severity: error
     title: no leader
     one: No leader served at any time within the scenario's duration.
-    many: No leader served at any time within the scenario's duration in {runs:,} of {total:,} runs.
+    many: In {runs:,} of {total:,} runs no leader served at any time within the scenario's duration.
     about: >-
       The first election did not succeed in time. Either the duration is shorter than that election, the
       faults prevent it from the start, or the timeouts are too short for the network.
@@ -153,8 +153,8 @@ findings:
   precondition-failed:
     severity: inconclusive
     title: unmet preconditions
-    one: A precondition needs {name} to be {expected}, but it is {measured:measured}.
-    many: A precondition needs {name} to be {expected}, but in {runs:,} of {total:,} runs it is not.
+    one: A precondition requires {name} to be {expected}, but it is {measured:measured}.
+    many: A precondition requires {name} to be {expected}, but in {runs:,} of {total:,} runs it is not.
     about: >-
       A condition in `preconditions:` does not hold, so the run did not reach the situation that it is meant
       to test. Change the faults, or try another seed.
@@ -171,10 +171,10 @@ findings:
   nothing-to-time:
     severity: inconclusive
     title: nothing to time
-    one: Whether {name} is {expected} cannot be decided, because no fault is known to have begun such a change of leader.
+    one: Whether {name} is {expected} cannot be decided, because no change of leader had such a time.
     many: >-
-      Whether {name} is {expected} cannot be decided in {runs:,} of {total:,} runs, because no fault is known to
-      have begun such a change of leader.
+      Whether {name} is {expected} cannot be decided in {runs:,} of {total:,} runs, because no change of
+      leader had such a time.
     about: >-
       Election time and failover time run from a fault of the leader, and handover time from a graceful stop or
       a transfer. If the leader did not change, or changed for no known reason, there is no such time. To bound
@@ -182,7 +182,7 @@ findings:
   too-few-runs:
     severity: inconclusive
     title: too few runs
-    one: Whether {name} is {expected} cannot be decided. That needs {needed} runs that have a value for it.
+    one: Whether {name} is {expected} cannot be decided. It must be measured in {needed} runs.
     about: >-
       A p90 needs 30 runs and a p99 needs 300. For the times of leader changes, each fault that causes any must
       cause one in that many runs. Add `--seeds`, or raise its number.
@@ -207,34 +207,6 @@ findings:
     about: >-
       The selector of a fault matched no node when it struck, as `leader` does while there is none. Let it
       strike later.
-  no-fault-struck:
-    severity: inconclusive
-    title: no fault struck
-    one: None of the scenario's faults struck, so they tested nothing.
-    about: >-
-      Faults with a low rate rarely strike in a short run, and a trigger may wait for an event that never
-      comes. `leadersim year` estimates what rare faults cost.
-  first-leader-late:
-    severity: inconclusive
-    title: a late first leader
-    one: >-
-      The first leader served only after {duration:seconds}, when a fault had struck or much of the run was over.
-      That time does not count as downtime.
-    many: >-
-      In {runs:,} of {total:,} runs the first leader served only when a fault had struck or much of the run was
-      over, after up to {duration:seconds}. That time does not count as downtime.
-    about: >-
-      Availability is measured from the first effective leader on, and a fault that strikes earlier causes no
-      failover. Let the faults strike later, or lengthen the duration.
-  ended-too-early:
-    severity: inconclusive
-    title: an early end
-    one: The run ended while an old leader was still paused, so split brain may follow. Lengthen the duration.
-    many: >-
-      In {runs:,} of {total:,} runs an old leader was still paused at the end, so split brain may follow. Lengthen
-      the duration.
-    about: >-
-      A paused leader does its harm when it resumes. A run that ends before then says nothing about its safety.
   no-runs:
     severity: inconclusive
     title: no runs
@@ -344,7 +316,7 @@ findings:
     about: A subscriber kept an old configuration for notably longer than the outages explain.
   safety-not-guaranteed:
     severity: warning
-    title: a risk of harm
+    title: an exceeded safety limit
     one: >-
       A {bound} of {measured} ({where}) is more than {protocol} tolerates without fencing. It did no harm here,
       but may with other timing.
@@ -352,6 +324,46 @@ findings:
       Nothing unsafe happened, but the faults exceeded a limit on which the protocol's safety rests, and no
       store checks fencing tokens. Whether that does harm depends on when they strike. Run more seeds, let the
       faults strike within a range of times, or use fencing.
+  no-fault-struck:
+    severity: warning
+    title: no fault struck
+    one: None of the scenario's faults struck, so they tested nothing.
+    about: >-
+      Faults with a low rate rarely strike in a short run, and a trigger may wait for an event that never
+      comes. `leadersim year` estimates what rare faults cost.
+  first-leader-late:
+    severity: warning
+    title: a late first leader
+    one: >-
+      The first leader served only after {duration:seconds}, too late for this scenario.
+      That time does not count as downtime.
+    many: >-
+      In {runs:,} of {total:,} runs the first leader served too late for this scenario, after
+      up to {duration:seconds}. That time does not count as downtime.
+    about: >-
+      Availability is measured from the first effective leader on, and a fault that strikes earlier causes no
+      failover. Let the faults strike later, or lengthen the duration.
+  ended-too-early:
+    severity: warning
+    title: an early end
+    one: The run ended while an old leader was still paused, so split brain may follow. Lengthen the duration.
+    many: >-
+      In {runs:,} of {total:,} runs an old leader was still paused at the end, so split brain may follow. Lengthen
+      the duration.
+    about: >-
+      A paused leader does its harm when it resumes. A run that ends before then says nothing about its safety.
+  invariants-not-checked:
+    severity: warning
+    title: unchecked invariants
+    one: No invariant was checked, because the trace level is off.
+    about: Split brain and stale writes are still measured. Use any other trace level to check the invariants.
+  unsafe-settings:
+    severity: warning
+    title: unsafe settings
+    one: "The settings are unsafe: {notice}."
+    about: >-
+      These settings allow split brain or stale reads, whether or not this scenario brings that about or checks
+      for it, and no store checks fencing tokens. They are never recommended.
   outage-outlasts-duration:
     severity: warning
     title: outages beyond the duration
@@ -360,7 +372,7 @@ findings:
   less-stable:
     severity: warning
     title: more leader changes
-    one: It loses its leader {ours:.3g} times per run, against {theirs:.3g} times with {other}.
+    one: This setting loses its leader {ours:.3g} times per run, and {other} only {theirs:.3g} times.
     about: Short timeouts shorten a failover, and cause failovers that were not needed.
   short-timeout-untested:
     severity: warning
@@ -507,9 +519,9 @@ findings:
     severity: note
     title: the limits of a recommendation
     one: >-
-      This holds only for the scenario's faults. No failure in {count:,} runs still allows a failure rate of
-      {rate:share}.
-    about: That rate is the upper limit of the one-sided 95 % confidence interval.
+      This holds only for the scenario's faults. None of {count:,} runs failed, but the true rate of failures
+      may be as high as {rate:share}.
+    about: That rate is the upper limit of the one-sided 95% confidence interval.
   unfenced-store:
     severity: note
     title: an unfenced store
@@ -537,11 +549,11 @@ findings:
     one: The mean {metric} has risen from {before} to {after}. The baseline allows {allowed:percent} more.
     about: >-
       A metric is worse than in the baseline by more than `--allow`, even at the most favourable ends of the two
-      95 % confidence intervals. If that is intended, save the baseline again.
+      95% confidence intervals. If that is intended, save the baseline again.
   new-since-baseline:
     severity: error
     title: new findings
-    one: "No run of the baseline had this finding: {title}."
+    one: "No run of the baseline had this finding: {code:title}."
     about: >-
       Harm that is new fails the check of a baseline, even if it is only a warning or the scenario expects it.
       If it is acceptable, save the baseline again.
@@ -618,9 +630,9 @@ findings:
   never-seen:
     severity: note
     title: harm that was never seen
-    one: No {figures:or} were seen. They may still occur, at most {at_most_per_year:often}.
+    one: No {figures:or} were seen. They may still occur, but with 95% confidence at most {at_most_per_year:often}.
     about: >-
-      If none of n incidents had an outcome, its probability may still be as high as 3/n, with 95 % confidence.
+      If none of n incidents had an outcome, its probability may still be as high as 3/n, with 95% confidence.
       The bound is that probability times the number of such incidents in a year.
   rarely-seen:
     severity: note
@@ -719,10 +731,10 @@ phrases:
   downtime-leader-unreachable: "{part} of it with a leader that clients could not reach"
   downtime-store-unreachable: "{part} of it with a leader that could not reach the store"
   downtime-leader-stalled: "{part} of it with a leader whose writes stalled"
-  downtime-ongoing: the last outage had not ended when the run did
+  downtime-ongoing: the last outage still went on when the run ended, after {end:seconds}
   nearly-all: nearly all
   downtime-some-clients: this is the mean of all clients; some waited for {duration:seconds}
-  downtime-beyond-duration: one outage went on after that, and lasted {duration:seconds} in all
+  downtime-beyond-duration: one outage outlasted the scenario's duration, and took {duration:seconds} in all
   downtime-without-split-brain: the time of split brain counts as available
 
   none-stale-or-lost: none stale or lost
@@ -752,7 +764,7 @@ phrases:
   no-election-label: no election possible
   leader-unreachable-label: leader not reachable
   store-unreachable-label: store not reachable
-  leader-stalled-label: leader too slow
+  leader-stalled-label: writes stalled
   availability-label: availability {availability:percent}
   no-election-after: "no election after: {fault}"
   stale-leader-label: stale leader only
@@ -766,7 +778,7 @@ phrases:
   failed-writes-label: failed requests
   latency-label: write latency, p99 of a run
 
-  legend-runs: The percentiles of a row are over those of the {total:,} runs in which it occurred.
+  legend-runs: Each row covers only those of the {total:,} runs in which it occurred.
   legend-blocked: Election times leave out the time in which no election was possible.
   legend-censored: '">" marks a time that had not ended when its run did.'
   legend-split-brain: The time of split brain counts as available.
@@ -792,17 +804,17 @@ phrases:
   not-ranked: not ranked
 
   ranked-best: "{name} has the lowest {goal}: {value}."
-  ranked-tie: "{names:and} tie: the difference in the {goal} is not significant."
+  ranked-tie: "{names:and} tie for the lowest {goal}; their differences are not significant."
   ranked-alone: Only {name} can be ranked. Its {goal} is {value}.
-  ranked-by-warnings: "{name} ties for the lowest {goal} ({value}), and has no {avoided}."
+  ranked-by-warnings: "{name} ties for the lowest {goal} ({value}), and avoids this finding: {avoided}."
   ranked-by-longest-outage: "{name} ties for the lowest {goal} ({value}), and recovers soonest."
-  ranked-without: "The ranking leaves out {names:and}, because of: {titles:and}."
-  none-sound: "None of {names:and} qualifies, because of: {titles:and}."
+  ranked-without: "These findings rule out {names:and}: {titles:and}."
+  none-sound: "These findings rule out all of {names:and}: {titles:and}."
   no-difference: These settings make no difference in this scenario.
   too-few-for-advice: A recommendation needs {needed} runs of each setting, and there were {count:,}. Raise --seeds.
-  guarantee-broken: "A guarantee of the protocol itself did not hold for: {names:and}."
-  sweep-all: Every configuration has this verdict.
-  sweep-some: "This verdict is that of {names:and} ({count:,} of {total:,} configurations)."
+  guarantee-broken: "These raised an exception, or violated one of their own guarantees: {names:and}."
+  sweep-all: This verdict applies to every configuration.
+  sweep-some: "This verdict applies to {names:and} ({count:,} of {total:,} configurations)."
   sweep-passed-with-warnings: Nothing unsafe happened in {total:,} runs, but there are warnings.
 
   # Verdicts and next steps ------------------------------------------------------------------------------
@@ -813,7 +825,7 @@ phrases:
   expectations-met: The scenario's expectations are met.
   passed-with-warning: "Nothing unsafe happened, but there is a warning: {title}."
   passed-but-untested: Nothing unsafe happened, but the scenario may not have tested what it was meant to.
-  passed-with-allowed-error: Nothing unsafe happened, and the scenario allows for the error.
+  passed-with-allowed-error: Nothing unsafe happened, and the error is allowed by `expect:` or --safety.
   not-finished: Only {count:,} of {planned:,} planned runs have finished.
   more-seeds: This is one run, and others may differ. To see them, add --seeds 100.
   fence-it: "Let the store check fencing tokens: --set workload.fenced=true"
@@ -1006,7 +1018,7 @@ phrases:
   without-reordering: each link delivers its messages in order
   without-loss: the network loses no message
   without-latency: the network is {speedup} times as fast
-  classes-not-needed: "It still happens if any one of these is taken away: {names:and}."
+  classes-not-needed: "It does not depend on any single one of these: {names:and}."
   classes-no-time: "There was no time to test these conditions: {names:and}."
   classes-too-rare: "It happened in too few runs to test these conditions: {names:and}."
 
@@ -1018,7 +1030,7 @@ phrases:
   cost-fencing: the store has to check the term of each write; this does not prevent split brain
   cost-none: none; the present value breaks a rule
   cost-unknown: not known
-  no-mitigation: No change of a single setting was found that prevents it and leaves no other harm ({tried:,} tried).
+  no-mitigation: Changing a single setting did not help without other harm ({tried:change was|changes were} tried).
   no-mitigation-tried: No change of a setting was tested.
   mitigations-untried: There was no time to try {untried:further change|further changes}.
 
@@ -1026,6 +1038,7 @@ phrases:
   tentative-label: TENTATIVE
   fault-numbered: "{name} (fault {number})"
   caused-by-one: "One fault caused this: {faults:and}."
+  began-with: "In this run it began with: {fault}."
   caused-by-all: "These faults together caused this: {faults:and}."
   caused-by-any: "Any one of these faults is enough to cause this: {faults:or}."
   needs-one: "This needs the following fault: {faults:and}."
@@ -1038,6 +1051,7 @@ phrases:
   may-be-chance: It happened in {failures:,} of {runs:run|runs}, which is too few to rule out chance.
   prevented-by: "This setting prevents it: {setting}."
   shortened-by: "This setting keeps the outage below {threshold:seconds}: {setting}."
+  still-has: "It may leave: {titles:and}."
   blame-bug: All assumptions of {protocol} held, so this is a bug in {protocol}.
   blame-assumption: The run broke an assumption of {protocol}, so this is not a bug in the protocol.
   blame-extension: Your own fault or workload may have raised the exception. `leadersim run` shows the traceback.
@@ -1092,11 +1106,11 @@ phrases:
   legend-longest-election: The election time is the longest of the run.
   brain-unfenced: unfenced
   brain-fenced: fenced
-  scenarios-all: This is the verdict of all {total:,} scenarios.
-  scenarios-some: This is the verdict of {count:,} of the {total:,} scenarios.
+  scenarios-all: This verdict applies to every scenario.
+  scenarios-some: This verdict applies to {count:,} of the {total:,} scenarios.
   scenarios-passed: Nothing unsafe happened in {total:,} scenarios.
   heading-baseline: Means, compared with the baseline
-  baseline-identical: The runs are identical to those of the baseline.
+  baseline-identical: These {count:,} runs are identical to those of the baseline.
   baseline-within: No mean is more than {allowed:percent} above that of the baseline.
   baseline-all-seeds: Leave out --seeds to use all {count:,} seeds of the baseline.
   baseline-more-seeds: Save the baseline of the old version with --seeds {count}.

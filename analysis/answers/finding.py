@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -105,3 +105,8 @@ class Finding:
             "text": self.text,
             "detail": self.detail,
         }
+
+
+def by_severity(findings: Iterable[Finding]) -> list[Finding]:
+    """Return findings with the most severe first, and otherwise in their order."""
+    return sorted(findings, key=lambda finding: finding.severity.rank)

@@ -20,6 +20,11 @@ LABELS = {
 """The words for each verdict, from the worst to the best."""
 
 
+def rank_of(status: str) -> int:
+    """Return the position of a verdict in `LABELS`, so that the worst verdict is the minimum."""
+    return list(LABELS).index(status)
+
+
 @dataclass(frozen=True, slots=True)
 class Conclusion:
     """The verdict of an answer: the last thing on a terminal, and the first on a page.

@@ -30,6 +30,8 @@ _FLEXIBLE = ("text", "brief")
 _CUT = " ..."
 _NARROWEST_TEXT = 24
 """A table is split rather than have a column of text wrapped to less than this."""
+_WORD_MAX = 36
+"""A longer word, such as a URL, sticks out of its column instead of widening it."""
 _PROSE_MAX = 100
 """Longer lines of prose are hard to read, however wide the terminal."""
 _TIE = "\ue000"
@@ -261,7 +263,8 @@ def _least_width(table: Table, index: int) -> int:
     if table.columns[index].kind not in _FLEXIBLE:
         return natural
     words = _words(_tied(" ".join(_texts(table, index))), _NARROWEST_TEXT)
-    return min(natural, max([_NARROWEST_TEXT, *(_width(word) + _INDENT for word in words)]))
+    longest = max((_width(word) + _INDENT for word in words), default=0)
+    return min(natural, max(_NARROWEST_TEXT, min(longest, _WORD_MAX)))
 
 
 def _total(widths: Sequence[int]) -> int:

@@ -218,7 +218,8 @@ def _unexpected(
     stated: Sequence[Condition], problems: Iterable[tuple[tuple[str, ...], str]]
 ) -> Iterator[str]:
     """Yield the codes of the problems that the conditions neither name nor demand in another form."""
-    named = {condition.metric for condition in stated}
+    # An upper limit on a percentile says nothing about single runs, so it allows no harm in them.
+    named = {each.metric for each in stated if not each.percentile or each.demands_presence}
     demanded = {condition.metric for condition in stated if condition.demands_presence}
     for metrics, code in problems:
         violations = [VIOLATION_PREFIX + name for name, shown in _REVEALED_BY.items() if metrics[0] in shown]

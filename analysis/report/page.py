@@ -10,7 +10,19 @@ from typing import Any
 import yaml
 
 from analysis import plots
-from analysis.answers import LABELS, Answer, Block, Code, Lanes, Paragraph, Plot, Section, Step, html, say
+from analysis.answers import (
+    Answer,
+    Block,
+    Code,
+    Lanes,
+    Paragraph,
+    Plot,
+    Section,
+    Step,
+    html,
+    rank_of,
+    say,
+)
 from analysis.measures.distribution import Distribution
 from analysis.result import Result
 from analysis.summary.comparison import Comparison
@@ -48,7 +60,7 @@ def report(source: Source) -> str:
 def _comparison(sweep: Sweep, comparison: Comparison) -> Iterator[Answer]:
     """Yield the answer for the whole comparison, and then one for each configuration."""
     names = {summary: comparison.name(summary) for summary in sweep.summaries}
-    worst = sorted(names, key=lambda summary: list(LABELS).index(summary.status))[:MAX_CONFIGURATIONS]
+    worst = sorted(names, key=lambda summary: rank_of(summary.status))[:MAX_CONFIGURATIONS]
     is_one_scenario = len({summary.scenario for summary in names}) == 1
     answer = sweep._answer()
     subject = [*answer.subject, *_faults(sweep.summaries)] if is_one_scenario else answer.subject

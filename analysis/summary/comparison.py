@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import cached_property
 from typing import Any, Literal
 
@@ -19,6 +20,8 @@ from analysis.answers import (
     Section,
     Step,
     Table,
+    by_severity,
+    rank_of,
     say,
 )
 from analysis.confidence import FEWEST_FOR_A_MEAN
@@ -33,7 +36,7 @@ Purpose = Literal["sweep", "compare", "tune"]
 _TIMER = re.compile(r"protocol\.(\w*(tick|multiplier|limit).*|.*=.*\d\s*(us|ms|s|m|min|h)\b.*)")
 _SYSTEMS_MAX = 4
 _LEADERS_LOST = Goal("leadership_lost")
-_BUGS = ("simulation-failed", "uncaught-exception", "invariant-violated", "liveness-violated")
+_BUGS = ("simulation-failed", "uncaught-exception", "invariant-violated")
 """The findings that show that a protocol has broken one of its own guarantees."""
 
 
@@ -214,7 +217,7 @@ class Comparison(Displayed):
             found += self._on_the_ranking()
         if self.purpose == "tune" and self.best:
             found += self._on_the_advice(self.best[0])
-        return sorted(found, key=lambda finding: finding.severity.rank)
+        return by_severity(found)
 
     @property
     def _names(self) -> dict[Summary, str]:
@@ -290,7 +293,7 @@ class Comparison(Displayed):
         """Return how to replay, and to explain, the worst run of the worst configuration."""
         if self.purpose == "tune" and self.best:  # the settings that failed are no longer of interest
             return []
-        worst = min(self.summaries, key=lambda summary: list(LABELS).index(summary.status))
+        worst = min(self.summaries, key=lambda summary: rank_of(summary.status))
         return [] if worst.ok else list(worst._steps())
 
     def _conclusion(self) -> Conclusion:
@@ -314,10 +317,12 @@ class Comparison(Displayed):
         worst = [summary for summary in self.summaries if summary.status == status]
         key = "sweep-all" if len(worst) == len(self.summaries) else "sweep-some"
         text = say(key, count=len(worst), total=len(self.summaries), names=[*map(self.name, worst)])
-        # The merged finding has the same fields as the configuration's own, and says where it was found.
-        own = worst[0].deciding
-        merged = (f for f in self.findings if own and (f.code, f.fields) == (own.code, own.fields))
-        return Conclusion(status, LABELS[status], text, next(merged, None))
+        deciding = worst[0].deciding
+        if deciding is not None:
+            # A merged finding says where else it was found. This one may be among those left out.
+            merged = (f for f in self.findings if (f.code, f.fields) == (deciding.code, deciding.fields))
+            deciding = next(merged, replace(deciding, place=self.name(worst[0])))
+        return Conclusion(status, LABELS[status], text, deciding)
 
     def _advice(self, status: str) -> Conclusion:
         is_any_sound = any(summary.objection is None for summary in self.summaries)
@@ -353,7 +358,7 @@ class Comparison(Displayed):
         fields = {"name": self.name(best[0]), "goal": goal.label, "value": goal.text(best[0])}
         if len(best) > 1:
             sentences = [say("ranked-tie", names=[*map(self.name, best)], **fields)]
-        elif not others:
+        elif not others and excluded:
             sentences = [say("ranked-alone", **fields)]
         elif avoided:
             sentences = [say("ranked-by-warnings", avoided=avoided[0], **fields)]

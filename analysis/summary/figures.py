@@ -147,7 +147,7 @@ def _downtime(run: Row, runs: Runs) -> Iterator[str]:
     longest = max(outages, key=lambda row: row["duration_s"], default=None)
     # A run that `stop_when` ends at an election is not known to have had a lasting outage.
     if outages and not outages[-1]["recovered"] and (run["not_recovered"] or outages[-1]["unserved"] < 1):
-        yield say("downtime-ongoing")
+        yield say("downtime-ongoing", end=run["duration_s"])
     elif longest is not None and longest["duration_s"] > _NOTABLE * longest["downtime_s"]:
         key = "downtime-some-clients" if longest["unserved"] < 1 else "downtime-beyond-duration"
         yield say(key, duration=longest["duration_s"])
@@ -254,6 +254,8 @@ def _election_lines(runs: Runs) -> Iterator[_Line]:
     else:
         yield "election time", ""
         key = "only-planned-changes" if runs.rows("leader_changes") else "no-leader-change"
+        if not runs.runs_with("detail.leaderships"):
+            key = "never-elected"
         yield f"  {say(key)}", ""
     yield from _by_cause(runs.times("handover_time"))
 

@@ -8,7 +8,7 @@ from dataclasses import replace
 from statistics import fmean
 from typing import Any
 
-from analysis.answers import Finding, Severity, say
+from analysis.answers import Finding, Severity, by_severity, say
 from analysis.formatting import format_duration, format_value
 from analysis.measures.columns import Row
 from analysis.measures.leader_changes import TIMES
@@ -19,6 +19,9 @@ from analysis.summary.runs import ANOMALY_CODES, Runs
 from protocols.api import SECOND
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX, split_percentile
 
+UNTESTED = ("no-fault-struck", "first-leader-late", "ended-too-early")
+"""The warnings that the runs may not have tested what they were meant to."""
+_RULING_OUT = (*UNTESTED, "unsafe-settings")
 LATEST_START = "detail.anomalies.late_start.max"
 _UNEXPLAINED = 0.05
 """From this fraction of failed requests beyond the outages on, downtime does not describe the service."""
@@ -44,22 +47,23 @@ def findings(runs: Runs, protocol: str, percentiles: Sequence[Row]) -> list[Find
         found += finder.assumptions(any(finding.severity is Severity.UNSAFE for finding in found))
     elif not found:
         found.append(Finding("no-runs"))
-    return sorted(found, key=lambda finding: finding.severity.rank)
+    return by_severity(found)
 
 
 def objection(found: Iterable[Finding], tolerated: Container[str] = ()) -> Finding | None:
     """Return why a configuration must not be recommended, or None if it may be.
 
-    This is the one rule for advice. A configuration is recommended only if nothing unsafe happened, it
-    recovered and met its expectations, and the runs tested what they were meant to. Unlike the verdict, this
-    holds even for harm that the scenario expects.
+    This is the one rule for advice. A configuration is recommended only if nothing unsafe happened, its
+    settings are not known to be unsafe, it recovered and met its expectations, and the runs tested what they
+    were meant to. Unlike the verdict, this holds even for harm that the scenario expects.
 
     Args:
         found: The findings of the configuration's runs.
         tolerated: The codes of findings that no setting could prevent.
     """
     for finding in found:
-        if finding.severity.rank < Severity.WARNING.rank and finding.code not in tolerated:
+        rules_out = finding.severity.rank < Severity.WARNING.rank or finding.code in _RULING_OUT
+        if rules_out and finding.code not in tolerated:
             return finding
     return None
 
@@ -255,7 +259,12 @@ class _Finder:
         for group in _grouped(unmet, "section", "name", "expected", "outcome"):
             finding = _unmet(group[0])
             yield self._found(finding.code, _seeds(group), **finding.fields)
-        yield from (_unmet(row) for row in percentiles if row["outcome"] != "met")
+        for row in percentiles:
+            metric, _ = split_percentile(row["name"])
+            if row["outcome"] == "undecided" and metric in TIMES and not runs.times(metric):
+                yield replace(_unmet(row), code="nothing-to-time")  # more runs would not help
+            elif row["outcome"] != "met":
+                yield _unmet(row)
         if unknown := [run for run in runs.rows("runs") if run["reason"] == "expectations-unknown"]:
             yield self._found("expectations-unknown", _seeds(unknown))
 
@@ -266,6 +275,8 @@ class _Finder:
             if missed and (not missed[0]["random"] or missed[0]["fault"] in never_hit):
                 yield self._found("fault-missed", _seeds(missed), fault=missed[0]["name"])
         unstruck = [rows[0]["name"] for rows in self._faults if not any(r["occurrences"] for r in rows)]
+        if any(row["property"] == "exception" for row in self._runs.rows("violations")):
+            return  # the run did not get that far
         if unstruck and len(unstruck) == len(self._faults):
             yield Finding("no-fault-struck")
         else:

@@ -8,7 +8,7 @@ from functools import partial
 from statistics import median
 from textwrap import wrap
 
-from analysis.answers import LABELS, Block, Column, Finding, Paragraph, Table, say
+from analysis.answers import LABELS, Block, Column, Finding, Paragraph, Table, by_severity, say
 from analysis.formatting import format_duration
 from analysis.measures.distribution import Distribution
 from analysis.summary.figures import has_partial_outages, has_slow_failover
@@ -24,6 +24,8 @@ _Cell = Callable[[Summary], str]
 _SEPARATE_MAX = 3
 """A finding is repeated with the figures of up to this many configurations."""
 _NAMED_MAX = 4
+_SUBJECTS = ("name", "property", "fault", "notice")
+"""The fields that tell apart findings which share a code, but are each about something else."""
 _TITLE_WIDTH = 12
 
 
@@ -126,14 +128,13 @@ def merged(names: Names) -> list[Finding]:
 
     No code is lost. A finding whose figures differ is repeated, or else shown for the first configuration.
     """
-    by_code: dict[tuple[str, str], list[tuple[Summary, Finding]]] = {}
+    by_code: dict[tuple[str | None, ...], list[tuple[Summary, Finding]]] = {}
     for summary in names:
         for finding in summary.findings:
-            # Notices share a code, but each is about something else.
-            key = finding.code, finding.fields.get("notice", "")
+            key = finding.code, *(finding.fields.get(name) for name in _SUBJECTS)
             by_code.setdefault(key, []).append((summary, finding))
     found = [finding for alike in by_code.values() for finding in _merged(alike, names)]
-    return sorted(found, key=lambda finding: finding.severity.rank)
+    return by_severity(found)
 
 
 def _merged(alike: Sequence[tuple[Summary, Finding]], names: Names) -> Iterator[Finding]:

@@ -17,6 +17,8 @@ from analysis.answers import (
     Paragraph,
     Severity,
     Step,
+    by_severity,
+    rank_of,
     say,
 )
 from analysis.confidence import Estimate
@@ -90,7 +92,7 @@ class Summary(Runs, Displayed):
     def findings(self) -> list[Finding]:
         """What was found in the runs, the most severe first. It may be empty."""
         found = findings(self, self.protocol, [expectation_row("expect", each) for each in self.expectations])
-        return sorted([*found, *self._notices], key=lambda finding: finding.severity.rank)
+        return by_severity([*found, *self._notices])
 
     @property
     def verdicts(self) -> Counter[str]:
@@ -142,7 +144,7 @@ class Summary(Runs, Displayed):
     @property
     def not_passed(self) -> list[dict[str, Any]]:
         """Up to ten runs that are not `ok`: their `seed`, `verdict`, `reason` code and `replay` command."""
-        worst = sorted(self._runs, key=lambda run: list(LABELS).index(run["verdict"]))[:10]
+        worst = sorted(self._runs, key=lambda run: rank_of(run["verdict"]))[:10]
         return [
             {
                 "seed": run["seed"],
@@ -158,7 +160,8 @@ class Summary(Runs, Displayed):
     def objection(self) -> Finding | None:
         """Why this configuration must not be ranked or recommended, or None if it may be.
 
-        That is any finding that is more severe than a warning, even if the scenario expects it.
+        That is any finding that is more severe than a warning, even if the scenario expects it, and a warning
+        that the settings are unsafe or that the runs tested too little.
         """
         return objection(self.findings)
 
@@ -245,7 +248,7 @@ class Summary(Runs, Displayed):
             key = "passed-with-warning"
         sentences = [say(key, total=self.runs, title=deciding and deciding.title)]
         # A page leads with the verdict, and a long outage must not hide behind it.
-        if self.runs == 1 and (longest := self.setting("longest_outage")):
+        if self.runs == 1 and (longest := self._runs[0].get("longest_outage")):
             sentences.append(say("passed-longest-outage", duration=longest))
         has_expectations = self._expect or any(
             row["section"] == "expect" for row in self.rows("expectations")
@@ -256,9 +259,11 @@ class Summary(Runs, Displayed):
 
     def _steps(self) -> Iterator[Step]:
         deciding, replay = self.deciding, self.replay(self.worst_seed)
+        if deciding is not None and deciding.seed is None:  # no single run shows it, as with a percentile
+            return
         if replay and (not self.ok or (deciding is not None and self.runs > 1)):
             yield Step("replay", command=replay)
-        if not replay or deciding is None or deciding.seed is None:
+        if not replay or deciding is None:
             return
         if deciding.metric or deciding.code == "expectation-failed":
             yield Step("why", command=explaining(replay))

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from analysis.answers import LABELS, Finding
+from analysis.answers import Finding, rank_of
 from leadersim._annual.arrivals import SEVERAL, Cause
 from leadersim._annual.estimator import Sample, Yearly
 from leadersim._sweeps.store import Row
@@ -79,7 +79,7 @@ def verdict(rows: Sequence[Row], findings: Sequence[Finding]) -> tuple[str, Find
     verdicts = {(row["verdict"], row["reason"]) for row in rows}
     if any(finding.code == "fault-missed" for finding in findings):
         verdicts.add(("inconclusive", "fault-missed"))
-    status = min((status for status, _ in verdicts), key=list(LABELS).index)
+    status = min((status for status, _ in verdicts), key=rank_of)
     candidates = [finding for finding in findings if finding.is_serious]
     if status != "pass":
         candidates = [finding for finding in candidates if (status, finding.code) in verdicts]

@@ -11,7 +11,7 @@ from itertools import accumulate, pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.answers import LABELS, Answer, Conclusion, Displayed, Finding, Paragraph, Step, say
+from analysis.answers import LABELS, Answer, Conclusion, Displayed, Finding, Paragraph, Step, by_severity, say
 from analysis.measures.columns import AT_LEAST
 from analysis.measures.verdict import ACCEPTED
 from analysis.summary.runs import ANOMALY_CODES
@@ -170,7 +170,7 @@ class Year(Displayed):
             *self._of_scenario(),
             *notices_of(self.scenario),
         ]
-        return sorted(found, key=lambda finding: finding.severity.rank)
+        return by_severity(found)
 
     def _of_scenario(self) -> Iterator[Finding]:
         start = topology_of(self.scenario).start_record
@@ -289,11 +289,11 @@ class Year(Displayed):
 
         Fenced split brain does not count as severe. Ties go to the most split brain, then the most downtime.
         """
-        by_severity = ["violations", *filter(_is_serious, self.incidents.anomalies)]
+        candidates = ["violations", *filter(_is_serious, self.incidents.anomalies)]
         if any(finding.code == "split-brain" for finding in self.findings):
-            by_severity.append("split_brain_time")
-        by_severity += ["not_recovered", "recovery_timeouts"]
-        most_severe = next((name for name in by_severity if self.figures[name].hits), "downtime")
+            candidates.append("split_brain_time")
+        candidates += ["not_recovered", "recovery_timeouts"]
+        most_severe = next((name for name in candidates if self.figures[name].hits), "downtime")
         names = (most_severe, "split_brain_time", "downtime")
         return max(
             self.rows, key=lambda row: [math.inf if row[name] is None else row[name] for name in names]

@@ -14,6 +14,7 @@ from analysis.answers import Severity
 from analysis.measures.columns import AT_LEAST, rows_of
 from analysis.measures.metrics import HEADLINE_ANOMALIES, METRICS, Metrics, anomaly_metric
 from analysis.measures.verdict import judge
+from analysis.summary.findings import UNTESTED
 from analysis.summary.runs import ANOMALY_CODES, TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
 from leadersim._annual.arrivals import QUIET, SEVERAL, YEAR_S, Arrivals, Band, Strike, causes_of
@@ -51,6 +52,8 @@ AFTER_ANOMALIES = (
     "leader_changes", "downtime",
 )  # fmt: skip
 """The figures that every incident has and that are less severe than anomalies, the most severe first."""
+_DOUBTS = (*UNTESTED, "safety-not-guaranteed")
+"""Warnings about what one run shows. The estimates over all incidents take their place."""
 VIOLATIONS = ("invariant-violated", "assumption-broken", "liveness-violated", "uncaught-exception")
 """The codes of the findings for which an incident counts in the figure `violations`."""
 
@@ -257,9 +260,8 @@ def _judged(metrics: Metrics, figures: Row) -> Row:
     summary = Summary("incident", start.protocol).add(rows_of(metrics, verdict, SUMMARY_METRICS, TABLES))
     absent = {metric_of(name) for name, value in figures.items() if not value}
     serious = (finding for finding in summary.findings if finding.is_serious)
-    findings = [
-        each for each in serious if each.severity is not Severity.INCONCLUSIVE and each.metric not in absent
-    ]
+    certain = (f for f in serious if f.severity is not Severity.INCONCLUSIVE and f.code not in _DOUBTS)
+    findings = [finding for finding in certain if finding.metric not in absent]
     codes = {finding.code for finding in findings}
     reason = next((reason for reason in verdict.reasons if reason in codes), "")
     return {

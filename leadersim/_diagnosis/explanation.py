@@ -207,7 +207,7 @@ class Explanation(Displayed):
         """Save the explanation as a page, or the scenario without the faults that do not matter.
 
         Args:
-            path: A file name that ends with .html for the page, or with .yaml for the scenario.
+            path: A file name that ends with .html for the page, .md for Markdown, or .yaml for the scenario.
 
         Raises:
             UserError: There is nothing to explain, the name has another ending, or writing fails.
@@ -217,6 +217,8 @@ class Explanation(Displayed):
             raise UserError(f"{path.name} was not written: there is nothing to explain")
         if path.suffix == ".html":
             write_text(path, html.page([screen.as_page(self.incident, self._explained)]))
+        elif path.suffix == ".md":
+            write_text(path, self.as_markdown())
         else:
             write_text(path, to_yaml(self._explained.story.minimal))
 
@@ -228,6 +230,6 @@ class Explanation(Displayed):
 
 def page_or_scenario(path: Path | str) -> Path:
     """Return the path, or raise UserError if `Explanation.write` cannot write that kind of file."""
-    if Path(path).suffix not in (".html", ".yaml", ".yml"):
-        raise UserError(f"{path}: expected a name that ends with .html or .yaml")
+    if Path(path).suffix not in (".html", ".md", ".yaml", ".yml"):
+        raise UserError(f"{path}: expected a name that ends with .html, .md or .yaml")
     return Path(path)

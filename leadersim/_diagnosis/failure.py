@@ -173,7 +173,12 @@ def finding_to_explain(result: Result) -> answers.Finding | None:
         return None
     longest = _longest(result.metrics.facts.outages)
     duration = longest.duration_ns / SECOND
-    fields = {"duration": duration, "threshold": float(f"{OUTAGE_SHARE * duration:.2g}")}
+    fields: dict[str, float | str] = {
+        "duration": duration,
+        "threshold": float(f"{OUTAGE_SHARE * duration:.2g}"),
+    }
+    if longest.fault is not None:
+        fields["fault"] = result.metrics.facts.start.faults[longest.fault.fault]
     code = "longest-outage" if longest.recovered else "longest-outage-ongoing"
     return answers.Finding(code, fields, result.seed, metric="longest_outage")
 

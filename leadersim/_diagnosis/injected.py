@@ -43,7 +43,12 @@ def injected_faults(case: Case) -> list[InjectedFault]:
     ]
     timed += [(entry, say("by-liveness", key=key)) for key, entry in liveness_faults(case).items()]
     names = NodeNames(case.get("names", {}))
-    return [InjectedFault(names.in_text(fault_name(entry)), names.in_text(timing)) for entry, timing in timed]
+    faults = []
+    for entry, timing in timed:
+        # A description is in the user's own words, which stay as they are.
+        name = fault_name(entry) if entry.get("description") else names.in_text(fault_name(entry))
+        faults.append(InjectedFault(name, names.in_text(timing)))
+    return faults
 
 
 def without_injected(case: Case, indexes: Collection[int]) -> Case:

@@ -12,6 +12,7 @@ from typing import Any
 
 from analysis.answers import Severity, say
 from analysis.result import Result
+from analysis.summary.findings import UNTESTED
 from protocols.api import Assumptions, ParameterKind, ProtocolSpec, effective_fields, fields_of_kind
 from sim.faults.process import Pause
 from sim.rng.distributions import Distribution
@@ -152,10 +153,11 @@ def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
     """
     found = incident.summary.findings
     tolerated = {finding.code for finding in found if finding.severity is Severity.INCONCLUSIVE}
+    tolerated |= {finding.code for finding in found if finding.code in (*UNTESTED, "unsafe-settings")}
     if incident.metrics["not_recovered"]:  # the faults may have ended the cluster for good
         tolerated.add("not-recovered")
     if any(span.start.random for span in incident.metrics.facts.faults):  # some seeds are unlucky
-        tolerated |= {"no-fault-struck", "ended-too-early", "first-leader-late"}
+        tolerated.update(UNTESTED)
     if explained == "lost_writes" and incident.scenario and incident.scenario.protocol.spec.replication:
         # Synchronous replication saves the writes of a replaced primary, but that remains a primary.
         tolerated |= {finding.code for finding in found if finding.code == "split-brain"}

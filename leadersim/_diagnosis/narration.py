@@ -60,10 +60,10 @@ class Narrator:
         """Yield the steps of the period. Those of one instant are in the order of cause and effect."""
         yield from self._expired_sessions()
         yield from self._suspicions()
-        yield from self._failed_campaigns()
         for change in self._facts.leader_changes:
             if change.new is not None and self._from_ns <= change.new.since_ns <= self._to_ns:
                 yield from self._detection(change, change.new.since_ns)
+        yield from self._failed_campaigns()
         for record in between(self._facts.run.records, self._from_ns, self._to_ns):
             yield from self._event(record)
 

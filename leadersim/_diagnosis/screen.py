@@ -27,6 +27,7 @@ from analysis.result import Result
 from leadersim._diagnosis.ablation import Ablation, Diagnosis
 from leadersim._diagnosis.blame import Blame
 from leadersim._diagnosis.injected import InjectedFault
+from leadersim._diagnosis.mitigations import tolerated_findings
 from leadersim._diagnosis.step import ChainStep
 from leadersim._diagnosis.story import Story
 from leadersim._replay_command import quoted
@@ -108,8 +109,8 @@ def nothing_to_explain(incident: Result) -> Answer:
     """Return the answer for a run without an outage or a finding that has a cause."""
     own = incident.summary._answer()
     conclusion = Conclusion("inconclusive", say("nothing-to-explain-label"), say("nothing-to-explain"))
-    serious = [finding for finding in own.findings if finding.is_serious]
-    return Answer(own.title, own.subject, own.figures, (), [*serious, *incident.notices], conclusion)
+    shown = [finding for finding in own.findings if finding.is_serious or finding in incident.notices]
+    return Answer(own.title, own.subject, own.figures, (), shown, conclusion)
 
 
 def answer(incident: Result, explained: Explained, verbose: bool = False) -> Answer:
@@ -119,7 +120,7 @@ def answer(incident: Result, explained: Explained, verbose: bool = False) -> Ans
     blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(explained)]
     relevant = (f for f in own.findings if f.is_serious or f.code == "writes-not-replicated")
     others = [finding for finding in relevant if finding != explained.finding]
-    others += incident.notices
+    others += [notice for notice in incident.notices if not notice.is_serious]
     conclusion = _conclusion(incident, explained)
     return Answer(own.title, own.subject, [happened], blocks, others, conclusion, list(_steps(explained)))
 
@@ -275,13 +276,26 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
             sentences.append(say("shortened-by", setting=setting, threshold=fields["threshold"]))
         else:
             sentences.append(say("prevented-by", setting=setting))
+        if titles := _remaining(incident, explained):
+            sentences.append(say("still-has", titles=titles))
     return Conclusion(summary.status, label, " ".join(sentences))
+
+
+def _remaining(incident: Result, explained: Explained) -> list[str]:
+    """Return the titles of the other harms that a mitigation was allowed to leave."""
+    tolerated = tolerated_findings(incident, explained.finding.metric)
+    others = (
+        f for f in incident.summary.findings if f.code != explained.finding.code and f.code in tolerated
+    )
+    return [finding.title for finding in others if finding.severity in (Severity.UNSAFE, Severity.ERROR)]
 
 
 def _causes(explained: Explained) -> Iterator[str]:
     """Yield the sentences that name the necessary faults."""
     necessary = explained.diagnosis.necessary
     if not necessary:
+        if fault := explained.finding.fields.get("fault"):
+            yield say("began-with", fault=fault)
         yield _without_cause(explained)
         return
     singles = _named(explained, [each.faults[0] for each in necessary if len(each.faults) == 1])

@@ -23,7 +23,20 @@ from math import inf, isfinite
 from pathlib import Path
 from typing import Any, Literal
 
-from analysis.answers import LABELS, Answer, Column, Conclusion, Finding, Section, Severity, Step, Table, say
+from analysis.answers import (
+    LABELS,
+    Answer,
+    Column,
+    Conclusion,
+    Finding,
+    Section,
+    Severity,
+    Step,
+    Table,
+    by_severity,
+    rank_of,
+    say,
+)
 from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
 from analysis.measures.columns import AT_LEAST
 from analysis.measures.metrics import METRICS, format_metric
@@ -258,16 +271,16 @@ class Check:
             found.append(Finding("not-compared", {"metrics": list(self.before.censored)}))
         if self.is_edited:
             found.append(Finding("scenario-changed"))
-        return sorted(found, key=lambda finding: finding.severity.rank)
+        return by_severity(found)
 
     def _new_harm(self) -> Iterator[Finding]:
         if self.summary.status in ("fail", "crashed"):
             return  # its own findings already say why
+        # That warning gives way to the harm itself, so the first runs may have it although all do not.
+        known = (*self.before.findings, "safety-not-guaranteed")
         for finding in self.summary.findings:
-            if finding.severity in _HARM and finding.code not in self.before.findings:
-                yield Finding(
-                    "new-since-baseline", {"code": finding.code, "title": finding.title}, finding.seed
-                )
+            if finding.severity in _HARM and finding.code not in known:
+                yield Finding("new-since-baseline", {"code": finding.code}, finding.seed)
 
     def _of_changes(self) -> Iterator[Finding]:
         for each in self.changes:
@@ -284,14 +297,14 @@ class Check:
     def findings(self) -> list[Finding]:
         """The findings of the runs and of the comparison, the most severe first."""
         found = [*self.summary.findings, *self._of_comparison]
-        return sorted(found, key=lambda finding: finding.severity.rank)
+        return by_severity(found)
 
     @property
     def status(self) -> str:
         """The verdict of the runs, or that of the comparison if it is worse."""
         of_severity = {Severity.ERROR: "fail", Severity.INCONCLUSIVE: "inconclusive"}
         statuses = [of_severity.get(finding.severity, "pass") for finding in self._of_comparison]
-        return min([self.summary.status, *statuses], key=list(LABELS).index)
+        return min([self.summary.status, *statuses], key=rank_of)
 
     @property
     def is_decided(self) -> bool:
@@ -300,6 +313,8 @@ class Check:
             return False
         if self.status not in ACCEPTED:
             return self.status != "inconclusive"
+        if self.is_edited:  # a new expectation may fail in any seed
+            return False
         # What the baseline found in later seeds must not pass unseen.
         codes = {finding.code for finding in self.summary.findings}
         return self.before.status in ACCEPTED and codes.issuperset(self.before.findings)
@@ -313,7 +328,9 @@ class Check:
             conclusion, steps = Conclusion(status, LABELS[status], finding=deciding), self._steps(deciding)
         elif self.summary.ok:
             compared = say(
-                "baseline-identical" if self.is_identical else "baseline-within", allowed=self.allowed
+                "baseline-identical" if self.is_identical else "baseline-within",
+                allowed=self.allowed,
+                count=self.summary.runs,
             )
             conclusion = replace(conclusion, text=f"{compared} {conclusion.text}".rstrip())
         blocks = list(answer.blocks)

@@ -25,6 +25,7 @@ from protocols.api import SECOND
 from sim.errors import UserError
 from sim.scenario.loading import read_document
 from sim.schema.quantities import written_duration
+from sim.schema.times import written_time_of_day
 from sim.schema.trust import Trust, Trusted
 from sim.trace.expectation import default_runs, split_percentile
 
@@ -92,14 +93,14 @@ def _check_tunable(scenarios: Sequence[str], goal: str) -> None:
 
 def _fixed_times(configuration: Configuration) -> Iterator[Finding]:
     """Yield a finding if a fault strikes at the same phase of the protocol's timers in every run."""
-    times = [
-        fault.fixed_at
-        for fault in configuration.load().faults
-        if fault.fixed_at and fault.category in _SUDDEN
-    ]
+    scenario = configuration.load()
+    times = [fault.fixed_at for fault in scenario.faults if fault.fixed_at and fault.category in _SUDDEN]
     if times:
-        first = times[0]
-        window = "..".join(map(written_duration, (first, first + min(first, 5 * SECOND))))
+        ends = times[0], times[0] + min(times[0], 5 * SECOND)
+        if scenario.start_ns is None:
+            window = "..".join(written_duration(end, "s") for end in ends)
+        else:
+            window = "..".join(written_time_of_day(scenario.start_ns + end) for end in ends)
         yield Finding("fixed-fault-times", {"window": window})
 
 

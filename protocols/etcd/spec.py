@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
-from protocols.api import Assumptions, EmptyStorage, Process, ProtocolSpec, Role
+from protocols.api import Assumptions, EmptyStorage, Hazard, Process, ProtocolSpec, Role
 from protocols.etcd.election import BlindPut, Contender, KeyPerNode
 from protocols.etcd.parameters import (
     PRESETS,
@@ -22,6 +22,11 @@ from protocols.raft import WITHOUT_TCP, server_role
 
 def _naive_conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
     return {"token_order": None, **lessor_conditions(parameters)}
+
+
+def _naive_notices(parameters: EtcdParameters) -> Iterator[str]:
+    yield Hazard("this recipe lets several nodes lead at once")
+    yield from notices(parameters)
 
 
 def make_spec(
@@ -44,7 +49,7 @@ def make_spec(
             server_role(EtcdMachine, EtcdService, lambda parameters: parameters.servers, contend=False),
         ),
         check=check,
-        notices=notices,
+        notices=_naive_notices if naive else notices,
         loss_notice=lambda parameters: WITHOUT_TCP if parameters.servers > 1 else "",
         term_name="revision",
         exclusive_leadership=naive,

@@ -15,6 +15,7 @@ from protocols.api import (
     SECOND,
     Assumptions,
     Group,
+    Hazard,
     Host,
     NodeId,
     Preset,
@@ -222,11 +223,11 @@ def notices(parameters: KubernetesParameters) -> Iterator[str]:
         takeover += " (it compares renewal times in whole seconds)"
     releasing = acting + min(timeout, parameters.renew_deadline)
     if acting >= parameters.waiting:
-        yield (
+        yield Hazard(
             f"these timers allow split brain: a partitioned leader acts for {seconds(acting)}, and {takeover}"
         )
     elif parameters.release_on_cancel and releasing > parameters.waiting:
-        yield (
+        yield Hazard(
             f"release_on_cancel allows split brain: a partitioned leader acts until its release times "
             f"out, for up to {seconds(releasing)}, and {takeover}"
         )

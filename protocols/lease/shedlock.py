@@ -20,6 +20,7 @@ from protocols.api import (
     MS,
     SECOND,
     Group,
+    Hazard,
     Host,
     NodeId,
     Preset,
@@ -123,7 +124,7 @@ def notices(parameters: ShedLockParameters) -> Iterator[str]:
     if not parameters.job_duration:
         yield Remark("without job_duration, the job runs until just before the next run is due")
     if parameters.job_duration > parameters.lock_at_most_for:
-        yield (
+        yield Hazard(
             f"the lock expires after {seconds(parameters.lock_at_most_for)} and is never renewed, but the "
             f"job takes {seconds(parameters.job_duration)}"
         )

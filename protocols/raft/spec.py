@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from protocols.api import Group, Host, Preset, ProtocolSpec, Role
+from protocols.api import Group, Hazard, Host, Preset, ProtocolSpec, Role
 from protocols.client_sessions import KeyValue, StateMachine, with_sessions
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import PYSYNCOBJ_0_3, RaftParameters, check, conditions, never_promoted
@@ -41,6 +41,11 @@ def server_role(
     return Role("contender" if contend else "server", "n" if contend else "s", count, create, RaftStorage)
 
 
+def _notices(parameters: RaftParameters) -> Iterable[str]:
+    if parameters.reads == "unsafe_lease":
+        yield Hazard("with reads: unsafe_lease, a partitioned leader can answer with outdated values")
+
+
 def make_spec(
     name: str = "raft",
     machine: Callable[[], StateMachine] | None = None,
@@ -54,6 +59,7 @@ def make_spec(
         parameters=RaftParameters,
         roles=(server_role(machine, service, process=process),),
         check=check,
+        notices=_notices,
         term_name="term",
         presets=(PYSYNCOBJ_0_3,),
         # Each of these switches imitates a product, whereas the paper's algorithm has no TCP to miss.

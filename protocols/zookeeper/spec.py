@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 
-from protocols.api import EmptyStorage, Process, ProtocolSpec, Role
+from protocols.api import EmptyStorage, Hazard, Process, ProtocolSpec, Role
 from protocols.zookeeper.history import ZooKeeperStorage
 from protocols.zookeeper.parameters import (
     CURATOR,
@@ -85,4 +85,5 @@ NAIVE_CREATE = replace(
         NaiveCreate,
     ),
     conditions=lambda parameters: {"exclusive_leadership": None, "token_order": None},
+    notices=lambda parameters: (Hazard("this recipe lets several nodes lead at once"), *notices(parameters)),
 )

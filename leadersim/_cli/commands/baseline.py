@@ -32,6 +32,10 @@ def save(request: Request, out: Path) -> Exit:
     if runner.stopped:
         warn(f"{runner.stopped}; {out} was not written")
         return runner.code
+    if not all(summary.values("period_s") for summary in runner.summaries.values()):
+        code = runner.report()
+        warn(f"an exception ended every run of a scenario; {out} was not written")
+        return code
     configurations = runner.plan.configurations
     baselines.write(out, [Recorded.of(c, runner.summaries[c.key], request.overrides) for c in configurations])
     code = runner.report()

@@ -25,7 +25,7 @@ from sim.files import check_writable
 @click.option("--trust", is_flag=True, help="Allow the scenario to run its own code and to read any file.")
 @click.option(
     "--out", "-o", metavar="FILE", type=click.Path(path_type=Path),
-    help="Write the explanation as a page (.html), or the scenario without needless faults (.yaml).",
+    help="Write the explanation as .html or .md, or the scenario without needless faults (.yaml).",
 )  # fmt: skip
 @click.option("--verbose", "-v", is_flag=True, help="Also show the messages and timers behind each step.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")

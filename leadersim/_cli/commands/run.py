@@ -205,6 +205,7 @@ def _check_only(request: Request) -> Exit:
 
 def _validated(path: Path, request: Request) -> list[Finding]:
     """Return the distinct notices of the configurations of a file, or raise UserError if one is invalid."""
+    from analysis.answers import by_severity
     from leadersim._cli.sweep_runner import plan_sweep
     from leadersim._loading import load, notices_of
     from sim.run import build, topology_of
@@ -219,7 +220,7 @@ def _validated(path: Path, request: Request) -> list[Finding]:
     for scenario in scenarios:
         build(topology_of(scenario), scenario.seed)  # some errors appear only on assembly
         notices += [finding for finding in notices_of(scenario) if finding not in notices]
-    return sorted(notices, key=lambda finding: finding.severity.rank)
+    return by_severity(notices)
 
 
 def _load_all(
@@ -318,6 +319,8 @@ class Runs:
         if request.document is not None and self.kept and not self.stopped:
             write_document(request.document, self.kept)
             self._say_written(str(request.document))
+        elif request.document is not None:
+            warn(f"{request.document} was not written")
         if self.saved:
             folders = f"{request.out}/*/" if self.planned > 1 else f"{request.out}/"
             self._say_written(f"result.json, trace.jsonl, trace.parquet: {folders}")

@@ -24,6 +24,7 @@ from leadersim._cli.output.console import (
     say,
     warn,
 )
+from leadersim._cli.output.documents import check_out, is_document, write_answers
 from leadersim._cli.output.progress import Progress
 from leadersim._replay_command import quoted
 from sim.errors import SweepLost, UserError
@@ -51,7 +52,7 @@ if TYPE_CHECKING:
 @click.option("--protocol", metavar="NAME", help="Use another protocol. mine:SPEC loads SPEC from mine.py.")
 @click.option(
     "--out", "-o", metavar="PATH", type=click.Path(path_type=Path),
-    help="Save the incidents in this directory, for --resume. With --show: the file to write.",
+    help="A page (.html), Markdown (.md), or a directory for --resume. With --show: the file to write.",
 )  # fmt: skip
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @click.option("--quiet", "-q", is_flag=True, help="Show no progress.")
@@ -98,9 +99,8 @@ def year(
     request = Request.of(None, None, trust, paths=(path,), protocols=protocols, overrides=overrides, vary=())
     if show is not None and (as_json or resume):
         raise UserError("--show writes one incident, and cannot be combined with --json or --resume")
-    if show is not None and out is not None:
-        check_writable(out)
-    runner = IncidentRunner(jobs, scheduler, out if show is None else None, resume)
+    folder, document = _destinations(out, show)
+    runner = IncidentRunner(jobs, scheduler, folder, resume)
     scenario = load(path, overrides, protocol, trusted=request.trusted)
     estimate = Year(scenario, runner, _bar(quiet))
     if show is not None and show != "worst":
@@ -119,11 +119,14 @@ def year(
             warn(f"{reason}; these are the figures of the {len(estimate.rows)} incidents so far")
         else:
             warn(reason)
-        if out is not None:
+        if folder is not None:
             say("finished incidents are saved; add --resume to the same command to continue")
         if not estimate.has_figures:
             return code
     sys.stdout.write(json_of(estimate.as_dict()) if as_json else rendered(estimate._answer()))
+    if document is not None:
+        write_answers(document, [estimate._answer()])
+        say(f"wrote {document}")
     return code
 
 
@@ -151,6 +154,17 @@ def _bar(quiet: bool) -> Callable[[str, Callable[[], float]], Any]:
                 thread.join()
 
     return watched
+
+
+def _destinations(out: Path | None, show: str | None) -> tuple[Path | None, Path | None]:
+    """Check --out, and return it as the folder for the incidents or as the document, if it is either."""
+    if out is None:
+        return None, None
+    if show is not None:
+        check_writable(out)
+        return None, None
+    check_out(out)
+    return (None, out) if is_document(out) else (out, None)
 
 
 def _number(show: str) -> int:

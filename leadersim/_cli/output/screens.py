@@ -5,7 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from analysis.answers import LABELS, Answer, Column, Conclusion, Paragraph, Step, Table, say
+from analysis.answers import (
+    LABELS,
+    Answer,
+    Column,
+    Conclusion,
+    Paragraph,
+    Step,
+    Table,
+    by_severity,
+    rank_of,
+    say,
+)
 from analysis.measures.distribution import Distribution
 from analysis.result import Result, year_steps
 from analysis.summary.goal import Goal
@@ -51,7 +62,7 @@ def overview(summaries: Sequence[Summary], planned: int) -> Answer:
     findings = [replace(f, place=s.scenario) for s in summaries for f in s.findings if f.is_serious]
     together = merged({summary: summary.scenario for summary in summaries})
     findings += [finding for finding in together if not finding.is_serious and finding.code != "also-found"]
-    findings.sort(key=lambda finding: finding.severity.rank)
+    findings = by_severity(findings)
     conclusion = verdict_of_all([summary.status for summary in summaries])
     if len(summaries) < planned:
         conclusion = not_finished(len(summaries), planned)
@@ -62,7 +73,7 @@ def overview(summaries: Sequence[Summary], planned: int) -> Answer:
 
 def verdict_of_all(statuses: Sequence[str]) -> Conclusion:
     """Return the worst of the verdicts of several scenarios, and how many have it."""
-    status = min(statuses, key=list(LABELS).index)
+    status = min(statuses, key=rank_of)
     count, total = statuses.count(status), len(statuses)
     key = "scenarios-some"
     if status == "pass":
