@@ -10,8 +10,6 @@ from pathlib import Path
 from string import Formatter
 from typing import Any
 
-import yaml
-
 from analysis.formatting import format_duration, format_frequency, format_value
 from protocols.api import SECOND
 
@@ -62,6 +60,8 @@ class Catalogue:
 @cache
 def catalogue() -> Catalogue:
     """Return the contents of `catalogue.yaml`."""
+    import yaml  # imported late, so that --help starts quickly
+
     text = Path(__file__).with_suffix(".yaml").read_text("utf-8")
     loaded = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
     findings = {

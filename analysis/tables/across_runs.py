@@ -158,7 +158,8 @@ def distributions(source: Source) -> pd.DataFrame:
         keys |= dict.fromkeys(varied, "string")
         for each in summary.distributions:
             row = {"scenario": summary.scenario, "protocol": summary.protocol, **varied, **each.as_dict()}
-            row |= {"quantity": each.label, "censored": sum(seen.censored for seen in each.observations)}
+            row |= {"quantity": each.label, "cause": each.cause}
+            row["censored"] = sum(seen.censored for seen in each.observations)
             for name in PERCENTILES:
                 if percentile := row.pop(name):
                     row[name + AT_LEAST if percentile["censored"] else name] = percentile["value"]

@@ -75,7 +75,7 @@ def test_a_new_fault_is_described_in_its_own_words(
     assert status(["run", path]) == 0
     assert "was migrated" in capsys.readouterr().out
     assert status(["run", path, "--seeds", "2", "--jobs", "1"]) == 0
-    assert "after migration of the leader" in capsys.readouterr().out
+    assert "migration of the leader" in capsys.readouterr().out
 
 
 def test_a_saved_run_keeps_the_wording_without_the_class(

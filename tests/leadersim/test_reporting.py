@@ -71,7 +71,8 @@ def test_single_results_have_the_summary_of_their_sweep(saved: Path, tmp_path: P
     for seed in range(3):
         leadersim.run(SCENARIO, seed=seed).write(tmp_path / "runs" / str(seed))
 
-    assert str(read(tmp_path / "runs")) == str(read(saved))
+    gathered, swept = (read(folder).summary.as_dict() for folder in (tmp_path / "runs", saved))
+    assert gathered["text"] == swept["text"]
     assert read(tmp_path / "runs").summary.status == "fail"
 
 

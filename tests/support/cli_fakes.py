@@ -48,6 +48,9 @@ class FakeScenario:
     seed: int = 7
     protocol: FakeProtocol = field(default_factory=FakeProtocol)
     needs_trust: bool = False
+    workload: None = None
+    notices: tuple[str, ...] = ()
+    dropped: tuple[str, ...] = ()
 
 
 def begun(duration_ns: int = 10 * S, nodes: tuple[str, ...] = NODES) -> RunStarted:

@@ -46,7 +46,7 @@ def test_results_come_first_and_lanes_only_on_a_terminal() -> None:
         "downtime 2.0 s of 8.0 s (availability 75%)",
     ]
     assert "5.0 s n1 crashed n2 elected after 2.0 s" in squeezed(lines)
-    assert (lines[-2].split()[0], "--seeds 100" in lines[-1]) == ("PASSED", True)
+    assert (lines[-3].split()[0], "--seeds 100" in lines[-1]) == ("PASSED", True)
     assert [line[:2] for line in watched if line.startswith(NODES)] == list(NODES)
     assert not [line for line in lines if line.startswith(NODES)]
 

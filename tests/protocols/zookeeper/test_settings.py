@@ -42,7 +42,7 @@ def test_a_capped_session_is_reported_and_the_cap_can_be_raised() -> None:
 def test_the_command_prints_the_notice(capsys: pytest.CaptureFixture[str]) -> None:
     status(["run", str(CAPPED)])
 
-    assert "the servers cap it at 40s" in capsys.readouterr().err
+    assert "the servers cap it at 40s" in " ".join(capsys.readouterr().out.split())
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,148 @@
+"""Verdicts and advice that once reassured a reader wrongly."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim._cli import status
+from leadersim._cli.output.console import Exit
+
+LEASE = {"name": "kubernetes", "nodes": 2, "lease_duration": "15s", "renew_deadline": "4s"}
+CRASH = {"duration": "30s", "protocol": LEASE, "faults": [{"at": "5s", "crash": "leader"}]}
+RAFT = {
+    "duration": "2s",
+    "protocol": {"name": "raft", "nodes": 3},
+    "faults": [{"at": "1s", "crash": "leader"}],
+}
+SPLIT = {
+    "duration": "3s",
+    "protocol": {"name": "bully", "nodes": 3},
+    "faults": [{"at": "1s", "isolate": "leader", "for": "1500ms"}],
+}
+
+
+def codes(result: Any) -> list[str]:
+    return [finding.code for finding in result.summary.findings]
+
+
+def written(folder: Path, name: str, values: dict[str, Any]) -> str:
+    path = folder / f"{name}.yaml"
+    path.write_text(json.dumps(values))
+    return str(path)
+
+
+def test_timers_that_allow_split_brain_are_not_ranked_although_no_run_has_any() -> None:
+    """A leader acts for renew_deadline + retry_period = 6 s, and a lease of 5 s may be taken before that."""
+    tuned = leadersim.tune(CRASH, {"protocol.lease_duration": ["5s", "15s"]}, seeds=2, jobs=1).summary
+
+    short, long = tuned.summaries
+    assert (short.status, short.objection.code, long.objection) == ("pass", "unsafe-settings", None)
+
+
+def test_a_fenced_store_makes_those_timers_safe() -> None:
+    fenced = CRASH | {"workload": {"name": "external-store", "fenced": True, "rate": "1/s"}}
+
+    assert leadersim.run(fenced, overrides={"protocol.lease_duration": "5s"}).summary.objection is None
+
+
+@pytest.mark.parametrize(
+    "protocol",
+    [
+        "zk-naive-create",
+        "etcd-naive-blind-put",
+        {"name": "raft", "reads": "unsafe_lease", "check_quorum": True},
+    ],
+)
+def test_what_is_known_to_be_unsafe_has_a_warning_even_without_faults(protocol: Any) -> None:
+    assert "unsafe-settings" in codes(leadersim.run({"duration": "100ms", "protocol": protocol}))
+
+
+@pytest.mark.parametrize(("fenced", "warns"), [(False, True), (True, False)])
+def test_a_harmless_pause_warns_unless_the_store_is_fenced(fenced: bool, warns: bool) -> None:
+    scenario = {
+        "duration": "3s",
+        "protocol": {"name": "lock-server", "ttl": "3s"},
+        "workload": {"name": "external-store", "fenced": fenced},
+        "faults": [{"at": "1s", "pause": "leader", "for": "100ms"}],
+    }
+    result = leadersim.run(scenario)
+
+    assert (result.verdict.status, "safety-not-guaranteed" in codes(result)) == ("pass", warns)
+
+
+def test_a_run_without_invariants_says_so() -> None:
+    assert "invariants-not-checked" in codes(leadersim.run(RAFT, trace="off"))
+
+
+def test_a_limit_on_a_percentile_does_not_allow_the_harm() -> None:
+    sweep = leadersim.sweep(SPLIT | {"expect": {"split_brain_time.p50": "< 10s"}}, seeds=2, jobs=1)
+
+    assert (sweep.summary.status, sweep.summary.deciding.code) == ("fail", "split-brain")
+
+
+def test_more_runs_are_not_advised_for_a_time_that_no_run_has() -> None:
+    sweep = leadersim.sweep(RAFT | {"expect": {"handover_time.p90": "< 1s"}}, seeds=2, jobs=1)
+
+    assert sweep.summary.deciding.code == "nothing-to-time"
+
+
+def test_the_finding_that_fails_a_sweep_is_not_crowded_out() -> None:
+    """Three scenarios expect their split brain. That of the fourth is not expected."""
+    scenarios = [
+        SPLIT | {"name": f"s{ms}", "faults": [{"at": "1s", "isolate": "leader", "for": f"{ms}ms"}]}
+        for ms in (1000, 1200, 1400, 1600)
+    ]
+    for scenario in scenarios[:3]:
+        scenario["expect"] = {"split_brain_incidents": ">= 1"}
+
+    finding = leadersim.sweep(scenarios, seeds=1, jobs=1).summary._answer().conclusion.finding
+
+    assert (finding.code, finding.place) == ("split-brain", "s1600")
+
+
+@pytest.mark.slow
+def test_a_baseline_checks_a_new_expectation_in_all_its_seeds(tmp_path: Path) -> None:
+    """The limit is the longest downtime of the first 50 seeds, which a later seed exceeds."""
+    path, baseline = written(tmp_path, "raft", RAFT), str(tmp_path / "baseline.json")
+    downtime = leadersim.sweep(path, seeds=400, jobs=1).runs["downtime"]
+    limit_us = round(downtime[:50].max() * 1e6) + 1
+    assert downtime.max() * 1e6 > limit_us
+    assert status(["run", path, "--save-baseline", baseline, "--jobs", "1", "-q"]) == Exit.PASS
+
+    written(tmp_path, "raft", RAFT | {"expect": {"downtime": f"< {limit_us}us"}})
+
+    assert status(["run", path, "--baseline", baseline, "--jobs", "1", "-q"]) == Exit.FAIL
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", [["explain"], ["year", "--max-incidents", "24"]])
+def test_markdown_is_written_by_every_command_that_has_an_answer(command: list[str], tmp_path: Path) -> None:
+    rated = RAFT | {"faults": [{"rate": "12/year", "crash": "leader", "restart_after": "1s"}]}
+    path = written(tmp_path, "raft", rated if command[0] == "year" else RAFT)
+
+    status([*command, path, "--jobs", "1", "-o", str(tmp_path / "answer.md")])
+
+    assert (tmp_path / "answer.md").read_text().startswith("## raft")
+
+
+def test_the_output_of_json_is_not_taken_for_a_scenario(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / "result.txt").write_text(json.dumps(leadersim.run(RAFT).as_dict()))
+
+    assert status(["run", str(tmp_path / "result.txt")]) == Exit.BAD_INPUT
+    assert "is the output of --json" in capsys.readouterr().err
+
+
+def test_the_events_say_when_an_isolated_leader_gave_up() -> None:
+    """It renews every 2 s, and gives up 4 s after its first failed attempt began: 4 to 6 s after the fault."""
+    result = leadersim.run(CRASH | {"faults": [{"at": "5s", "isolate": "leader", "for": "20s"}]})
+    went_on_s = result.leaderships["to_s"][0] - 5
+
+    assert 4 <= went_on_s <= 6.1
+    assert f"stopped leading after {went_on_s:.1f} s" in " ".join(result.as_markdown().split())
