@@ -80,7 +80,7 @@ class _Writer:
         self._console = Console(
             file=io.StringIO(), width=100_000, force_terminal=look.color, no_color=not look.color,
             color_system="standard" if look.color else None,
-            legacy_windows=False, highlight=False, markup=False, emoji=False,
+            legacy_windows=False, force_jupyter=False, highlight=False, markup=False, emoji=False,
         )  # fmt: skip
 
     def _print(self, part: RenderableType) -> str:

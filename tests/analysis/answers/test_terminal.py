@@ -183,3 +183,13 @@ def test_a_wrapped_command_gives_the_shell_the_same_arguments(written: str, widt
 def output_of(command: str) -> bytes:
     """Run a command in the shell."""
     return subprocess.run(["sh", "-c", command], capture_output=True, check=True).stdout
+
+
+def test_rendering_in_a_notebook_displays_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Left to itself, rich adds an empty output to the cell for each line that it lays out."""
+    displayed: list[object] = []
+    monkeypatch.setattr("rich.console._is_jupyter", lambda: True)
+    monkeypatch.setattr("rich.jupyter.display", lambda *output: displayed.append(output))
+
+    assert lines(Paragraph("n1 leads.")) == ["n1 leads."]
+    assert displayed == []
