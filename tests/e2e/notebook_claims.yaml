@@ -90,7 +90,8 @@
 
 8-your-own-service:
   Both write for 18 s: round(result.metrics["split_brain_time"]) == 18 and result.metrics["stale_writes"] > 0
-  redis-py raises `LockNotOwnedError`: str(result.summary).count("LockNotOwnedError")
+  redis-py raises `LockNotOwnedError`: >-
+    any("LockNotOwnedError" in each.fields["message"] for each in result.summary.findings if each.code == "program-exited")
   no split brain in this partition, and there are no stale writes: >-
     means.loc["careful_service:SPEC", ["split_brain_time", "stale_writes"]].eq(0).all()
   about 2 s without a leader: round(means.downtime["careful_service:SPEC"]) == 2
