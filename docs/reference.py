@@ -19,6 +19,7 @@ from sphinx.application import Sphinx
 from sphinx.ext.napoleon import Config, GoogleDocstring
 
 import leadersim
+from analysis.answers.displayed import Displayed
 from leadersim._cli import COMMANDS, cli
 from leadersim._cli.commands.show import TOPICS
 from leadersim._loading import json_schema
@@ -300,7 +301,9 @@ def _documented(name: str, value: Any) -> str:
         action = next(key for key, fault in FAULTS.items() if fault is value)
         return _directive(f"autoclass:: {name}") + f"\nSee [the keys of `{action}`](scenarios.md#{action}).\n"
     if isinstance(value, type) and value.__module__ != "builtins":
-        inherited = "\n   :inherited-members: Model, BaseModel" * (value is leadersim.Scenario)
+        inherited = ""
+        if value is leadersim.Scenario or issubclass(value, Displayed):
+            inherited = "\n   :inherited-members: Model, BaseModel"
         return _directive(f"autoclass:: {name}\n   :members:{inherited}\n   :exclude-members: {PYDANTIC}")
     # The module's docstring explains its constants and type aliases.
     return _directive(f"autofunction:: {name}" if isfunction(value) else f"py:data:: {name}")
