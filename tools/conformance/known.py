@@ -18,7 +18,7 @@ NEVER_SPLIT = "never has split brain"
 _LOSS = (
     "This model exchanges datagrams. In TCP, a packet that is lost several times delays all later ones, "
     "so at 20 % packet loss the library loses its leader in up to a third of the runs, and the model does "
-    "not. A run with packet loss prints a notice about this."
+    "not. A run with packet loss has a note about this."
 )
 _TIMESTAMPS = (
     "The library runs on a simulated TCP that stays backed off after a retransmission. The model's streams "
