@@ -11,6 +11,7 @@ imports the engine only when there is a scenario or a test requests `simulate`.
 from __future__ import annotations
 
 import re
+import shutil
 import sys
 from collections import defaultdict
 from collections.abc import Callable, Iterator
@@ -316,7 +317,9 @@ def _rendered(answer: Answer) -> str:
     # pytest escapes a whole report, line ends too, if its output cannot encode one character of it.
     # `sys.stdout` is pytest's capture here, which takes everything.
     unicode = (getattr(sys.__stdout__, "encoding", None) or "").lower().startswith("utf")
-    return harmless(render(answer, Look(width=100, unicode=unicode, watched=True))).rstrip("\n")
+    return harmless(
+        render(answer, Look(width=shutil.get_terminal_size().columns, unicode=unicode, watched=True))
+    ).rstrip("\n")
 
 
 # The fixture ----------------------------------------------------------------------------------------

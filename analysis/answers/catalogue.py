@@ -109,6 +109,8 @@ class _Slots(Formatter):
                 return format_frequency(value)
             case "and" | "or":
                 return _listed(value, format_spec)
+            case "sentence":
+                return _capitalised(value)
             case "title":
                 return catalogue().findings[value].title
             case "measured":
@@ -120,6 +122,11 @@ def _rounded_share(fraction: float) -> float:
     """Round to two significant digits, unless that would turn a part into the whole."""
     rounded = float(f"{fraction:.2g}")
     return fraction if rounded == 1 else rounded
+
+
+def _capitalised(text: str) -> str:
+    """Begin a sentence with a capital, unless its first word may be the name of a setting or a program."""
+    return text[0].upper() + text[1:] if text.startswith(("the ", "a ", "this ", "no ", "with ")) else text
 
 
 def _listed(items: Sequence[str], conjunction: str) -> str:

@@ -1,4 +1,4 @@
-# Every sentence that leadersim says about a result. No code reads this text, so any of it can be reworded.
+# The sentences that leadersim says about a result. No code reads this text, so any of it can be reworded.
 #
 # A slot is a field in braces, with an optional format:
 #
@@ -10,6 +10,7 @@
 #   {nodes:and}             n1, n2 and n3, from a list; likewise {nodes:or}
 #   {code:title}            stale writes, from the code of a finding
 #   {value:measured}        the value as it is, or the phrase `not-measured` for None
+#   {notice:sentence}       text from a protocol, with a capital if it begins with an ordinary word
 #   {runs:,}                1,200, and any other format of Python
 #
 # Words that a user has chosen, such as the name of a fault, go into a cell of a table or behind a colon.
@@ -59,7 +60,7 @@ findings:
     severity: unsafe
     title: lost writes
     one: The cluster lost {count:write|writes} that it had acknowledged.
-    many: The cluster lost acknowledged writes in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    many: The cluster lost acknowledged writes in {runs:,} of {total:,} runs, at most {count:,} in a run.
     about: >-
       A client was told that a write had succeeded, and the final state lacks it. With asynchronous
       replication, these are the writes that had not reached the replica that was promoted. With a lock, two
@@ -69,7 +70,7 @@ findings:
     title: stale writes
     one: The store accepted {count:write|writes} from a leader that had been replaced.
     many: >-
-      The store accepted writes from a replaced leader in {runs:,} of {total:,} runs, up to {count:,} in a run.
+      The store accepted writes from a replaced leader in {runs:,} of {total:,} runs, at most {count:,} in a run.
     about: >-
       A write of an old leader was accepted after its successor had already written or read there. No timeout
       can rule this out, because a leader may be paused between checking its role and writing. A store that
@@ -245,15 +246,15 @@ findings:
     severity: warning
     title: overwritten updates
     one: A leader overwrote {count:update|updates} that it had not read.
-    many: A leader overwrote updates that it had not read in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    many: A leader overwrote updates that it had not read in {runs:,} of {total:,} runs, at most {count:,} in a run.
     about: Two primaries wrote to the same database, and one of them worked from outdated contents.
   critical-sections-overlap:
     severity: warning
     title: overlapping critical sections
-    one: A node entered the critical section while another was in it, {count:time|times}.
+    one: In {count:case|cases} a node entered the critical section while another was in it.
     many: >-
-      A node entered the critical section while another was in it in {runs:,} of {total:,} runs, up to
-      {count:time|times} in a run.
+      A node entered the critical section while another was in it in {runs:,} of {total:,} runs, at most
+      {count:,} in a run.
     about: >-
       The lock did not provide mutual exclusion, usually because it expired while its holder was paused.
       Fencing tokens protect the data in the store, and nothing else that the critical section does.
@@ -261,7 +262,7 @@ findings:
     severity: warning
     title: duplicate jobs
     one: A leader started {count:job|jobs} that another had already started.
-    many: Jobs were started twice in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    many: Jobs were started twice in {runs:,} of {total:,} runs, at most {count:,} in a run.
     about: >-
       Either two leaders ran at once, or a leader failed after it had started a job and before it had recorded
       that. Election cannot rule out the latter, so jobs must be idempotent.
@@ -269,31 +270,31 @@ findings:
     severity: warning
     title: missed jobs
     one: The scheduler skipped {count:job|jobs}.
-    many: Jobs were skipped in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    many: Jobs were skipped in {runs:,} of {total:,} runs, at most {count:,} in a run.
     about: A job was due while there was no leader, or its leader failed, and nobody made up for it.
   configuration-number-reused:
     severity: warning
     title: reused configuration numbers
     one: A leader published {count:configuration|configurations} under a number that was already used.
-    many: Configuration numbers were used twice in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    many: Configuration numbers were used twice in {runs:,} of {total:,} runs, at most {count:,} in a run.
     about: Two leaders counted independently, so subscribers may hold different contents under one number.
   configuration-out-of-order:
     severity: warning
     title: configurations out of order
     one: Subscribers applied {count:configuration|configurations} after a newer one.
-    many: Subscribers applied a configuration after a newer one in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    many: Subscribers applied a configuration after a newer one in {runs:,} of {total:,} runs, at most {count:,} in a run.
     about: An old leader published after its successor had, and so rolled the subscribers back.
   over-the-limit:
     severity: warning
     title: requests over the limit
     one: The rate limiter admitted {count:request|requests} over its limit.
-    many: The rate limiter admitted requests over its limit in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    many: The rate limiter admitted requests over its limit in {runs:,} of {total:,} runs, at most {count:,} in a run.
     about: Two leaders each handed out the budget of one window, or a new leader did not know what had been spent.
   anomaly:
     severity: warning
     title: anomalies
     one: The workload counted {count:anomaly|anomalies}.
-    many: The workload counted anomalies in {runs:,} of {total:,} runs, up to {count:,} in a run.
+    many: The workload counted anomalies in {runs:,} of {total:,} runs, at most {count:,} in a run.
     about: A workload of your own counted anomalies of its own kinds. `Result.anomalies` lists them.
   requests-failed:
     severity: warning
@@ -316,10 +317,10 @@ findings:
     about: A subscriber kept an old configuration for notably longer than the outages explain.
   safety-not-guaranteed:
     severity: warning
-    title: an exceeded safety limit
+    title: a risk without fencing
     one: >-
-      A {bound} of {measured} ({where}) is more than {protocol} tolerates without fencing. It did no harm here,
-      but may with other timing.
+      Without fencing, {protocol} is not safe under every {bound}. The largest here was {measured} ({where}). It
+      led to nothing unsafe, but a larger one or other timing may.
     about: >-
       Nothing unsafe happened, but the faults exceeded a limit on which the protocol's safety rests, and no
       store checks fencing tokens. Whether that does harm depends on when they strike. Run more seeds, let the
@@ -410,7 +411,7 @@ findings:
   program-exited:
     severity: note
     title: programs that exited
-    one: "The program on {node} ended with an exception, {count:time|times}: {message}"
+    one: "The program on {node} ended with {count:exception|exceptions}: {message}"
     many: "The program ended with an exception in {runs:,} of {total:,} runs: {message}"
     about: >-
       A hosted program exited, or did not catch an exception that its environment caused, such as a timeout.
@@ -418,23 +419,23 @@ findings:
   lock-left-free:
     severity: note
     title: overlong waits for the lock
-    one: The lock stayed free for longer than notification_timeout, {count:time|times}.
+    one: In {count:case|cases} no waiting node got the lock within notification_timeout.
     many: >-
-      The lock stayed free for longer than notification_timeout in {runs:,} of {total:,} runs, up to
-      {count:time|times} in a run.
+      No waiting node got the lock within notification_timeout in {runs:,} of {total:,} runs, at most
+      {count:,} in a run.
     about: Contenders were waiting, and none acquired the lock in time. This usually reflects an outage.
   late-job:
     severity: note
     title: late jobs
     one: The scheduler started {count:job|jobs} late, by up to {delay:seconds}.
-    many: Jobs started late in {runs:,} of {total:,} runs, up to {count:,} in a run and by up to {delay:seconds}.
+    many: Jobs started late in {runs:,} of {total:,} runs, at most {count:,} in a run and by up to {delay:seconds}.
     about: A job started more than `late_after` behind its schedule. This usually reflects an outage.
   refused-below-the-limit:
     severity: note
     title: needless refusals
     one: The rate limiter refused {count:request|requests} although it was below its limit.
     many: >-
-      The rate limiter refused requests although it was below its limit in {runs:,} of {total:,} runs, up to
+      The rate limiter refused requests although it was below its limit in {runs:,} of {total:,} runs, at most
       {count:,} in a run.
     about: A new leader must assume that the budget of the current window has been spent.
   writes-not-replicated:
@@ -471,10 +472,10 @@ findings:
   onset-assumed:
     severity: note
     title: an assumed onset
-    one: The leader failed at no clear moment, so the election time counts from the start of the fault.
+    one: The fault did not stop the leader at once, so the election time may include time in which it still served.
     many: >-
-      In {runs:,} of {total:,} runs the leader failed at no clear moment, so the election time counts
-      from the start of the fault.
+      In {runs:,} of {total:,} runs the fault did not stop the leader at once, so the election time may include time
+      in which it still served.
     about: >-
       Under packet loss or with a slow disk, no single moment ends a leadership. If only one fault can be the
       cause, the clock starts with it. The leader may have served for much of that time; see the downtime.
@@ -499,7 +500,7 @@ findings:
   assumption-exceeded:
     severity: note
     title: an exceeded assumption
-    one: A {bound} of {measured} ({where}) is more than {protocol} tolerates without fencing.
+    one: Without fencing, {protocol} is not safe under a {bound} of {measured} ({where}).
     about: >-
       A protocol's assumptions are sufficient for its safety. Exceeding one need not do harm, but voids the
       guarantee.
@@ -608,14 +609,14 @@ findings:
   notice:
     severity: note
     title: notices on the settings
-    one: "Caveat: {notice}."
+    one: "{notice:sentence}."
     about: >-
       A setting or a fault does something other than its name suggests, a setting is unsafe, or the model is known
       to deviate from the real system under this scenario's faults.
   model-remark:
     severity: detail
     title: remarks on the model
-    one: "Background: {notice}."
+    one: "{notice:sentence}."
     about: This is background, such as a default that is derived from others, or a trait of a client library.
 
   # Years ------------------------------------------------------------------------------------------------
@@ -731,11 +732,12 @@ phrases:
   downtime-leader-unreachable: "{part} of it with a leader that clients could not reach"
   downtime-store-unreachable: "{part} of it with a leader that could not reach the store"
   downtime-leader-stalled: "{part} of it with a leader whose writes stalled"
-  downtime-ongoing: the last outage still went on when the run ended, after {end:seconds}
+  downtime-ongoing: the last outage had lasted {duration:seconds} when the run ended
+  downtime-extended: the last outage had lasted {duration:seconds} when the extended run was given up
   nearly-all: nearly all
   downtime-some-clients: this is the mean of all clients; some waited for {duration:seconds}
   downtime-beyond-duration: one outage outlasted the scenario's duration, and took {duration:seconds} in all
-  downtime-without-split-brain: the time of split brain counts as available
+  downtime-without-split-brain: split brain by itself does not count as downtime
 
   none-stale-or-lost: none stale or lost
   none-stale: none stale
@@ -747,7 +749,7 @@ phrases:
   writes-rejected: fencing rejected {rejected:outdated write|outdated writes}
   writes-failed: "{share:share} of the requests failed or took over {timeout:seconds}"
   writes-failed-or-lost: "{share:share} of the requests failed, were lost or took over {timeout:seconds}"
-  writes-not-checked: not checked, since nothing in this scenario writes
+  writes-not-checked: not checked, since no workload writes
   write-latency: "latency: median {median:seconds}, p99 {p99:seconds}"
   latency-of-the-rest: "latency if successful: median {median:seconds}, p99 {p99:seconds}"
   no-anomalies: no {titles:or}
@@ -767,7 +769,8 @@ phrases:
   leader-stalled-label: writes stalled
   availability-label: availability {availability:percent}
   no-election-after: "no election after: {fault}"
-  stale-leader-label: stale leader only
+  stale-leader-label: stale leader, in total
+  changes-label: changes of leader in a run
   rejected-label: writes rejected by fencing
   outages-label: other outages
   untimed-changes-label: downtime of an untimed change of leader
@@ -781,9 +784,9 @@ phrases:
   legend-runs: Each row covers only those of the {total:,} runs in which it occurred.
   legend-blocked: Election times leave out the time in which no election was possible.
   legend-censored: '">" marks a time that had not ended when its run did.'
-  legend-split-brain: The time of split brain counts as available.
-  legend-no-writes: Stale and lost writes were not checked, since nothing in this scenario writes.
-  legend-p99: The column p99 needs {needed} runs.
+  legend-split-brain: Split brain by itself does not count as downtime.
+  legend-no-writes: Stale and lost writes were not checked, since no workload writes.
+  legend-p99: From {needed} runs on, the table also shows p99.
   legend-mean: The mean downtime is {downtime:seconds}.
   legend-some-clients: Downtime is that of the average client; some were cut off for longer.
 
@@ -792,7 +795,7 @@ phrases:
   some-runs: "{share:share}"
   runs-unfenced: "{share:share}, unfenced"
   runs-fenced: "{share:share}, fenced"
-  legend-means: Downtime adds up the outages of a run. It and the availability are means, over runs of about {period:seconds}.
+  legend-means: Downtime adds up the outages of a run, from its first leader on (at most {period:seconds}). It and the availability are means.
   legend-slowest-fault: Election times are those after the fault for which they are longest.
   every-configuration: every configuration
   some-configurations: "{count:,} of {total:,} configurations"
@@ -809,7 +812,8 @@ phrases:
   ranked-by-warnings: "{name} ties for the lowest {goal} ({value}), and avoids this finding: {avoided}."
   ranked-by-longest-outage: "{name} ties for the lowest {goal} ({value}), and recovers soonest."
   ranked-without: "These findings rule out {names:and}: {titles:and}."
-  none-sound: "These findings rule out all of {names:and}: {titles:and}."
+  none-sound: "These findings rule out {names:and}: {titles:and}."
+  ranked-with-warnings: "Mind the warnings for {name}: {titles:and}."
   no-difference: These settings make no difference in this scenario.
   too-few-for-advice: A recommendation needs {needed} runs of each setting, and there were {count:,}. Raise --seeds.
   guarantee-broken: "These raised an exception, or violated one of their own guarantees: {names:and}."
@@ -820,6 +824,7 @@ phrases:
   # Verdicts and next steps ------------------------------------------------------------------------------
 
   passed: Nothing unsafe happened.
+  safe-but-undecided: Nothing unsafe happened, so this does not count as a failure.
   passed-many: Nothing unsafe happened in {total:,} runs.
   passed-longest-outage: The longest outage lasted {duration:seconds}.
   expectations-met: The scenario's expectations are met.
@@ -860,7 +865,7 @@ phrases:
   event-exited: "{node} exited"
   event-restarted: restarted after {duration:seconds}
   event-not-restarted: not restarted
-  event-logged: "{program} on {node} logged"
+  event-logged: "{program} on {node} reported:"
   event-split-brain: split brain began
   event-led-together: "{nodes:and} led for {duration:seconds}"
   event-losing-writes: "{node} confirmed the first write that was later lost"
@@ -961,7 +966,7 @@ phrases:
   chain-split-brain: "split brain began between {nodes:and}, and lasted for {duration:seconds}"
   chain-write-sent: "{node} sent a write that it had decided on as leader of term {term}"
   chain-stale-write: "the store accepted a write of term {term} from {node}, although it had seen term {highest}"
-  chain-lost-writes: "{count:write was|writes were} found to be lost ({detail})"
+  chain-lost-writes: "{count:write was|writes were} lost at this point, through {node} ({detail})"
   chain-confirmed-then-lost: "{node} confirmed the first of the writes that were later lost"
   chain-primary-lacks: "the run ended, and the primary lacked {count:confirmed write|confirmed writes}"
   chain-overwritten-update: "{node} overwrote an update that it had not read ({detail})"
@@ -989,10 +994,11 @@ phrases:
   see-raw-steps: --verbose adds the messages, timers and saved records behind these steps.
   chain-unavailable: "The steps of this run cannot be shown: {problem}"
 
-  reruns: With the scenario unchanged, this happens in {failures:,} of {runs:run|runs}, each with another seed.
+  reruns: With the whole scenario, this happens in {failures:,} of {runs:run|runs}, each with another seed.
   reruns-outage: >-
-    With the scenario unchanged, this outage lasts {threshold:seconds} or more in {failures:,} of {runs:run|runs}, each
+    With the whole scenario, this outage lasts {threshold:seconds} or more in {failures:,} of {runs:run|runs}, each
     with another seed.
+  reruns-shifted: In all but the first, the faults also strike up to {shift:seconds} later, to meet the timers in other phases.
   column-fault: fault
   column-without: "happens\nwithout it"
   column-change: if
@@ -1028,6 +1034,7 @@ phrases:
   cost-replaced-later: a dead or paused leader is replaced later, and longer faults can still cause this
   cost-shorter-lease: the holder counts on its lease for a shorter time
   cost-fencing: the store has to check the term of each write; this does not prevent split brain
+  cost-more-voters: two more machines
   cost-none: none; the present value breaks a rule
   cost-unknown: not known
   no-mitigation: Changing a single setting did not help without other harm ({tried:change was|changes were} tried).
@@ -1040,7 +1047,7 @@ phrases:
   caused-by-one: "One fault caused this: {faults:and}."
   began-with: "In this run it began with: {fault}."
   caused-by-all: "These faults together caused this: {faults:and}."
-  caused-by-any: "Any one of these faults is enough to cause this: {faults:or}."
+  caused-by-any: "Each of these faults can cause this by itself: {faults:and}."
   needs-one: "This needs the following fault: {faults:and}."
   needs-all: "This needs all of these faults: {faults:and}."
   needs-some: "This needs at least one of these faults: {faults:or}."
@@ -1051,7 +1058,7 @@ phrases:
   may-be-chance: It happened in {failures:,} of {runs:run|runs}, which is too few to rule out chance.
   prevented-by: "This setting prevents it: {setting}."
   shortened-by: "This setting keeps the outage below {threshold:seconds}: {setting}."
-  still-has: "It may leave: {titles:and}."
+  still-has: "It need not prevent the following, so the run can still fail: {titles:and}."
   blame-bug: All assumptions of {protocol} held, so this is a bug in {protocol}.
   blame-assumption: The run broke an assumption of {protocol}, so this is not a bug in the protocol.
   blame-extension: Your own fault or workload may have raised the exception. `leadersim run` shows the traceback.
@@ -1106,6 +1113,7 @@ phrases:
   legend-longest-election: The election time is the longest of the run.
   brain-unfenced: unfenced
   brain-fenced: fenced
+  no-new-leader: no leader
   scenarios-all: This verdict applies to every scenario.
   scenarios-some: This verdict applies to {count:,} of the {total:,} scenarios.
   scenarios-passed: Nothing unsafe happened in {total:,} scenarios.

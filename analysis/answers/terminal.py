@@ -31,7 +31,7 @@ _CUT = " ..."
 _NARROWEST_TEXT = 24
 """A table is split rather than have a column of text wrapped to less than this."""
 _WORD_MAX = 36
-"""A longer word, such as a URL, sticks out of its column instead of widening it."""
+"""A longer word, such as a URL, is broken rather than push the other columns off the screen."""
 _PROSE_MAX = 100
 """Longer lines of prose are hard to read, however wide the terminal."""
 _TIE = "\ue000"
@@ -65,8 +65,9 @@ def render(answer: Answer, look: Look | None = None) -> str:
     writer = _Writer(look or Look())
     paragraphs = [
         writer.subject(answer.title, answer.subject),
-        *writer.blocks([*answer.figures, *answer.blocks, *answer.details]),
+        *writer.blocks([*answer.figures, *answer.blocks]),
         writer.findings(answer.listed),
+        *writer.blocks(answer.details),
         writer.conclusion(answer.conclusion) + writer.steps(answer.steps),
     ]
     return "\n".join(filter(None, paragraphs))
@@ -113,7 +114,7 @@ class _Writer:
                 case Code():
                     yield "".join(map(self._code, block.text.splitlines()))
                 case Table() if block.rows:
-                    yield from map(self._table, _split(block, self._room(block)))
+                    yield from map(self._table, _split(_stacked(block, self._room(block)), self._room(block)))
                 case Lanes() if self._look.watched or block.with_faults:
                     yield self._lanes(block)
                 case Section():
@@ -246,7 +247,11 @@ def _cell(text: str, column: Column, width: int) -> str:
     if column.kind == "brief":
         return _wrapped(_tied(text), width - len(_CUT))[0] + _CUT
     indent = " " * (len(text) - len(text.lstrip()))
-    return "\n".join(indent + line for line in _wrapped(_tied(text), width - len(indent)))
+    from rich.cells import chop_cells
+
+    # Only a word of more than `_WORD_MAX` columns can still be too long.
+    lines = _wrapped(_tied(text), width - len(indent))
+    return "\n".join(indent + part for line in lines for part in chop_cells(line, width - len(indent)))
 
 
 def _texts(table: Table, index: int) -> list[str]:
@@ -280,6 +285,20 @@ def _widths(table: Table, width: int) -> list[int]:
         widest = max((index for index in indexes if widths[index] > least[index]), key=widths.__getitem__)
         widths[widest] -= 1
     return widths
+
+
+def _stacked(table: Table, width: int) -> Table:
+    """Put the last of two columns of prose below the other if they do not fit side by side."""
+    kinds = [column.kind for column in table.columns]
+    fits = _total([_natural_width(table, index) for index in range(len(kinds))]) <= width
+    if fits or table.has_header or kinds != ["number", "text", "text"]:
+        return table
+    rows = []
+    for first, second, third in table.rows:
+        rows.append([first, second])
+        if third:
+            rows.append(["", " " * _INDENT + third])
+    return Table(table.columns[:2], rows)
 
 
 def _split(table: Table, width: int) -> Iterator[Table]:

@@ -366,6 +366,8 @@ class Comparison(Displayed):
             sentences = [say("ranked-by-longest-outage", **fields)]
         else:
             sentences = [say("ranked-best", **fields)]
+        if len(best) == 1 and (warnings := _serious(best[0])):
+            sentences.append(say("ranked-with-warnings", name=fields["name"], titles=[*warnings.values()]))
         if excluded:
             sentences.append(say("ranked-without", **exclusion))
         return " ".join(sentences)

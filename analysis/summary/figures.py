@@ -147,7 +147,8 @@ def _downtime(run: Row, runs: Runs) -> Iterator[str]:
     longest = max(outages, key=lambda row: row["duration_s"], default=None)
     # A run that `stop_when` ends at an election is not known to have had a lasting outage.
     if outages and not outages[-1]["recovered"] and (run["not_recovered"] or outages[-1]["unserved"] < 1):
-        yield say("downtime-ongoing", end=run["duration_s"])
+        key = "downtime-extended" if run["not_recovered"] else "downtime-ongoing"
+        yield say(key, duration=outages[-1]["duration_s"])
     elif longest is not None and longest["duration_s"] > _NOTABLE * longest["downtime_s"]:
         key = "downtime-some-clients" if longest["unserved"] < 1 else "downtime-beyond-duration"
         yield say(key, duration=longest["duration_s"])
@@ -195,6 +196,8 @@ def _of_many_runs(runs: Runs) -> list[Block]:
     lines = [*_election_lines(runs), *_split_brain_lines(runs), *_downtime_lines(runs)]
     if has_slow_failover(runs):
         lines += _by_cause(runs.times("failover_time"))
+    if max(runs.values("leader_changes").values()) > 1:
+        lines.append((say("changes-label"), runs.distribution("leader_changes")))
     lines += _by_cause([row for row in runs.by_fault if not row.metric])
     lines += [(row.label, row) for row in runs.client_distributions]
     lines += [
@@ -245,13 +248,14 @@ def _by_cause(distributions: Sequence[Distribution]) -> Iterator[_Line]:
 def _election_lines(runs: Runs) -> Iterator[_Line]:
     elections = runs.times("election_time")
     yield from _by_cause(elections)
-    if elections:
+    has_untimed = any(row["onset_s"] is None for row in runs.rows("leader_changes"))
+    if elections and not has_untimed:  # otherwise any fault may have had a part in those
         yield from (
             ("  " + say("no-election-after", fault=name), "") for name in runs.faults_without_election
         )
-    elif any(row["onset_s"] is None for row in runs.rows("leader_changes")):
+    elif has_untimed and not elections:
         yield "election time", say("untimed")
-    else:
+    elif not elections:
         yield "election time", ""
         key = "only-planned-changes" if runs.rows("leader_changes") else "no-leader-change"
         if not runs.runs_with("detail.leaderships"):

@@ -315,7 +315,7 @@ class _Finder:
                 "bound": _BOUNDS.get(worst["bound"], worst["bound"]),
                 "assumed": _bound_text(worst["assumed"], worst["unit"]),
                 "measured": _bound_text(worst["measured"], worst["unit"]),
-                "where": worst["worst_of"],
+                "where": worst["worst_of"].replace(">", " to "),  # a link is named n1>s1
             }
             is_notable = worst["bound"] != "delay" or worst["measured"] >= worst["assumed"] / 10
             if worst["exceeded_by"] and not is_fenced:

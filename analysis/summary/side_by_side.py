@@ -50,7 +50,7 @@ def table(names: Names, goals: Sequence[Goal], marks: Mapping[Summary, str]) -> 
 def _legend(summaries: Sequence[Summary]) -> Iterator[str]:
     periods = [period for summary in summaries for period in summary.values("period_s").values()]
     if periods:
-        yield say("legend-means", period=median(periods))
+        yield say("legend-means", period=max(periods))
     if any(map(has_partial_outages, summaries)):
         yield say("legend-some-clients")
     if any(len(summary.times("election_time")) > 1 for summary in summaries):

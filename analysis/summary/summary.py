@@ -237,7 +237,9 @@ class Summary(Runs, Displayed):
         if status != "pass":
             is_unsafe = any(finding.severity is Severity.UNSAFE for finding in self.findings)
             is_safe = self.runs and not is_unsafe and not any(run["error"] for run in self._runs)
-            return Conclusion(status, LABELS[status], say("passed") if is_safe else "", deciding)
+            is_down = deciding is not None and deciding.code in ("not-recovered", "no-leader")
+            key = "safe-but-undecided" if is_down and status == "inconclusive" else "passed"
+            return Conclusion(status, LABELS[status], say(key) if is_safe else "", deciding)
         if deciding is None:
             key = "passed-many" if self.runs > 1 else "passed"
         elif deciding.severity is Severity.ERROR:
@@ -248,7 +250,8 @@ class Summary(Runs, Displayed):
             key = "passed-with-warning"
         sentences = [say(key, total=self.runs, title=deciding and deciding.title)]
         # A page leads with the verdict, and a long outage must not hide behind it.
-        if self.runs == 1 and (longest := self._runs[0].get("longest_outage")):
+        longest = max(self.values("longest_outage").values(), default=0)
+        if self.runs == 1 and longest > self.setting("timeout_s"):
             sentences.append(say("passed-longest-outage", duration=longest))
         has_expectations = self._expect or any(
             row["section"] == "expect" for row in self.rows("expectations")

@@ -7,7 +7,7 @@ proves that a failure is gone, so each such result comes with the number of runs
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from itertools import chain, count, islice
@@ -18,7 +18,7 @@ from analysis.summary.findings import objection
 from leadersim._cases.editing import Case, put
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim._diagnosis.fault_classes import FAULT_CLASSES, FaultClass
-from leadersim._diagnosis.injected import injected_faults, without_injected
+from leadersim._diagnosis.injected import delayed, injected_faults, room_to_shift, without_injected
 from leadersim._diagnosis.mitigations import Mitigation, fence, mitigations
 from leadersim._loading import from_dict
 from leadersim._runner.single import run
@@ -32,6 +32,8 @@ SEEDS_MIN, SEEDS_MAX = 4, 240
 """The range of the number of seeds. Fewer are tried only if the runs far exceed the budget."""
 RESIDUAL_RATIO = 5
 """A fault still counts as necessary if, without it, up to one in this many failures remains."""
+_GOLDEN = (5**0.5 - 1) / 2
+"""Its multiples are spread evenly between 0 and 1, however few there are."""
 CHANCE = 0.02
 """A variant is run so often that one without effect has no failure with at most this probability."""
 CONFIRMING_FAILURES = 60
@@ -77,6 +79,7 @@ class Diagnosis:
         mitigations: Up to two settings with which no run failed, the best first, with the number of runs.
         tried: How many candidate mitigations were tried.
         untried: How many were not.
+        shift_ns: By how much, at most, the faults were delayed with other seeds.
     """
 
     signature: FailureSignature
@@ -90,6 +93,7 @@ class Diagnosis:
     mitigations: Mapping[Mitigation, int]
     tried: int
     untried: int
+    shift_ns: int = 0
 
     @property
     def necessary(self) -> tuple[Ablation, ...]:
@@ -108,12 +112,13 @@ def diagnose(
     budget_s: float = 12.0,
     pool: Pool | None = None,
     tolerated: Collection[str] = (),
+    likely: Sequence[Mitigation] = (),
 ) -> Diagnosis:
     """Explain why a test case fails with the given signature.
 
     `budget_s` is the approximate effort, in the seconds of `sim.engine.run_limits.work_s`. The seeds of each
     variant run in `pool`, which does not affect the result. `tolerated` has the codes of the findings that a
-    mitigation may leave.
+    mitigation may leave, and `likely` the mitigations that are tried first, whatever the budget.
 
     Raises:
         UserError: The scenario cannot be run.
@@ -125,7 +130,9 @@ def diagnose(
     unexplained = signature.is_bug or not any(ablation.necessary for ablation in faults)
     fault_classes, others, untested = _fault_classes(trials, case, end_s) if unexplained else ({}, (), ())
     # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
-    effective, tried, untried = _mitigations(trials, case, tolerated, max(budget_s / 3, end_s - work_s()))
+    effective, tried, untried = _mitigations(
+        trials, case, tolerated, likely, max(budget_s / 3, end_s - work_s())
+    )
     return Diagnosis(
         signature,
         len(trials.seeds),
@@ -138,6 +145,7 @@ def diagnose(
         effective,
         tried,
         untried,
+        trials.shift_ns,
     )
 
 
@@ -153,6 +161,8 @@ class _Trials:
     ) -> None:
         self.signature, self._case, self._confirming_s, self._pool = signature, case, confirming_s, pool
         start_s, variants = work_s(), 3 + len(injected_faults(case))  # baseline and two fault classes
+        # A bug, or one particular outage, is sought with the very timing that has shown it.
+        self.shift_ns = 0 if signature.is_bug or signature.period_ns else room_to_shift(case)
         self.failing: list[int] = []
         self.seeds: list[int] = []
         candidates = [*dict.fromkeys((case["seed"], *range(1, SEEDS_MAX)))]
@@ -173,8 +183,14 @@ class _Trials:
         self.seeds.sort(key=lambda seed: seed not in self.failing)  # failing seeds first, to stop early
         self.significant = self.are_fewer(0)
 
+    def _with_seed(self, case: Case, seed: int) -> Case:
+        """Return a variant with a seed. Except with the user's own, its faults also strike a little later."""
+        if seed == self._case["seed"] or not self.shift_ns:
+            return {**case, "seed": seed}
+        return {**delayed(case, round(self.shift_ns * (seed * _GOLDEN % 1))), "seed": seed}
+
     def _fails(self, case: Case, seeds: Iterable[int]) -> Iterator[bool]:
-        times = self._pool.map(self.signature.occurs_at, ({**case, "seed": seed} for seed in seeds))
+        times = self._pool.map(self.signature.occurs_at, (self._with_seed(case, seed) for seed in seeds))
         return (at_ns is not None for at_ns in times)
 
     def count_failures(self, case: Case, limit: int | None = None) -> int:
@@ -205,7 +221,7 @@ class _Trials:
         needed = next(n for n in count(failures) if comb(runs, failures) <= CHANCE * comb(runs + n, failures))
         seeds = chain(self.failing, (seed for seed in count(1) if seed not in self.failing))
         wanted = max(needed, CONFIRMING_FAILURES * runs // failures)
-        cases = [{**case, "seed": seed} for seed in islice(seeds, wanted)]
+        cases = [self._with_seed(case, seed) for seed in islice(seeds, wanted)]
         results = self._pool.map(passes, cases[:needed])
         for _ in range(needed):
             if work_s() > end_s:
@@ -310,19 +326,20 @@ def _fault_classes(
 
 
 def _mitigations(
-    trials: _Trials, case: Case, tolerated: Collection[str], budget_s: float
+    trials: _Trials, case: Case, tolerated: Collection[str], likely: Sequence[Mitigation], budget_s: float
 ) -> tuple[dict[Mitigation, int], int, int]:
     """Return up to two of the cheapest settings with which no run fails, and the counts tried and untried."""
     end_s, scenario, tried = work_s() + budget_s, from_dict(case), 0
-    candidates = mitigations(scenario)
-    if trials.signature.name in ("stale_write", "stale_writes"):
-        # Only fencing also prevents them under longer faults, so the budget must not end before its turn.
-        candidates = list(dict.fromkeys((*fence(scenario), *candidates)))
+    candidates = list(dict.fromkeys((*likely, *mitigations(scenario))))
     effective: dict[Mitigation, int] = {}
     is_advisable = partial(_is_advisable, trials.signature, tolerated)
     for mitigation in candidates:
+        # Fencing changes nothing that a fault depends on, so it is not why one misses with some seeds.
+        excused = {*tolerated, "fault-missed"} if mitigation in fence(scenario) else tolerated
+        is_advisable = partial(_is_advisable, trials.signature, excused)
+        own_end_s = inf if mitigation in likely else end_s
         try:
-            runs = trials.runs_without_failure(changed(case, mitigation.setting), is_advisable, end_s)
+            runs = trials.runs_without_failure(changed(case, mitigation.setting), is_advisable, own_end_s)
         except Exception:  # the setting is refused, or the protocol raises with it
             runs = 0
         if runs is None:

@@ -108,7 +108,9 @@ def _incident(facts: Facts, traffic: Traffic, subject: Subject) -> _Incident:
         case AnomalyDetected() if facts.start.replication and subject.anomaly == "updates_lost":
             return _harm(facts, _lost_by_primary(subject), [subject.resource], subject.node)
         case AnomalyDetected():
-            return _harm(facts, [_anomaly(facts, subject)], [subject.resource], subject.node)
+            causes = [w for w in facts.stale_writes if (w.at_ns, w.node) == (subject.at_ns, subject.node)]
+            harm = _stale_write(traffic, causes[0]) if causes else []
+            return _harm(facts, [*harm, _anomaly(facts, subject)], [subject.resource], subject.node)
         case Violated():
             fields = {"property": subject.property, "evidence": subject.evidence}
             nodes = subject.nodes or _last_active(facts.run, subject.at_ns)

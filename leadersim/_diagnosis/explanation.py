@@ -24,7 +24,7 @@ from leadersim._diagnosis.failure import (
     signature_of_exception,
 )
 from leadersim._diagnosis.injected import injected_faults
-from leadersim._diagnosis.mitigations import tolerated_findings
+from leadersim._diagnosis.mitigations import likely_mitigations, tolerated_findings
 from leadersim._diagnosis.screen import Explained
 from leadersim._diagnosis.story import story_of
 from leadersim._loading import from_dict, load
@@ -96,8 +96,9 @@ def explain(
         if finding is None or signature is None:
             return Explanation(incident, None)
         tolerated = tolerated_findings(incident, finding.metric)
+        likely = list(likely_mitigations(incident, loaded))
         with pool_for(None, jobs, TYPICAL_RUNS * run_s, uses=case) as pool:
-            diagnosis = diagnose(case, signature, pool=pool, tolerated=tolerated)
+            diagnosis = diagnose(case, signature, pool=pool, tolerated=tolerated, likely=likely)
         explained = Explained(
             finding,
             story_of(case, signature, diagnosis.irrelevant),

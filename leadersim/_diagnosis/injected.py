@@ -8,14 +8,18 @@ from typing import Any
 
 from analysis.answers import say
 from leadersim._cases.editing import Case, without, without_faults
+from protocols.api import SECOND
 from sim.faults import fault_name
 from sim.faults.wording import in_words
-from sim.schema.quantities import written_duration
+from sim.schema.quantities import duration, written_duration
 from sim.schema.times import time_in
 from sim.trace.node_names import NodeNames
 
 _ACTIONS = ("crash", "isolate")
 """The keys of `liveness:` that inject the fault of the same name."""
+_SHIFT_MAX_NS = 5 * SECOND
+_EARLIEST_SHIFTED_NS = 2 * SECOND
+"""Earlier faults are probably timed against the first election."""
 _TIMING = ("at", "every", "rate", "seen", "when", "for", "restart_after")
 """The keys of a fault that tell it apart from others of the same name."""
 
@@ -57,3 +61,25 @@ def without_injected(case: Case, indexes: Collection[int]) -> Case:
         if index in indexes:
             case = without(case, ("liveness", key))
     return without_faults(case, *indexes) if case.get("faults") else case
+
+
+def room_to_shift(case: Case) -> int:
+    """Return by how many ns the faults may be delayed together, or 0 unless all strike at fixed times.
+
+    A fixed time meets the protocol's timers in the same phase with every seed. A setting, or the removal of
+    a fault, can then seem to prevent a harm merely because it changes that phase.
+    """
+    times = [entry.get("at") for entry in case.get("faults", ())]
+    if case.get("liveness") or not times or any(at is None or ".." in at for at in times):
+        return 0
+    first_ns = min(time_in(case, at) for at in times)
+    return min(first_ns // 2, _SHIFT_MAX_NS) if first_ns >= _EARLIEST_SHIFTED_NS else 0
+
+
+def delayed(case: Case, delay_ns: int) -> Case:
+    """Return a case whose faults all have fixed times, with these and the end of the run that much later."""
+    faults = [
+        {**entry, "at": written_duration(time_in(case, entry["at"]) + delay_ns)}
+        for entry in case.get("faults", ())
+    ]
+    return {**case, "faults": faults, "duration": written_duration(duration(case["duration"]) + delay_ns)}

@@ -24,6 +24,7 @@ from analysis.answers import (
 )
 from analysis.formatting import format_instant
 from analysis.result import Result
+from analysis.summary.findings import UNTESTED
 from leadersim._diagnosis.ablation import Ablation, Diagnosis
 from leadersim._diagnosis.blame import Blame
 from leadersim._diagnosis.injected import InjectedFault
@@ -119,7 +120,9 @@ def answer(incident: Result, explained: Explained, verbose: bool = False) -> Ans
     happened = Section(say("heading-events"), list(_what_happened(incident, explained, verbose)))
     blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(explained)]
     relevant = (f for f in own.findings if f.is_serious or f.code == "writes-not-replicated")
-    others = [finding for finding in relevant if finding != explained.finding]
+    others = [
+        finding for finding in relevant if finding != explained.finding and finding.code not in UNTESTED
+    ]
     others += [notice for notice in incident.notices if not notice.is_serious]
     conclusion = _conclusion(incident, explained)
     return Answer(own.title, own.subject, [happened], blocks, others, conclusion, list(_steps(explained)))
@@ -178,6 +181,8 @@ def _faults(explained: Explained) -> Iterator[Block]:
         reruns = Paragraph(say("reruns-outage", threshold=finding.fields["threshold"], **counts))
     else:
         reruns = Paragraph(say("reruns", **counts))
+    if diagnosis.shift_ns:
+        reruns = Paragraph(f"{reruns.text} {say('reruns-shifted', shift=diagnosis.shift_ns / SECOND)}")
     if not explained.faults:
         yield reruns
         return

@@ -51,6 +51,8 @@ class Partition(Fault):
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 was partitioned from n2 and n3"."""
         first, *others = (group for group in on.groups if group)
+        if self.partition[1:] == (Word("others"),):
+            return were(first, "partitioned from the others")
         sides = [named(side) if len(side) <= LISTED_MAX else f"{len(side)} other nodes" for side in others]
         return were(first, f"partitioned from {' and from '.join(sides)}")
 

@@ -24,7 +24,7 @@ def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a report of two runs: a short one with all messages, and a hand-made one with incidents."""
     path = tmp_path_factory.mktemp("report") / "report.html"
     short = ["duration=4s", "faults.0.at=1s", "faults.1.at=3s", "faults.1.for=500ms", "workload.rate=20/s"]
-    path.write_text(report(run("leader-crash", trace="full", overrides=short), {"Appendix": split_brain()}))
+    path.write_text(report([run("leader-crash", trace="full", overrides=short), split_brain()]))
     return path
 
 

@@ -9,6 +9,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from analysis.answers import Answer
+from analysis.confidence import FEWEST_FOR_A_MEAN
 from analysis.measures.verdict import ACCEPTED
 from leadersim import _replay_command as replay_command
 from leadersim._cli.options import Request
@@ -41,6 +42,8 @@ def save(request: Request, out: Path) -> Exit:
     code = runner.report()
     if not request.quiet:
         say(f"wrote {out}")
+    if len(seeds) < FEWEST_FOR_A_MEAN:
+        warn(f"with under {FEWEST_FOR_A_MEAN} seeds, a baseline can only tell whether the runs are identical")
     return code
 
 

@@ -92,11 +92,18 @@ def _rows(summaries: Sequence[Summary]) -> Iterator[list[str]]:
         for summary in group:
             yield [
                 f"  {summary.scenario}",
-                Distribution("", "seconds").format(summary.percentile("election_time", "max")),
+                _election_time(summary),
                 _split_brain(summary),
                 Goal("downtime").text(summary),
                 Goal("availability").text(summary),
             ]
+
+
+def _election_time(summary: Summary) -> str:
+    longest = summary.percentile("election_time", "max")
+    if longest is not None and longest.censored:
+        return say("no-new-leader")
+    return Distribution("", "seconds").format(longest)
 
 
 def _split_brain(summary: Summary) -> str:

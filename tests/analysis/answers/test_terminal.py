@@ -193,3 +193,12 @@ def test_rendering_in_a_notebook_displays_nothing(monkeypatch: pytest.MonkeyPatc
 
     assert lines(Paragraph("n1 leads.")) == ["n1 leads."]
     assert displayed == []
+
+
+def test_two_columns_of_prose_that_do_not_fit_go_below_each_other() -> None:
+    row = ["1.0 s", "the switch in the second rack failed", "n2 was elected"]
+    answer = Answer(blocks=[Table([Column(kind="number"), Column(), Column()], [row])])
+
+    wide, narrow = (render(answer, Look(width=width)).splitlines() for width in (80, 50))
+
+    assert (len(wide), [line.strip() for line in narrow]) == (1, [f"{row[0]}  {row[1]}", row[2]])

@@ -47,7 +47,7 @@ def test_a_hindrance_lasts_as_long_as_its_fault(
 
     assert (outage.hindrance, outage.hindered_ns) == (hindrance, 6 * SECOND)
     assert outage.downtime_ns >= outage.hindered_ns
-    assert say(f"downtime-{phrase}", duration=6) in figures_of(result.summary)["downtime"]
+    assert say(f"downtime-{phrase}", part=say("nearly-all")) in figures_of(result.summary)["downtime"]
 
 
 def test_a_lock_server_that_is_down_is_no_lost_quorum() -> None:

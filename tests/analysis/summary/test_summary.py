@@ -50,7 +50,7 @@ def test_reassurance_needs_the_whole_summary() -> None:
     assert say("passed") not in conclusion(ten_seconds(violation).summary)
     assert (serious_codes(untested), conclusion(untested)) == (
         ["no-fault-struck"],
-        say("passed-but-untested"),
+        say("passed-with-warning", title="no fault struck"),
     )
 
 

@@ -127,7 +127,8 @@ def test_run_that_ended_early_fills_the_chart() -> None:
 
 def test_unicode_and_plain_symbols_are_all_different() -> None:
     """Else two states could not be told apart without colour. Each state has them."""
-    assert tuple(state.name for state in STATES if state.name != "leader, paused") == NAMES
+    drawn = [state.name for state in STATES if state.name != "leader, paused"]
+    assert drawn == [name.replace("crashed", "down") for name in NAMES]
     assert len({state.symbol for state in STATES}) == len(STATES)
     assert len({state.plain for state in STATES}) == len(STATES)
     assert all(state.plain.isascii() for state in STATES)

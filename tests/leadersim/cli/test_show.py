@@ -263,9 +263,9 @@ def test_dry_run_names_good_and_bad_files(monkeypatch: pytest.MonkeyPatch, capsy
     assert capsys.readouterr() == ("0-good.yaml: ok\n", "1-bad.yaml:2:3: faults.0: is wrong\n")
     assert status(words("run x --dry-run --json")) == 2
     assert json.loads(capsys.readouterr().out) == [
-        {"file": "0-good.yaml", "ok": True, "problems": []},
+        {"file": "0-good.yaml", "ok": True, "problems": [], "findings": []},
         {
-            "file": "1-bad.yaml", "ok": False,
+            "file": "1-bad.yaml", "ok": False, "findings": [],
             "problems": [
                 {"file": "1-bad.yaml", "line": 2, "column": 3, "path": "faults.0", "message": "is wrong"}
             ],

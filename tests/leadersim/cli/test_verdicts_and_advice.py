@@ -140,9 +140,34 @@ def test_the_output_of_json_is_not_taken_for_a_scenario(
 
 
 def test_the_events_say_when_an_isolated_leader_gave_up() -> None:
-    """It renews every 2 s, and gives up 4 s after its first failed attempt began: 4 to 6 s after the fault."""
+    """It renews every 2 s, and gives up 4 s after its first failed attempt began."""
     result = leadersim.run(CRASH | {"faults": [{"at": "5s", "isolate": "leader", "for": "20s"}]})
     went_on_s = result.leaderships["to_s"][0] - 5
 
     assert 4 <= went_on_s <= 6.1
     assert f"stopped leading after {went_on_s:.1f} s" in " ".join(result.as_markdown().split())
+
+
+@pytest.mark.slow
+def test_explain_is_not_misled_by_the_phase_of_a_fixed_time() -> None:
+    """A pause of 2 s cannot end a lease of 10 s. It only moves the leader's later writes in time."""
+    scenario = {
+        "duration": "90s",
+        "protocol": {"name": "etcd-election", "nodes": 2, "ttl": "10s"},
+        "workload": {"name": "external-store", "rate": "2/s", "work": "300ms"},
+        "faults": [
+            {"at": "20s", "pause": "leader", "for": "2s"},
+            {"at": "50s", "pause": "leader", "for": "30s"},
+        ],
+    }
+    explanation = leadersim.explain(scenario)
+
+    assert explanation.faults["necessary"].tolist() == [False, True]
+    assert explanation.mitigations == ["workload.fenced=true"]
+
+
+@pytest.mark.slow
+def test_explain_advises_more_members_against_a_lost_quorum() -> None:
+    faults = [{"at": "1s", "crash": node, "restart_after": "2s"} for node in ("n1", "n2")]
+
+    assert leadersim.explain(RAFT | {"duration": "4s", "faults": faults}).mitigations[0] == "protocol.nodes=5"
