@@ -83,7 +83,7 @@ class Verdict:
     Two nodes that both consider themselves leader after a fault that the protocol does not claim to
     tolerate count only as split brain, and so not at all if they are fenced.
 
-    An unsafe run fails. If `expect:` names the metric of everything that was unsafe, it is "unsafe_as_expected".
+    An unsafe run fails. If `expect:` names the metrics of all that was unsafe, it is "unsafe_as_expected".
 
     A run also fails if an expectation does not hold, or if no leader was effective within the recovery bound,
     although no fault prevented one (`recovery_timeouts`). The bound is ten times the protocol's longest

@@ -17,7 +17,8 @@ from analysis.answers.catalogue import catalogue, fill
 from tests.support.paths import ROOT
 from tests.support.repository_rules import sources
 
-SAMPLES = {"": "word", "and": ["a", "b"], "or": ["a", "b"], "title": "stale-write"}
+SAMPLES = {
+    "sentence": "the words of a protocol","": "word", "and": ["a", "b"], "or": ["a", "b"], "title": "stale-write"}
 """A value for each format that takes no number."""
 COUNTS = {"runs", "total"}
 
