@@ -18,7 +18,12 @@ from tests.support.paths import ROOT
 from tests.support.repository_rules import sources
 
 SAMPLES = {
-    "sentence": "the words of a protocol","": "word", "and": ["a", "b"], "or": ["a", "b"], "title": "stale-write"}
+    "sentence": "the words of a protocol",
+    "": "word",
+    "and": ["a", "b"],
+    "or": ["a", "b"],
+    "title": "stale-write",
+}
 """A value for each format that takes no number."""
 COUNTS = {"runs", "total"}
 
