@@ -752,7 +752,7 @@ phrases:
   writes-not-checked: not checked, since no workload writes
   write-latency: "latency: median {median:seconds}, p99 {p99:seconds}"
   latency-of-the-rest: "latency if successful: median {median:seconds}, p99 {p99:seconds}"
-  no-anomalies: no {titles:or}
+  no-anomalies: "{title}: none"
   anomaly-count: "{title}: {count:,}"
 
   # The figures of many runs -----------------------------------------------------------------------------

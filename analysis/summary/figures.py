@@ -180,10 +180,10 @@ def _writes(run: Row) -> Iterator[str]:
 
 def _anomalies(run: Row) -> Iterator[str]:
     """Yield what the workload checks in addition to writes. That it found nothing is a result too."""
-    checked = [m for m in ANOMALY_CODES if m.startswith(DETAIL) and run[m] is not None]
-    yield from (say("anomaly-count", title=anomaly_title(m), count=run[m]) for m in checked if run[m])
-    if absent := [anomaly_title(metric) for metric in checked if not run[metric]]:
-        yield say("no-anomalies", titles=absent)
+    for metric in ANOMALY_CODES:
+        if metric.startswith(DETAIL) and run[metric] is not None:
+            key = "anomaly-count" if run[metric] else "no-anomalies"
+            yield say(key, title=anomaly_title(metric), count=run[metric])
 
 
 # Many runs ------------------------------------------------------------------------------------------

@@ -38,10 +38,10 @@ def written(folder: Path, name: str, values: dict[str, Any]) -> str:
 
 def test_timers_that_allow_split_brain_are_not_ranked_although_no_run_has_any() -> None:
     """A leader acts for renew_deadline + retry_period = 6 s, and a lease of 5 s may be taken before that."""
-    tuned = leadersim.tune(CRASH, {"protocol.lease_duration": ["5s", "15s"]}, seeds=2, jobs=1).summary
+    tuned = leadersim.tune(CRASH, {"protocol.lease_duration": ["5s", "15s"]}, seeds=2, jobs=1)
 
-    short, long = tuned.summaries
-    assert (short.status, short.objection.code, long.objection) == ("pass", "unsafe-settings", None)
+    short, long = (summary.as_dict() for summary in tuned.summaries)
+    assert (short["status"], short["objection"], long["objection"]) == ("pass", "unsafe-settings", None)
 
 
 def test_a_fenced_store_makes_those_timers_safe() -> None:
@@ -82,13 +82,13 @@ def test_a_run_without_invariants_says_so() -> None:
 def test_a_limit_on_a_percentile_does_not_allow_the_harm() -> None:
     sweep = leadersim.sweep(SPLIT | {"expect": {"split_brain_time.p50": "< 10s"}}, seeds=2, jobs=1)
 
-    assert (sweep.summary.status, sweep.summary.deciding.code) == ("fail", "split-brain")
+    assert (sweep.summary.status, sweep.summary.as_dict()["deciding"]) == ("fail", "split-brain")
 
 
 def test_more_runs_are_not_advised_for_a_time_that_no_run_has() -> None:
     sweep = leadersim.sweep(RAFT | {"expect": {"handover_time.p90": "< 1s"}}, seeds=2, jobs=1)
 
-    assert sweep.summary.deciding.code == "nothing-to-time"
+    assert sweep.summary.as_dict()["deciding"] == "nothing-to-time"
 
 
 def test_the_finding_that_fails_a_sweep_is_not_crowded_out() -> None:
@@ -100,9 +100,11 @@ def test_the_finding_that_fails_a_sweep_is_not_crowded_out() -> None:
     for scenario in scenarios[:3]:
         scenario["expect"] = {"split_brain_incidents": ">= 1"}
 
-    finding = leadersim.sweep(scenarios, seeds=1, jobs=1).summary._answer().conclusion.finding
+    conclusion = leadersim.sweep(scenarios, seeds=1, jobs=1).summary._answer().conclusion
 
-    assert (finding.code, finding.place) == ("split-brain", "s1600")
+    assert conclusion is not None
+    assert conclusion.finding is not None
+    assert (conclusion.finding.code, conclusion.finding.place) == ("split-brain", "s1600")
 
 
 @pytest.mark.slow
