@@ -373,7 +373,7 @@ findings:
   less-stable:
     severity: warning
     title: more leader changes
-    one: This setting loses its leader {ours:.3g} times per run, and {other} only {theirs:.3g} times.
+    one: "This setting loses more leaders per run: {ours:.3g}, against {theirs:.3g} with {other}."
     about: Short timeouts shorten a failover, and cause failovers that were not needed.
   short-timeout-untested:
     severity: warning
@@ -442,8 +442,8 @@ findings:
     severity: note
     title: writes that were not replicated
     one: >-
-      A primary confirmed these writes, but the last primary lacks them. Either it took over before they had
-      reached it, or it restarted without them and its replicas copied it.
+      The lost writes are missing from the final primary. That happens when a replica is promoted before it has
+      received them, or when a primary restarts without its data.
     about: >-
       With asynchronous replication, a primary confirms a write before any replica has it. Without an fsync for
       each write, it also confirms it before its own disk has it.
@@ -469,6 +469,14 @@ findings:
     title: no writes
     one: Only leadership was measured. Nothing in this scenario checks for stale or lost writes.
     about: Add a `workload:` that writes to a store or to the replicated log, such as `database-primary`.
+  same-leader-again:
+    severity: note
+    title: the same leader again
+    one: The node that had lost its role was elected again.
+    many: In {runs:,} of {total:,} runs, the node that had lost its role was elected again.
+    about: >-
+      A leader that is suspended or restarted, and then regains its role, counts as a change of leader. Its
+      clients were not served in between.
   onset-assumed:
     severity: note
     title: an assumed onset
@@ -795,8 +803,8 @@ phrases:
   some-runs: "{share:share}"
   runs-unfenced: "{share:share}, unfenced"
   runs-fenced: "{share:share}, fenced"
-  legend-means: Downtime adds up the outages of a run, from its first leader on (at most {period:seconds}). It and the availability are means.
-  legend-slowest-fault: Election times are those after the fault for which they are longest.
+  legend-means: Downtime and availability are means over runs of up to {period:seconds}, from their first leader on. Downtime adds up all outages of a run.
+  legend-slowest-fault: Several faults caused elections; the times are those of the slowest.
   every-configuration: every configuration
   some-configurations: "{count:,} of {total:,} configurations"
   goal-mean: mean {metric}
@@ -998,7 +1006,7 @@ phrases:
   reruns-outage: >-
     With the whole scenario, this outage lasts {threshold:seconds} or more in {failures:,} of {runs:run|runs}, each
     with another seed.
-  reruns-shifted: In all but the first, the faults also strike up to {shift:seconds} later, to meet the timers in other phases.
+  reruns-shifted: In all but the first, the faults strike up to {shift:seconds} later, so that luck in timing evens out.
   column-fault: fault
   column-without: "happens\nwithout it"
   column-change: if
@@ -1044,9 +1052,9 @@ phrases:
   conclusion-label: CONCLUSION
   tentative-label: TENTATIVE
   fault-numbered: "{name} (fault {number})"
-  caused-by-one: "One fault caused this: {faults:and}."
+  caused-by-one: "The cause was: {faults:and}."
   began-with: "In this run it began with: {fault}."
-  caused-by-all: "These faults together caused this: {faults:and}."
+  caused-by-all: "It took these faults together: {faults:and}."
   caused-by-any: "Each of these faults can cause this by itself: {faults:and}."
   needs-one: "This needs the following fault: {faults:and}."
   needs-all: "This needs all of these faults: {faults:and}."

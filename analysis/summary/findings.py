@@ -334,8 +334,18 @@ class _Finder:
             yield Finding("health-check", {"interval": interval})
         elif interval is not None:
             yield Finding("no-health-check")
-        if assumed := [row for row in runs.rows("leader_changes") if row["assumed"]]:
+        changes = runs.rows("leader_changes")
+        again = [row for row in changes if row["new_leader"] == row["old_leader"]]
+        if again and runs.runs > 1:  # the events of a single run show it
+            yield self._found("same-leader-again", _seeds(again))
+        if assumed := [row for row in changes if row["assumed"] and _went_on_serving(row)]:
             yield self._found("onset-assumed", _seeds(assumed))
+
+
+def _went_on_serving(change: Row) -> bool:
+    """Return whether clients were served for a notable part of a change of leader."""
+    elapsed = change["failover_s"] or change["failover_at_least_s"] or 0
+    return bool(change["downtime_s"] < 0.9 * elapsed)
 
 
 def _unmet(row: Row) -> Finding:
