@@ -319,7 +319,7 @@ findings:
     severity: warning
     title: a risk without fencing
     one: >-
-      Without fencing, {protocol} is not safe under every {bound}. The largest here was {measured} ({where}). It
+      Without fencing, a {bound} can make {protocol} unsafe. The largest here was {measured} ({where}). It
       led to nothing unsafe, but a larger one or other timing may.
     about: >-
       Nothing unsafe happened, but the faults exceeded a limit on which the protocol's safety rests, and no

@@ -31,7 +31,7 @@ _CUT = " ..."
 _NARROWEST_TEXT = 24
 """A table is split rather than have a column of text wrapped to less than this."""
 _WORD_MAX = 36
-"""A longer word, such as a URL, is broken rather than push the other columns off the screen."""
+"""A longer word, such as a URL, does not widen its column."""
 _PROSE_MAX = 100
 """Longer lines of prose are hard to read, however wide the terminal."""
 _TIE = "\ue000"
@@ -157,8 +157,9 @@ class _Writer:
         for column, width in zip(table.columns, widths, strict=True):
             title = "\n".join(_cell(line, column, width) for line in column.title.split("\n"))
             drawn.add_column(title, justify="right" if column.kind == "number" else "left", no_wrap=True)
+        are_last = [index == len(widths) - 1 for index in range(len(widths))]
         for row in table.rows:
-            drawn.add_row(*map(_cell, row, table.columns, widths))
+            drawn.add_row(*map(_cell, row, table.columns, widths, are_last))
         text = self._print(Padding(drawn, (0, 0, 0, _INDENT), expand=False))
         return text if self._look.unicode else text.translate(_ASCII_BARS)
 
@@ -241,17 +242,18 @@ def _filled(words: Iterable[str], width: int) -> list[str]:
 # Tables ---------------------------------------------------------------------------------------------
 
 
-def _cell(text: str, column: Column, width: int) -> str:
+def _cell(text: str, column: Column, width: int, is_last: bool = False) -> str:
     if column.kind not in _FLEXIBLE or _width(text) <= width:
         return text
     if column.kind == "brief":
         return _wrapped(_tied(text), width - len(_CUT))[0] + _CUT
     indent = " " * (len(text) - len(text.lstrip()))
-    from rich.cells import chop_cells
-
-    # Only a word of more than `_WORD_MAX` columns can still be too long.
     lines = _wrapped(_tied(text), width - len(indent))
-    return "\n".join(indent + part for line in lines for part in chop_cells(line, width - len(indent)))
+    if not is_last:  # an overlong word, such as a URL, would push the following columns off the screen
+        from rich.cells import chop_cells
+
+        lines = [part for line in lines for part in chop_cells(line, width - len(indent))]
+    return "\n".join(indent + line for line in lines)
 
 
 def _texts(table: Table, index: int) -> list[str]:

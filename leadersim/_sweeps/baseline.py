@@ -41,6 +41,7 @@ from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
 from analysis.measures.columns import AT_LEAST
 from analysis.measures.metrics import METRICS, format_metric
 from analysis.measures.verdict import ACCEPTED
+from analysis.summary.findings import UNTESTED
 from analysis.summary.summary import Summary
 from leadersim._sweeps.grid import Configuration, settings
 from leadersim._sweeps.worker import CODE
@@ -276,8 +277,8 @@ class Check:
     def _new_harm(self) -> Iterator[Finding]:
         if self.summary.status in ("fail", "crashed"):
             return  # its own findings already say why
-        # That warning gives way to the harm itself, so the first runs may have it although all do not.
-        known = (*self.before.findings, "safety-not-guaranteed")
+        # These warnings are no harm, and the first runs may have them although all together do not.
+        known = (*self.before.findings, "safety-not-guaranteed", *UNTESTED)
         for finding in self.summary.findings:
             if finding.severity in _HARM and finding.code not in known:
                 yield Finding("new-since-baseline", {"code": finding.code}, finding.seed)

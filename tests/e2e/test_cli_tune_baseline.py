@@ -55,7 +55,7 @@ def test_tune_finds_the_fastest_timeout_that_passes(folder: Path) -> None:
         "election_timeout=[100ms,200ms]"
     ]
     assert "note protocol.election_timeout=[5ms,10ms]: " in text
-    assert "No failure in 100 runs still allows a failure rate of 3%" in text
+    assert "None of 100 runs failed, but the true rate of failures may be as high as 3%" in text
 
 
 @pytest.mark.slow

@@ -106,7 +106,7 @@ def test_a_named_module_is_found_by_the_workers(theirs: Path, tmp_path: Path) ->
     done = python(script(tmp_path / "bin", COMMAND), *arguments.split(), folder=theirs)
 
     assert (executed(theirs), done.returncode) == ([], 0), done.stderr
-    assert "PASSED  8 of 8 runs." in done.stdout
+    assert "PASSED  Nothing unsafe happened in 8 runs." in done.stdout
 
 
 def test_python_m_does_not_import_libraries_from_the_folder(

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from analysis.answers import say
 from leadersim import Result, read, run
 from leadersim._cli import status
 from leadersim._diagnosis.fault_classes import FAULT_CLASSES
@@ -171,7 +172,9 @@ def test_explain_blames_a_new_fault_and_tunes_a_new_lease_protocol(
 
     assert status(["explain", scenario_file(tmp_path, pause, **blocks), "--json"]) == 0
     output = json.loads(capsys.readouterr().out)
-    assert "Without the migration of the leader (for 25s, at 10s), none had." in output["paragraph"]
-    assert [(each["set"], each["cost"]) for each in output["mitigations"]] == [
-        ("protocol.session=40s", "a dead leader is replaced later")
+    assert [(each["names"], each["necessary"]) for each in output["faults"]] == [
+        (["migration of the leader"], True)
+    ]
+    assert [(each["set"], each["cost"]["text"]) for each in output["mitigations"]] == [
+        ("protocol.session=40s", say("cost-replaced-later"))
     ]

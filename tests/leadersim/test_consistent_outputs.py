@@ -35,7 +35,7 @@ def test_everybody_says_the_same_of_the_same_runs(tmp_path: Path, capsys: pytest
         assert numbers == [told["p50"]["value"], told["max"]["value"]]
         if row["metric"] == "election_time":  # a failover that takes hardly longer has no row
             texts = [format_duration(number * SECOND) for number in numbers]
-            (line,) = [each for each in terminal.splitlines() if each.startswith(f"    {told['cause']}")]
+            (line,) = [each for each in terminal.splitlines() if each.startswith(f"    {row['cause']}")]
             assert [text in line for text in texts] == [True, True]
             assert "".join(f'<td class="number">{text}</td>' for text in texts) in page
     downtime_s = leadersim.availability(runs)["downtime_s"].item()

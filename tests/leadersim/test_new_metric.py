@@ -47,7 +47,7 @@ def test_one_function_is_listed_checked_and_tabulated(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
     words = " ".join(done.stdout.split())
     assert "simulated duration of the run" in words
-    assert "Other details run_duration 2s" in words
+    assert "detail.run_duration 2s" in words
 
 
 def test_a_name_cannot_be_declared_twice() -> None:

@@ -132,7 +132,7 @@ STORIES = {
         "led fault fault servers-heard-nothing acquired unaware split-brain"
     ),
     ("sentinel-partition", "lost_writes"): (
-        "fault subjectively-down objectively-down promoted unaware lost-writes"
+        "fault confirmed-then-lost subjectively-down objectively-down promoted unaware primary-lacks"
     ),
     ("cut-off-leader-unsafe-lease", "linearizability"): "led fault heard-nothing elected unaware violation",
     ("etcd-client-crash", "downtime"): "led fault session-expired notified acquired outage-ended",

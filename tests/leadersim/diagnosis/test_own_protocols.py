@@ -181,8 +181,12 @@ CRASHES = [{"at": "50ms", "crash": f"n{number}"} for number in (2, 3, 4, 5)]
 @pytest.mark.parametrize(
     ("condition", "irrelevant", "answer"),
     [
-        (lambda down: down, [], r"Any one of these faults is enough .*n2.*n3.*n4.* or .*n5"),
-        (lambda down: down & {2, 3}, [3, 4], r"Any one of these faults is enough .*n2 \(fault 1\) or .*n3"),
+        (lambda down: down, [], r"Each of these faults can cause this by itself.*n2.*n3.*n4.* and .*n5"),
+        (
+            lambda down: down & {2, 3},
+            [3, 4],
+            r"Each of these faults can cause this by itself.*n2 \(fault 1\) and .*n3",
+        ),
         (
             lambda down: 2 in down and down & {3, 4},
             [4],
@@ -209,7 +213,7 @@ def test_faults_that_substitute_for_each_other_are_not_irrelevant(
     assert [number for number, row in enumerate(document["faults"][:4], 1) if row["irrelevant"]] == irrelevant
     conclusion = document["text"]["conclusion"]["text"]
     assert re.search(answer, conclusion)
-    assert ("is enough" in conclusion) == ("is enough" in answer)
+    assert ("by itself" in conclusion) == ("by itself" in answer)
     assert re.search(r"^  4  process crash of n5 \(at 50ms\) ", screen, re.MULTILINE)
     assert re.search(r"^ +faults [\d, ]+ and \d together ", screen, re.MULTILINE)
 

@@ -23,7 +23,7 @@ WORDS = {
     ),
     "partition: [[n1, n2], [others]]": (
         "partition of n1 and n2 from the other nodes",
-        "n1 and n2 were partitioned from n3, n4 and n5",
+        "n1 and n2 were partitioned from the others",
     ),
     "partition: [leader, n1, n2]": (
         "partition of the leader from n1 and from n2",
