@@ -9,6 +9,7 @@ import pytest
 
 from analysis.examples import split_brain
 from analysis.report import report
+from analysis.sweep import gather
 from leadersim import run
 from sim.trace.records import Violated
 from tests.e2e.browsing import Page
@@ -24,7 +25,8 @@ def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a report of two runs: a short one with all messages, and a hand-made one with incidents."""
     path = tmp_path_factory.mktemp("report") / "report.html"
     short = ["duration=4s", "faults.0.at=1s", "faults.1.at=3s", "faults.1.for=500ms", "workload.rate=20/s"]
-    path.write_text(report([run("leader-crash", trace="full", overrides=short), split_brain()]))
+    runs = run("leader-crash", trace="full", overrides=short), split_brain()
+    path.write_text(report([gather([each]) for each in runs]))  # not as a comparison of the two
     return path
 
 
