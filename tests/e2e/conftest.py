@@ -18,8 +18,8 @@ INSTALL_HINT = "these tests need playwright and chromium: make browser"
 
 
 @pytest.fixture(scope="session")
-def browser() -> Iterator[Any]:
-    """Return a browser."""
+def chromium() -> Iterator[Any]:
+    """Return the browser that all tests share."""
     try:
         from playwright.sync_api import sync_playwright
     except ImportError:
@@ -30,6 +30,14 @@ def browser() -> Iterator[Any]:
         opened = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
         yield opened
         opened.close()
+
+
+@pytest.fixture
+def browser(chromium: Any) -> Iterator[Any]:
+    """Return the browser, and close the test's pages afterwards: one that runs seeds would slow the next."""
+    yield chromium
+    for context in chromium.contexts:
+        context.close()
 
 
 def _missing() -> NoReturn:

@@ -234,7 +234,8 @@ def test_a_screen_reader_gets_all_information(browser: Any, server: Server) -> N
     opened = Play(browser, server, "seed=1&partition=leader@12:18")
     opened.page.get_by_role("slider").focus()
     opened.page.get_by_role("button", name="How n2 was elected").press("Enter")
-    opened.page.get_by_role("button", name="Try 100 seeds").click()
+    opened.page.locator(".excerpt").wait_for()
+    opened.page.get_by_role("button", name="Try 100 seeds").press("Enter")
     opened.page.locator(".seeds circle").first.wait_for()
     nodes = opened.context.new_cdp_session(opened.page).send("Accessibility.getFullAXTree")["nodes"]
     heard = [
