@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from protocols.testing import (
     Bench,
-    Connected,
     Effect,
     Envelope,
     Exited,
@@ -28,7 +27,6 @@ from protocols.testing import (
 
 __all__ = [
     "Bench",
-    "Connected",
     "Effect",
     "Envelope",
     "Exited",

@@ -134,26 +134,6 @@ class Random(Protocol):
         """
 
 
-class Transport(Protocol):
-    """The connections of a process. They belong to its machine's kernel, which runs while it is paused."""
-
-    @property
-    def timer(self) -> Timer:
-        """The retransmission timer."""
-
-    def retransmit_while_paused(self) -> None:
-        """Handle the expiry of `timer` without calling the process."""
-
-    def while_paused(self) -> Callable[[NodeId, Any], bool]:
-        """Return the handler of all messages during one pause.
-
-        It answers as the kernel would, and returns whether the process gets the message when it resumes.
-        """
-
-    def resets(self) -> list[tuple[NodeId, Any, Any]]:
-        """Return for each connection its peer, and the messages that reset this end and the other end."""
-
-
 RestartPolicy = Literal["kubelet", "systemd", "never"] | int
 """Who restarts a process after `Host.exit`, or a fixed delay in nanoseconds."""
 
@@ -168,6 +148,10 @@ class Host(Protocol):
     @property
     def random(self) -> Random:
         """The random stream of this node."""
+
+    @property
+    def tcp(self) -> Any:
+        """The TCP stack of the machine, which the built-in protocols use. Its interface is private."""
 
     def send(self, to: NodeId, message: Any) -> None:
         """Send a message once all records saved so far are durable.
@@ -201,23 +185,6 @@ class Host(Protocol):
 
     def wall(self) -> int:
         """Return the local wall clock, in nanoseconds since 1970. It may jump in either direction."""
-
-    def connect(self, to: NodeId) -> None:
-        """Request a `Refused` message when the process at `to` ends while its machine stays up.
-
-        This models the reset of a TCP connection. The request lapses when either process restarts, and has no
-        effect unless this process handles `Refused`.
-
-        Args:
-            to: The name of the other node.
-        """
-
-    def attach(self, transport: Transport) -> None:
-        """Hand the process's connections to the kernel, so that pauses and connection resets apply to them.
-
-        Args:
-            transport: The connections. The TCP model of the built-in protocols attaches itself.
-        """
 
     def exit(self, reason: str) -> None:
         """End this process when the current handler returns. It stops leading at once.
@@ -925,7 +892,7 @@ class Reply:
 class Refused:
     """Notification that a machine is up but its process is not running (connection refused).
 
-    A process that handles this class receives it after sending to such a node, or after `Host.connect`.
+    A process that handles this class receives it after sending to such a node.
 
     Attributes:
         target: The node whose process is not running.

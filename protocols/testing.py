@@ -9,10 +9,11 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
-from functools import partial
+from functools import cached_property, partial
 from typing import Any, TypeVar
 
-from protocols.api import Group, NodeId, Process, ProtocolSpec, Random, Role, Storage, Transport
+from protocols.api import Group, Handler, NodeId, Process, ProtocolSpec, Random, Role, Storage
+from protocols.tcp import PACKETS, Stack
 
 # One process ------------------------------------------------------------------------------------
 
@@ -69,17 +70,6 @@ class TimerCancelled:
 
 
 @dataclass(frozen=True, slots=True)
-class Connected:
-    """The effect of `Host.connect`.
-
-    Attributes:
-        to: The name of the other node.
-    """
-
-    to: NodeId
-
-
-@dataclass(frozen=True, slots=True)
 class LedNow:
     """The effect of `Host.lead`: the process considers itself the leader.
 
@@ -125,7 +115,7 @@ class Exited:
     reason: str
 
 
-Effect = Sent | Saved | TimerSet | TimerCancelled | Connected | LedNow | FollowedNow | Noted | Exited
+Effect = Sent | Saved | TimerSet | TimerCancelled | LedNow | FollowedNow | Noted | Exited
 
 
 def unbarriered(effects: Sequence[Effect]) -> list[Sent]:
@@ -247,7 +237,6 @@ class RecordingHost:
     Attributes:
         effects: Everything that the process has done since the last `take`, in order.
         timers: The process's `RecordingTimer` objects by name.
-        transports: The transports that the process has attached.
         script: The `ScriptedRandom` behind `random`.
         now_ns: The monotonic clock in nanoseconds. The test sets it.
         wall_ns: The wall clock in nanoseconds. The test sets it.
@@ -267,7 +256,6 @@ class RecordingHost:
         self.random: Random = self.script
         self.effects: list[Effect] = []
         self.timers: dict[str, RecordingTimer] = {}
-        self.transports: list[Transport] = []
         self.now_ns = 0
         self.wall_ns = 0
 
@@ -308,21 +296,10 @@ class RecordingHost:
         """Return `wall_ns`."""
         return self.wall_ns
 
-    def connect(self, to: NodeId) -> None:
-        """Record a `Connected`.
-
-        Args:
-            to: The name of the other node.
-        """
-        self.effects.append(Connected(to))
-
-    def attach(self, transport: Transport) -> None:
-        """Append to `transports`.
-
-        Args:
-            transport: The connections of the process.
-        """
-        self.transports.append(transport)
+    @cached_property
+    def tcp(self) -> Stack:
+        """The TCP stack. Its packets and its timer are recorded like those of the process."""
+        return Stack(_RecordingMachine(self), self.now, self.timer)
 
     def exit(self, reason: str) -> None:
         """Record an `Exited`. A `Bench` then removes the process until `Bench.restart`.
@@ -370,6 +347,22 @@ class RecordingHost:
         effects = self.effects.copy()
         self.effects.clear()
         return effects
+
+
+class _RecordingMachine:
+    """The machine of a `RecordingHost`. Nothing waits, because the order of effects shows the barriers."""
+
+    def __init__(self, host: RecordingHost) -> None:
+        self._host = host
+
+    def transmit(self, to: NodeId, packet: Any) -> None:
+        self._host.send(to, packet)
+
+    def after_saves(self, call: Callable[[Any], None], argument: Any) -> None:
+        call(argument)
+
+    def wake(self, work: Callable[[], None]) -> None:
+        work()
 
 
 def group_of(spec: ProtocolSpec, parameters: Any) -> Group:
@@ -520,8 +513,7 @@ class Bench:
             target: The name of the receiver.
             message: The message.
         """
-        process = self.processes.get(target)
-        handler = process.handlers.get(type(message)) if process else None
+        handler = self._handler(target, message)
         if handler is not None:
             handler(source, message)
             self._perform(target)
@@ -593,6 +585,13 @@ class Bench:
             self.deliver(envelope)
         raise RuntimeError("10,000 deliveries and still messages under way")
 
+    def _handler(self, node: NodeId, message: Any) -> Handler | None:
+        if node not in self.processes:
+            return None
+        if isinstance(message, PACKETS):
+            return self.hosts[node].tcp.handlers[type(message)]
+        return self.processes[node].handlers.get(type(message))
+
     def _perform(self, node: NodeId) -> None:
         outbox = self._outboxes[node]
         first = len(self.effects)
@@ -608,7 +607,7 @@ class Bench:
 
     def _send(self, node: NodeId, sent: Sent) -> None:
         if sent.to == node:
-            handler = self.processes[node].handlers.get(type(sent.message))
+            handler = self._handler(node, sent.message)
             if handler is not None:
                 handler(node, sent.message)
                 self._collect(node)

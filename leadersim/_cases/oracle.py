@@ -22,7 +22,6 @@ from typing import Any
 from analysis import linearizability
 from leadersim._cases.editing import Case
 from leadersim._loading import from_dict
-from protocols.tcp import Connection, Connections
 from sim.cluster.cluster import Cluster
 from sim.cluster.end_of_run import longest_timer
 from sim.engine.kernel import Livelock
@@ -186,22 +185,14 @@ def _has_half_open_connection(cluster: Cluster) -> bool:
     A client that only waits, as etcd's does without pings, learns of that from the kernel's TCP keepalive.
     This can take two hours and is not simulated, so the client only needs more time.
     """
-
-    def connections(node: str) -> list[Connection]:
-        return [
-            each
-            for table in cluster.nodes[node].transports
-            if isinstance(table, Connections)
-            for each in table
-        ]
-
     return any(
         own.opened
+        and own.is_open
         and own.peer in cluster.servers
-        and not any((other.peer, other.id) == (node, own.id) for other in connections(own.peer))
+        and (node, own.id, not own.opener) not in cluster.nodes[own.peer].tcp.connections
         for node in cluster.contenders
         if node not in cluster.servers
-        for own in connections(node)
+        for own in cluster.nodes[node].tcp.connections.values()
     )
 
 

@@ -14,7 +14,6 @@ from typing import Any
 from leadersim._diagnosis.step import ChainStep
 from leadersim._diagnosis.traffic import Traffic, between
 from protocols.api import MS, SECOND
-from protocols.tcp import RETRANSMISSION
 from sim.trace.records import Message, Saved, Synced, TimerFired
 
 MAX_HOPS = 6
@@ -34,8 +33,7 @@ def leading_to(traffic: Traffic, node: str, at_ns: int) -> Iterator[ChainStep]:
         yield from (_saved(record) for record in reversed(local) if isinstance(record, Saved))
         timers = [each.name for each in local if isinstance(each, TimerFired)]
         for timer in timers:
-            if not timer.endswith(RETRANSMISSION):
-                yield ChainStep(at_ns, "chain-raw-timer", {"node": node, "timer": timer}, is_raw=True)
+            yield ChainStep(at_ns, "chain-raw-timer", {"node": node, "timer": timer}, is_raw=True)
         received = traffic.received_at(node, at_ns)
         yield from map(_received, reversed(received))
         if received:

@@ -14,7 +14,7 @@ from sim.trace.records import Message, Noted, Record, Saved, Synced, TimerFired
 
 R = TypeVar("R")
 _CLOSINGS = frozenset(kind.__name__ for kind in (tcp.Reset, tcp.Close, Refused))
-_TRANSPORT = _CLOSINGS | {kind.__name__ for kind in (tcp.Open, tcp.Opened, tcp.Acknowledged, tcp.Closed)}
+_TRANSPORT = _CLOSINGS | {kind.__name__ for kind in (*tcp.PACKETS, tcp.KeepAliveProbe)}
 _REQUEST_IDS = ("request", "serial", "xid")
 """The fields by which the built-in protocols match a reply with its request."""
 _AT, _SENT_AT = attrgetter("at_ns"), attrgetter("sent_at_ns")

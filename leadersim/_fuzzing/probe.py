@@ -57,7 +57,7 @@ def probe(
     try:
         cluster.start()
         admin_commands = _admin_commands(cluster)
-        uses_tcp = all(cluster.nodes[name].transports for name in cluster.roles)
+        uses_tcp = all(cluster.nodes[name].tcp.programs for name in cluster.roles)
         failover_ns, steps = _measure_failover(cluster, silent)
     except Exception:  # a bug in the protocol, which the test case itself will report
         return ProbeResult()

@@ -9,11 +9,11 @@ Source: `client/v3` (client.go, watch.go, lease.go, retry_interceptor.go), `clie
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Mapping
+from collections.abc import Callable, Generator
 from dataclasses import dataclass
 from typing import Any
 
-from protocols.api import MS, SECOND, Handler, Host, NodeId
+from protocols.api import MS, SECOND, Host, NodeId
 from protocols.etcd.messages import (
     NO_LEASE,
     KeepAlive,
@@ -106,7 +106,6 @@ class EtcdClient:
         self._stream: Endpoint | None = None  # the member that serves the LeaseKeepAlive stream
         self.on_keep_alive: Callable[[KeepAliveReply], None] = lambda reply: None
         self.on_stream_end: Callable[[], None] = lambda: None
-        self.handlers: Mapping[type, Handler] = self._connections.handlers
         self._payloads: dict[type, Callable[[Endpoint, Any], None]] = {
             UnaryReply: self._on_reply,
             WatchResponse: self._on_watch_response,

@@ -64,8 +64,7 @@ class StreamingRaft(Raft):
         self._writers: dict[NodeId, Connection] = {}
         self._readers: dict[NodeId, Connection] = {}
         super().__init__(cast(Host, _StreamHost(host, self._writers)), group, parameters, storage, **parts)
-        self._connections = Connections(host, self._on_payload, self._on_closed, timestamps=True)
-        self.handlers.update(self._connections.handlers)
+        self._connections = Connections(host, self._on_payload, self._on_closed)
         self._dial_timeout_ns = SECOND + timeouts(parameters)[0]  # `PeerDialTimeout`
         self._link_timer = host.timer("link heartbeat", self._on_link_timer)
         self._read_timers = {

@@ -12,16 +12,16 @@ from typing import Any
 from protocols.api import Handler, Host, NodeId
 from protocols.lease.base import Contender
 from protocols.script import Script, Sleep
-from protocols.tcp import Connection, Connections, Opened
+from protocols.tcp import Connection, Connections
 
 
 class Listener:
-    """The server's side. The server must include `handlers` among its own, and answer through `reply`."""
+    """The server's side. The server answers through `reply`."""
 
     def __init__(self, host: Host, requests: Mapping[type, Handler]) -> None:
         self._requests = requests
         self._newest: dict[NodeId, Connection] = {}  # a client has abandoned its older connections
-        self.handlers = Connections(host, self._on_request, lambda connection: None).handlers
+        self._connections = Connections(host, self._on_request, lambda connection: None)
 
     def reply(self, client: NodeId, message: Any) -> None:
         """Send a message to a client that has made a request. It is dropped if the connection has ended."""
@@ -39,10 +39,9 @@ class TcpContender(Contender):
 
     def __init__(self, host: Host, clock: str, release_on_stop: bool) -> None:
         super().__init__(host, clock, release_on_stop)
-        self._connections = Connections(host, self._on_reply, self._on_closed)
+        self._connections = Connections(host, self._on_reply, self._on_closed, opened=self._on_opened)
         self._to: dict[NodeId, Connection] = {}
         self._awaited: Connection | None = None  # the connection whose handshake the script waits for
-        self.handlers = {**self.handlers, **self._connections.handlers, Opened: self._on_opened}
 
     def ask(self, server: NodeId, request: Any, timeout_ns: int, but: type | None = None) -> Script:
         """Send a request and return the reply, or None.
@@ -90,9 +89,8 @@ class TcpContender(Contender):
     def _on_reply(self, connection: Connection, reply: Any) -> None:
         self._script.on_reply(connection.peer, reply)
 
-    def _on_opened(self, source: NodeId, opened: Opened) -> None:
-        self._connections.on_opened(source, opened)
-        if self._awaited is not None and self._awaited.opened:
+    def _on_opened(self, connection: Connection) -> None:
+        if connection is self._awaited:
             self._script.wake()
 
     def _on_closed(self, connection: Connection) -> None:

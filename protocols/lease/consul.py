@@ -19,11 +19,11 @@ from protocols.api import (
     SECOND,
     Entry,
     Group,
+    Handler,
     Host,
     NodeId,
     Preset,
     ProtocolSpec,
-    Refused,
     Remark,
     Setting,
     message,
@@ -38,7 +38,7 @@ from protocols.raft.parameters import RaftParameters, inherited, service_conditi
 from protocols.raft.server import Raft
 from protocols.raft.service import NoService, Proposal
 from protocols.script import Script, ScriptRunner, Sleep
-from protocols.tcp import Open, Reset
+from protocols.tcp import Connection, Connections, Timeouts
 
 TTL_MULTIPLIER = 2  # structs.SessionTTLMultiplier
 TTL_MIN, TTL_MAX = 10 * SECOND, 24 * 3600 * SECOND  # the default session_ttl_min, and structs.SessionTTLMax
@@ -313,9 +313,8 @@ class Endpoints(NoService):
         self.host, self.parameters = self.member.host, parameters
         self.pool = Pool(self.host, self.serve)
         self.after = self.pool.alarms.after
-        self.handlers = {
-            **self.pool.handlers,
-            **dict.fromkeys((Reset, Refused), self._on_refusal),
+        self._gossip = Connections(self.host, lambda *_: None, self._on_probe_ended, lambda service: False)
+        self.handlers: dict[type, Handler] = {
             IndirectProbe: lambda source, asked: self._probe(asked.node),
             Alive: self._on_alive,
         }
@@ -453,16 +452,18 @@ class Endpoints(NoService):
             self._invalidate(session)
 
     def _probe(self, node: NodeId) -> None:
-        self.host.send(node, Open(0, "serf"))
+        self._gossip.open(node, "serf").set_timeouts(Timeouts(user_timeout_ns=self.parameters.failed_after))
 
     def _on_alive(self, source: NodeId, alive: Alive) -> None:
         self._unanswered.pop(alive.node, None)
 
-    def _on_refusal(self, source: NodeId, refusal: Reset | Refused) -> None:
-        self.pool.handlers[type(refusal)](source, refusal)
+    def _on_probe_ended(self, probe: Connection) -> None:
+        if probe.failure == "timeout":
+            return
+        source = probe.peer
         self._unanswered.pop(source, None)
         leader = self.member.leader_id
-        if leader is not None and leader != self.host.id and source not in self.member.members:
+        if leader is not None and leader != self.host.id:
             self.host.send(leader, Alive(source))
 
 
@@ -483,7 +484,6 @@ class Lock(Contender):
         self.servers = group.servers
         self.server = host.random.choice(group.servers)
         self.pool = Pool(host)
-        self.handlers = {**self.handlers, **self.pool.handlers}
         self.session = Session(host.id, self.next_request())
         self._renewals = ScriptRunner(host, self._renew_periodically(), "renewal", self.send)
 

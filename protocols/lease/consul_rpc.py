@@ -12,7 +12,7 @@ from typing import Any
 
 from protocols.api import SECOND, Host, NodeId, message
 from protocols.lease.base import RequestId
-from protocols.tcp import Connection, Connections, Opened
+from protocols.tcp import Connection, Connections
 
 DIAL_TIMEOUT = 10 * SECOND  # pool.DefaultDialTimeout
 KEEP_ALIVE_INTERVAL = 30 * SECOND  # yamux: KeepAliveInterval
@@ -80,8 +80,9 @@ class Pool:
         self._failing_since: int | None = None
         self._to: dict[NodeId, Connection] = {}  # the `owner` of each has the callbacks of its calls
         self._pinged: set[Connection] = set()
-        self._connections = Connections(host, self._on_message, self._on_closed, lambda service: not service)
-        self.handlers = {**self._connections.handlers, Opened: self._on_opened}
+        self._connections = Connections(
+            host, self._on_message, self._on_closed, lambda service: not service, self._on_opened
+        )
 
     def is_given_up(self, server: NodeId, after_ns: int) -> bool:
         """Return whether there is no connection to a server, and all attempts have failed for this long.
@@ -114,9 +115,9 @@ class Pool:
                 KEEP_ALIVE_TIMEOUT, lambda: self._drop(connection) if connection in self._pinged else None
             )
 
-    def _on_opened(self, source: NodeId, opened: Opened) -> None:
-        self._failing_since = None
-        self._connections.on_opened(source, opened)
+    def _on_opened(self, connection: Connection) -> None:
+        if connection.opener:
+            self._failing_since = None
 
     def _on_message(self, connection: Connection, payload: Any) -> None:
         if type(payload) is not KeepAlive:

@@ -434,7 +434,6 @@ class Database:
             host, dict.fromkeys((Claim, Extend, Select, Overwrite, Surrender), self.on_statement)
         )
         self.handlers: Mapping[type, Handler] = {
-            **self.clients.handlers,
             Committed: self.on_committed,
             Wal: self.on_wal,
             WalAck: self.on_wal_ack,

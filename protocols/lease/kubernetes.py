@@ -15,6 +15,7 @@ from protocols.api import (
     SECOND,
     Assumptions,
     Group,
+    Handler,
     Hazard,
     Host,
     NodeId,
@@ -384,7 +385,7 @@ class ApiServer:
                 Ping: self.on_ping,
             },
         )
-        self.handlers = self.clients.handlers
+        self.handlers: dict[type, Handler] = {}
 
     def start(self) -> None:
         """Do nothing: the server only reacts to requests."""

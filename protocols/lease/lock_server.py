@@ -14,6 +14,7 @@ from protocols.api import (
     SECOND,
     Assumptions,
     Group,
+    Handler,
     Host,
     NodeId,
     ProtocolSpec,
@@ -437,7 +438,7 @@ class LockServer:
         self.table = LockTable()
         commands = dict.fromkeys((Acquire, Renew, Release), self.on_command)
         self.clients = Listener(host, {**commands, Watch: self.on_watch})
-        self.handlers = self.clients.handlers
+        self.handlers: dict[type, Handler] = {}
         self.waiters = Waiters(host, self.clients, parameters, lambda: self.table.expires_at - self.clock())
         self._image = image
         self._silent_until = 0  # when every lease granted before a crash has expired

@@ -328,10 +328,9 @@ class RedisNode:
                 DeleteIfEqual: self.on_delete_if_equal,
             },
         )
-        self.handlers: Mapping[type, Handler] = self.clients.handlers
+        self.handlers: Mapping[type, Handler] = {}
         if parameters.persistence in ("snapshot", "everysec"):
             self.handlers = {
-                **self.handlers,
                 Stop: self.on_stop,
                 Flushed: lambda source, _: host.exit("stopped"),
             }

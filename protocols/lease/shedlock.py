@@ -20,6 +20,7 @@ from protocols.api import (
     MS,
     SECOND,
     Group,
+    Handler,
     Hazard,
     Host,
     NodeId,
@@ -192,7 +193,7 @@ class LockTable:
         self.host, self.parameters = host, parameters
         self.row = image.last(Row) or Row("", 0, 0, 0)
         self.clients = Listener(host, dict.fromkeys((TryLock, Unlock), self.on_statement))
-        self.handlers = self.clients.handlers
+        self.handlers: dict[type, Handler] = {}
 
     def start(self) -> None:
         """Do nothing: the table only reacts to requests."""

@@ -114,7 +114,7 @@ class Redis:
         self._cron = host.timer("replication cron", self._on_cron)
         self._loaded = host.timer("loaded", self._on_loaded)
         self._shutdown = host.timer("shutdown", self._finish_shutdown)
-        self._tcp = Connections(host, self._on_data, self._on_closed, timestamps=True, linear_opens=True)
+        self._tcp = Connections(host, self._on_data, self._on_closed)
         self._commands: Mapping[type, Callable[[Connection, Any], None]] = {
             Ping: lambda connection, _: connection.send(Pong(self._is_loading)),
             Info: self._on_info,
@@ -127,7 +127,6 @@ class Redis:
             Changes: self._on_stream,
         }
         self.handlers: Mapping[type, Handler] = {
-            **self._tcp.handlers,
             Request: self._on_request,
             Stop: self._on_stop,
             Flushed: lambda source, _: host.exit("shutdown"),

@@ -91,13 +91,13 @@ class Sentinel:
         self._monitor(config.master, now)
 
         self._timer = host.timer("tick", self._on_tick)
-        self._tcp = Connections(host, self._on_data, self._on_closed, timestamps=True, linear_opens=True)
+        self._tcp = Connections(host, self._on_data, self._on_closed)
         self._replies: Mapping[type, Callable[[Instance, Any, int], None]] = {
             Pong: self._on_pong,
             InfoReply: self._on_info,
             MasterDownReply: self._on_master_down_reply,
         }
-        self.handlers: Mapping[type, Handler] = {**self._tcp.handlers, FindPrimary: self._on_find_primary}
+        self.handlers: Mapping[type, Handler] = {FindPrimary: self._on_find_primary}
 
     def start(self) -> None:
         """Start the timer. At the start of a run it gets a random phase, as after separate starts."""

@@ -83,7 +83,7 @@ class Contender:
         self.client = self.recipe.client(
             host, group.servers, parameters, self._on_state, self._wake, self._on_late
         )
-        self.handlers: dict[type, Handler] = dict(self.client.connections.handlers)
+        self.handlers: dict[type, Handler] = {}
         if parameters.close_on_stop:
             self.handlers[Stop] = self._on_stop
         self._closing = False

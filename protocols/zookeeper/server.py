@@ -79,7 +79,6 @@ class QuorumPeer:
         self._step: Callable[[], None] = self._look
         self._step_timer = host.timer("step", lambda: self._step())
         self.handlers: dict[type, Handler] = {
-            **self.connections.handlers,
             **self.service.handlers,
             OwnAck: self._on_own_ack,
         }

@@ -1,16 +1,18 @@
 """A simulated machine, the `Host` that its process uses, and its processor.
 
 A node's state determines what happens to an arriving message. The state is represented by a handler table:
-links look up `node.handlers[type(message)]`, and a crash, a pause or a busy CPU swaps the table.
+links look up `node.handlers[type(message)]`, and a crash, a pause or a busy CPU swaps the table. TCP
+belongs to the machine, so its handlers are in every table unless the machine is frozen or has no power.
 """
 
 from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from protocols.api import NOTES, Handler, Process, RestartPolicy, Storage, Transport
+from protocols.api import NOTES, Handler, Process, RestartPolicy, Storage
+from protocols.tcp import Stack
 from sim.engine.clock import Clock, NodeTimer
 from sim.engine.disk import Disk, DiskFull
 from sim.engine.kernel import Call
@@ -39,12 +41,12 @@ if TYPE_CHECKING:
 
 
 class UniformHandlers(dict[type, Handler]):
-    """A table with one handler for all messages, used while a node is down, paused or busy."""
+    """A table with one handler for all but the `exceptions`, for a node that is down, paused or busy."""
 
     __slots__ = ("_handler",)
 
-    def __init__(self, handler: Handler) -> None:
-        super().__init__()
+    def __init__(self, handler: Handler, exceptions: Mapping[type, Handler] | None = None) -> None:
+        super().__init__(exceptions or {})
         self._handler = handler
 
     def __missing__(self, cls: type) -> Handler:
@@ -53,6 +55,16 @@ class UniformHandlers(dict[type, Handler]):
 
 def ignore(source: str, message: Any) -> None:
     """Do nothing: the process handles no messages of this class."""
+
+
+class _Wakeup(NamedTuple):
+    """Work that TCP has for a process. It queues among the messages while the process is paused or busy."""
+
+    work: Callable[[], None]
+
+
+def _on_wakeup(source: str, wakeup: _Wakeup) -> None:
+    wakeup.work()
 
 
 Create = Callable[["NodeHost", Storage], Process]
@@ -80,10 +92,9 @@ class AcquisitionOrder:
 
 
 class Node:
-    """A machine. Its clock and disk persist, while its process crashes and restarts."""
+    """A machine. Its clock, disk and TCP stack persist, while its process crashes and restarts."""
 
     __slots__ = (
-        "_answers",
         "_cpu",
         "_create",
         "_ending",
@@ -91,6 +102,7 @@ class Node:
         "_restart_due",
         "_supervisor",
         "_table",
+        "_tcp_timer",
         "boots",
         "clock",
         "contends",
@@ -111,9 +123,9 @@ class Node:
         "paused",
         "process",
         "stopping",
+        "tcp",
         "token",
         "trace",
-        "transports",
     )  # fmt: skip
 
     def __init__(
@@ -145,8 +157,7 @@ class Node:
         self.token: int | None = None  # the protocol's own value for that term
         self.paused = False
         self.frozen = False  # the kernel is paused too
-        self.transports: list[Transport] = []
-        self._answers: list[Callable[[str, Any], bool]] = []  # the kernel's handlers during a pause
+        self.tcp = Stack(self, clock.now, self._create_tcp_timer)
         self._supervisor = Supervisor(restart)
         self._restart_due = False  # the supervisor is waiting to restart the process
         self._ending = False  # the process ends as soon as its current handler returns
@@ -154,7 +165,7 @@ class Node:
         self.host_up = True
         self.inbox: deque[tuple[str, Any]] = deque()  # arrivals during a pause
         self.late: list[NodeTimer] = []  # timers due during a pause
-        self.down_table = UniformHandlers(self._refuse)
+        self.down_table = UniformHandlers(self._refuse, self.tcp.handlers)
         self._table: dict[type, Handler] = {}  # the handlers of process and application
         # The table that is currently in effect. Messages of other classes are ignored.
         self.handlers: dict[type, Handler] = self.down_table
@@ -188,7 +199,7 @@ class Node:
         routes[self.name] = loopback(self, self.kernel)
         self.host = host = NodeHost(self, routes, self._random)
         self.process = process = self._create(host, self.disk.image.copy())
-        self._table = dict(process.handlers)
+        self._table = {**process.handlers, **self.tcp.handlers, _Wakeup: _on_wakeup}
         self.handlers = self._running_table()
         self.trace.happened(Started(self.now, self.name, self.incarnation), self.incarnation)
         process.start()
@@ -203,24 +214,27 @@ class Node:
 
         Args:
             cause: The cause, for the trace.
-            host_up: Whether the machine stays up, so that peers receive `Refused`.
+            host_up: Whether the machine stays up, so that it closes the connections and refuses new ones.
             survivors: How many unsynced records reach the disk anyway (a torn write).
         """
         self._restart_due = False
         if self.process is None:
-            self.host_up &= host_up
+            if not host_up:
+                self._power_off()
             return 0
+        if self.frozen and host_up:
+            self.thaw()
         self.stop_leading("crashed")
         cached: Any = getattr(self.process, "unsynced", tuple)() if host_up else ()  # see `UsesPageCache`
         self.process = None
         self.host = None
-        self.host_up = host_up
         self.paused = self.frozen = False
-        self.transports.clear()
         self.handlers = self.down_table
         for timer in self.clock.timers:
-            timer.cancel()
-        self.clock.timers.clear()
+            if timer is not self._tcp_timer:
+                timer.cancel()
+        self.clock.timers[:] = [self._tcp_timer]
+        self._divert_timers()
         self.inbox.clear()
         self.late.clear()
         if self._cpu is not None:
@@ -228,9 +242,17 @@ class Node:
         lost = self.disk.crash(survivors)
         for record in cached:
             self.disk.image.apply(record)
+        if host_up:
+            self.tcp.end_programs()
+        else:
+            self._power_off()
         self.trace.happened(Crashed(self.now, self.name, cause, host_up))
-        self.network.disconnect(self)
         return lost
+
+    def _power_off(self) -> None:
+        self.host_up = False
+        self.handlers = {}
+        self.tcp.power_off()
 
     def crash_after_step(self, cause: str) -> None:
         """Crash the process as soon as its current handler returns."""
@@ -289,31 +311,32 @@ class Node:
         if self.process is None:
             return
         self.frozen |= frozen
-        if self.paused:
-            return
-        self.paused = True
-        self._answers = [transport.while_paused() for transport in self.transports]
-        self.handlers = UniformHandlers(self._hold)
+        was_paused, self.paused = self.paused, True
+        self._hold_events()
+        if not was_paused:
+            self.trace.happened(Paused(self.now, self.name, frozen))
+
+    def _hold_events(self) -> None:
+        self.handlers = UniformHandlers(self._hold, None if self.frozen else self.tcp.handlers)
         self._divert_timers()
-        self.trace.happened(Paused(self.now, self.name, frozen))
 
     def thaw(self) -> None:
         """Let the kernel of a frozen machine catch up, while its process stays paused."""
         self.frozen = False
-        self._answers = [transport.while_paused() for transport in self.transports]
+        self._hold_events()
         arrivals, self.inbox = self.inbox, deque()
-        late, self.late = self.late, []
         for source, message in arrivals:
-            self._hold(source, message)
-        for timer in late:
-            if timer.take_overdue():
-                self._fire_later(timer)
+            self.receive(source, message)
+        if self._tcp_timer.take_overdue():
+            self._tcp_timer.callback()
 
     def resume(self, timers_first: bool = True) -> None:
         """Resume the process, and deliver the overdue timers before or after the queued messages."""
         if not self.paused:
             return
-        self.paused = self.frozen = False
+        if self.frozen:
+            self.thaw()
+        self.paused = False
         self.trace.happened(Resumed(self.now, self.name))
         self.handlers = self._running_table()
         self._divert_timers()
@@ -351,12 +374,11 @@ class Node:
     def _running_table(self) -> dict[type, Handler]:
         assert self.process is not None
         if self._cpu is not None:
-            return UniformHandlers(self._queue_up)
+            return UniformHandlers(self._queue_up, self.tcp.handlers)
         return dict(self._table)  # a plain dict, because lookups in a subclass take twice as long
 
     def _hold(self, source: str, message: Any) -> None:
-        if self.frozen or all(answer(source, message) for answer in self._answers):
-            self.inbox.append((source, message))
+        self.inbox.append((source, message))
 
     def _queue_up(self, source: str, message: Any) -> None:
         assert self._cpu is not None
@@ -366,7 +388,7 @@ class Node:
         self._table.get(message.__class__, ignore)(source, message)
 
     def _refuse(self, source: str, message: Any) -> None:
-        if self.host_up:
+        if type(message) is not _Wakeup:
             self.network.refuse(source, self.name)
 
     def reception(self, cls: type) -> str:
@@ -393,12 +415,9 @@ class Node:
         diversion = self._diversion()
         for timer in self.clock.timers:
             timer.divert = diversion
+        self._tcp_timer.divert = NodeTimer.postpone if self.frozen else None
 
     def _fire_later(self, timer: NodeTimer) -> None:
-        for transport in self.transports:
-            if timer is transport.timer and not self.frozen:
-                transport.retransmit_while_paused()
-                return
         timer.postpone()
         self.late.append(timer)
 
@@ -421,6 +440,35 @@ class Node:
             if self.process is not None and not self.paused:
                 self.handlers = self._running_table()
                 self._divert_timers()
+
+    # The machine of the TCP stack; see `protocols.tcp.Machine` ----------------------------------
+
+    def _create_tcp_timer(self, name: str, callback: Callable[[], None]) -> NodeTimer:
+        self._tcp_timer: NodeTimer = NodeTimer(name, self.kernel, self.clock, callback)
+        return self._tcp_timer
+
+    def transmit(self, to: str, packet: Any) -> None:
+        """Put a packet on the network, whatever the state of the process and the disk."""
+        try:
+            route = self.network.routes[self.name][to]
+        except KeyError:
+            route = self.network.route(self.name, to)
+        route(packet)
+
+    def after_saves(self, call: Callable[[Any], None], argument: Any) -> None:
+        """Make a call once the records that the process has saved are durable, unless it ends first."""
+        assert self.host is not None
+        if self.host.outbox is None:
+            call(argument)
+        else:
+            self.host.outbox.append((call, argument))
+
+    def wake(self, work: Callable[[], None]) -> None:
+        """Make a call in the process as soon as it can run."""
+        if self.paused or self._ending or self._cpu is not None:
+            self.receive(self.name, _Wakeup(work))
+        else:
+            work()
 
     # Leadership ---------------------------------------------------------------------------------
 
@@ -452,16 +500,16 @@ class Node:
 # The host of a process --------------------------------------------------------------------------
 
 
-Outbox = list[tuple[str, Any]]
-"""Pairs of a target node and a message."""
+Outbox = list[tuple[str | Callable[[Any], None], Any]]
+"""Pairs of a target node and a message, or of a function of the TCP stack and its argument."""
 
 
 class NodeHost:
     """The `protocols.api.Host` of one incarnation of a process."""
 
     __slots__ = (
-        "_disk", "_later", "_listeners", "_node", "_outbox", "_routes", "_saving", "_synced", "_timers",
-        "_waiting", "id", "now", "random", "wall",
+        "_disk", "_later", "_listeners", "_node", "_routes", "_saving", "_synced", "_timers",
+        "_waiting", "id", "now", "outbox", "random", "tcp", "wall",
     )  # fmt: skip
 
     def __init__(self, node: Node, routes: dict[str, Send], random: Stream) -> None:
@@ -469,6 +517,7 @@ class NodeHost:
         self.random = random
         self.now = node.clock.now
         self.wall = node.clock.wall
+        self.tcp = node.tcp
         self._node = node
         self._routes = routes
         self._disk = node.disk
@@ -480,13 +529,13 @@ class NodeHost:
         # Messages that wait for the current fsync and for the next one. None if there is no such fsync.
         self._waiting: Outbox | None = None
         self._later: Outbox | None = None
-        self._outbox: Outbox | None = None  # whichever of the two receives new messages
+        self.outbox: Outbox | None = None  # whichever of the two receives new messages
         node.disk.durable = self._on_durable
 
     def send(self, to: str, message: Any) -> None:
         """Send once everything saved before is durable."""
-        if self._outbox is not None and not getattr(message, "overtakes_saves", False):
-            self._outbox.append((to, message))
+        if self.outbox is not None and not getattr(message, "overtakes_saves", False):
+            self.outbox.append((to, message))
             return
         try:
             route = self._routes[to]
@@ -508,24 +557,26 @@ class NodeHost:
                     listener(self.id, 1)
             return
         if self._waiting is None:
-            self._outbox = self._waiting = []
+            self.outbox = self._waiting = []
         elif self._later is None:
-            self._outbox = self._later = []
+            self.outbox = self._later = []
         try:
             disk.write(record)
         except DiskFull:
             self._node.crash_after_step("disk full")
 
     def _on_durable(self, count: int) -> None:
-        outbox, routes = self._waiting, self._routes
+        outbox = self._waiting
         self._waiting, self._later = self._later, None
         if self._waiting is None:
-            self._outbox = None
+            self.outbox = None
         for listener in self._synced:
             listener(self.id, count)
         for to, message in outbox or ():
-            route = routes.get(to) or self._node.network.route(self.id, to)
-            route(message)
+            if isinstance(to, str):
+                self._node.transmit(to, message)
+            else:
+                to(message)
 
     def timer(self, name: str, callback: Callable[[], None]) -> NodeTimer:
         """Return the timer with this name. An existing timer keeps its callback."""
@@ -533,14 +584,6 @@ class NodeHost:
         if timer is None:
             timer = self._timers[name] = self._node.timer(name, callback)
         return timer
-
-    def connect(self, to: str) -> None:
-        """Ask for a `Refused` when the process at `to` ends while its machine stays up."""
-        self._node.network.connect(self._node, to)
-
-    def attach(self, transport: Transport) -> None:
-        """Hand the process's connections to the kernel."""
-        self._node.transports.append(transport)
 
     def exit(self, reason: str) -> None:
         """End the process when its current handler returns."""

@@ -18,8 +18,8 @@ from sim.schema.selectors import Nodes, Targets, Word, candidates
 
 if TYPE_CHECKING:
     from protocols.api import ProtocolSpec
+    from protocols.tcp import Connection
     from sim.engine.kernel import Steps
-    from sim.engine.node import Node
     from sim.trace.records import FaultStarted
 
 Pair = tuple[str, str]
@@ -438,7 +438,7 @@ class ResetConnections(Fault):
 
         sides = (set(candidates(side, group_of(protocol, parameters))) for side in self.selectors)
         return all(
-            any(host.transports for _, host, _ in samples(protocol, parameters, side)) for side in sides
+            any(host.tcp.programs for _, host, _ in samples(protocol, parameters, side)) for side in sides
         )
 
     def record(self, on: ActiveFault) -> FaultStarted:
@@ -464,17 +464,16 @@ class ResetConnections(Fault):
 
     def begin(self, on: ActiveFault) -> None:
         """Reset each target's end at once. The peer is told over the network, which may lose that."""
-        for node, peer, own, other in self._resets(on):
-            on.world.network.route(node.name, peer)(other)
-            node.receive(peer, own)
+        for connection in self._resets(on):
+            connection.reset()
+            connection.fail("reset")
 
-    def _resets(self, on: ActiveFault) -> list[tuple[Node, str, Any, Any]]:
+    def _resets(self, on: ActiveFault) -> list[Connection]:
         return [
-            (node, peer, own, other)
+            connection
             for node in on.nodes
-            for transport in node.transports
-            for peer, own, other in transport.resets()
-            if self.to is None or peer in on.groups[1]
+            for connection in node.tcp.connections.values()
+            if self.to is None or connection.peer in on.groups[1]
         ]
 
 

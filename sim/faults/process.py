@@ -100,7 +100,7 @@ def _control(node: Node, daemon: str, action: api.DaemonAction) -> None:
 
 
 class Crash(ProcessFault):
-    """Kill the process (SIGKILL). Its machine stays up, and resets its connections.
+    """Kill the process (SIGKILL). Its machine stays up, and closes its connections.
 
     Unsynced writes are lost. `restart_after` restarts the process from its disk.
     """

@@ -1,8 +1,4 @@
-"""The network stack of a node's kernel: names, ports, buffers, and TCP as `protocols.tcp` models it.
-
-It keeps working while the process is paused. The rules for keep-alive and TCP_USER_TIMEOUT are those of
-Linux (tcp(7), net/ipv4/tcp_timer.c).
-"""
+"""The sockets of a hosted program: names, ports and buffers, on the TCP of its machine."""
 
 from __future__ import annotations
 
@@ -14,31 +10,15 @@ from collections.abc import Callable
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import MS, SECOND, Handler, NodeId, Refused, message
-from protocols.tcp import (
-    MINIMUM_RTO,
-    Acknowledged,
-    Close,
-    Connection,
-    Connections,
-    Open,
-    Opened,
-    Reset,
-    Segment,
-)
+from protocols.api import MS, SECOND, Handler, NodeId, message
+from protocols.tcp import SEND_BUFFER, Connection, Connections, Timeouts
 from sim.hosted import stdlib_patches
 from sim.hosted.describe import describe
-from sim.hosted.scheduler import Program, SteadyTimer
+from sim.hosted.scheduler import Program
 
 if TYPE_CHECKING:
     from sim.engine.node import NodeHost
 
-CONNECT_TIMEOUT_NS = 127 * SECOND
-"""The time after which an unanswered connection attempt fails on Linux (tcp_syn_retries = 6)."""
-FIRST_RETRANSMISSION_NS = 2 * MINIMUM_RTO
-"""TCP_USER_TIMEOUT counts from the first retransmission, which follows a tail loss probe."""
-SEND_BUFFER_WRITES = 1000
-"""The number of unacknowledged writes that fills the send buffer of a connection."""
 FIRST_FD = 512
 """The lowest descriptor of a socket or pipe. Those of files are real, and lower."""
 LOOPBACK, ANY_ADDRESS = "127.0.0.1", "0.0.0.0"
@@ -58,7 +38,7 @@ DEFAULT_OPTIONS: dict[tuple[int, int], Any] = {
 
 @message
 class Data:
-    """The bytes of one write; empty for FIN.
+    """The bytes of one write.
 
     In a full trace, `line` is the source line that wrote them, and `text` is their description.
     """
@@ -132,20 +112,31 @@ class Endpoint:
         self.other: Endpoint | None = None  # the other end of a socket pair or pipe
         self.address, self.port, self.peer, self.peer_port = ANY_ADDRESS, 0, "", 0
         self.blocking = True
-        self.listening = self.eof = self.read_shut = self.fin_sent = self.closed = False
+        self.listening = self.eof = self.read_shut = False
         self.broken = False  # sending fails with EPIPE
         self.aborts = False  # closing resets the connection (SO_LINGER with a time of 0)
         self.error = 0
         self.references = 0  # descriptors, and calls that are blocked on it
         self._statements: dict[bytes, str] = {}  # the SQL of prepared statements, for traces
-        self.heard_at_ns = self._probed_at_ns = self._probes = 0
 
     def join(self, connection: Connection, port: int, peer_port: int) -> None:
         """Attach this endpoint to `connection`."""
         self.connection, connection.owner = connection, self
         self.port, self.peer, self.peer_port = port, connection.peer, peer_port
-        self.heard_at_ns = self.stack.host.now()
-        self.watch()
+        self.apply_options()
+
+    def apply_options(self) -> None:
+        """Pass the options for keep-alive and TCP_USER_TIMEOUT on to the connection, if there is one."""
+        if self.connection is None:
+            return
+        options = self.options
+        timeouts = Timeouts(
+            user_timeout_ns=options[USER_TIMEOUT] * MS,
+            keep_idle_ns=options[KEEPIDLE] * SECOND if options[KEEPALIVE] else 0,
+            keep_interval_ns=options[KEEPINTVL] * SECOND,
+            keep_count=options[KEEPCNT],
+        )
+        self.connection.set_timeouts(timeouts)
 
     @property
     def readable(self) -> bool:
@@ -158,51 +149,36 @@ class Endpoint:
         connection = self.connection
         if connection is None or not connection.is_open:
             return not self.listening
-        if not connection.opened:
-            return False
-        is_full = connection.unacknowledged >= SEND_BUFFER_WRITES
-        self.stack.send_blocked |= is_full
-        return not is_full
+        return connection.opened and len(connection.unacknowledged) < SEND_BUFFER
 
     def transmit(self, data: bytes) -> None:
-        """Send bytes to the other end, or FIN if there are none."""
+        """Send bytes to the other end."""
         stack, connection = self.stack, self.connection
         if self.other is not None:
             self.other.inbox += data
-            self.other.eof |= not data
             stack.owner.notify()
-        elif connection is not None and connection.is_open:
+        elif connection is not None:
             if stack.digest is not None:
                 stack.digest.add((zlib.crc32(data),))
             if stack.traced:
-                connection.send(Data(data, stdlib_patches.caller(), describe(data, self._statements)))
+                connection.write(Data(data, stdlib_patches.caller(), describe(data, self._statements)))
             else:
-                connection.send(Data(data))
-            if self.options[USER_TIMEOUT]:
-                self.watch()
-            if data:
-                stack.on_send(connection.peer)
-        else:
-            self.broken = True  # the peer has closed the connection, and answers this write with a reset
+                connection.write(Data(data))
+            stack.on_send(connection.peer)
 
-    def send_fin(self) -> None:
+    def shut_down(self) -> None:
         """End the outgoing stream."""
-        if not self.fin_sent:
-            self.fin_sent = self.broken = True
-            self.transmit(b"")
+        self.broken = True
+        if self.other is not None:
+            self.other.eof = True
+            self.stack.owner.notify()
+        elif self.connection is not None:
+            self.connection.shut_down()
 
-    def release_if_finished(self) -> None:
-        """Release the connection once both directions are closed and everything has arrived."""
-        if self.connection is not None and self.fin_sent and self.eof and not self.connection.unacknowledged:
-            self.stack.connections.close(self.connection)
-
-    def abort(self, error: int) -> None:
-        """Reset the connection, and fail with `error`."""
-        connection = self.connection
-        if connection is not None and connection.is_open:
-            self.stack.connections._forget(connection)
-            self.stack.host.send(connection.peer, Reset(connection.id, connection.opener))
-        self.error, self.eof, self.broken = error, True, True
+    @property
+    def resets_on_close(self) -> bool:
+        """Whether closing would discard the unsent data, and send a reset instead of FIN."""
+        return bool(self.inbox) or self.aborts
 
     def stop_listening(self) -> None:
         """Free the port, and reset the connections that were not accepted."""
@@ -210,94 +186,38 @@ class Endpoint:
         if self.stack.ports.get((self.kind, self.port)) is self:
             del self.stack.ports[self.kind, self.port]
         while self.backlog:
-            self.backlog.popleft().abort(0)
+            unaccepted = self.backlog.popleft()
+            unaccepted.aborts = True
+            unaccepted._close()
 
     def release(self) -> None:
         """Drop a reference, and close the endpoint if it was the last."""
         self.references -= 1
-        if self.references:
-            return
-        self.closed = True
+        if not self.references:
+            self._close()
+
+    def _close(self) -> None:
         self.stop_listening()
         if self.other is not None:
             self.other.broken = True
-        if self.connection is not None and (self.inbox or self.aborts or not self.connection.opened):
-            self.abort(0)
-        else:
-            self.send_fin()
-
-    # Timeouts -----------------------------------------------------------------------------------
-
-    def watch(self) -> None:
-        """Have `check` called when the next timeout or keep-alive probe is due."""
-        if (due_ns := self._due_ns()) is not None:
-            self.stack.watch(self, due_ns)
-
-    def _due_ns(self) -> int | None:
-        connection, options = self.connection, self.options
-        if connection is None or not connection.is_open:
-            return None
-        limit_ns: int = options[USER_TIMEOUT] * MS
-        if not connection.opened:
-            return self.heard_at_ns + min(limit_ns or CONNECT_TIMEOUT_NS, CONNECT_TIMEOUT_NS)
-        if connection.unacknowledged:
-            return connection._sent_at + FIRST_RETRANSMISSION_NS + limit_ns if limit_ns else None
-        if not options[KEEPALIVE]:
-            return None
-        if self._probes:
-            return int(self._probed_at_ns + options[KEEPINTVL] * SECOND)
-        return int(self.heard_at_ns + options[KEEPIDLE] * SECOND)
-
-    def heard(self) -> None:
-        """Note that the peer has answered."""
-        self.heard_at_ns, self._probes = self.stack.host.now(), 0
-        if self.options[KEEPALIVE]:
-            self.watch()
-
-    def check(self) -> None:
-        """Give the connection up, or send a keep-alive probe, if that is due."""
-        connection, due_ns, now_ns = self.connection, self._due_ns(), self.stack.host.now()
-        if connection is not None and due_ns is not None and due_ns <= now_ns:
-            if limit_ns := self.options[USER_TIMEOUT] * MS:  # it replaces the number of probes
-                exhausted = self._probes and now_ns - self.heard_at_ns >= limit_ns
-            else:
-                exhausted = self._probes >= self.options[KEEPCNT]
-            if exhausted or connection.unacknowledged or not connection.opened:
-                self.abort(errno.ETIMEDOUT)
-            else:
-                self._probes, self._probed_at_ns = self._probes + 1, now_ns
-                # As in TCP, a probe is a segment from the past, which the peer acknowledges and discards.
-                probe = Segment(connection.id, connection.opener, -1, Data(b"", text="keep-alive probe"))
-                self.stack.host.send(connection.peer, probe)
-        self.watch()
+            self.shut_down()
+        elif self.connection is not None:
+            if self.resets_on_close:
+                self.connection.reset()
+            self.stack.connections.close(self.connection)
 
 
 class NetworkStack:
-    """The sockets, ports and connections of one program. Implements `protocols.api.Transport`."""
+    """The sockets, ports and connections of one program."""
 
     def __init__(self, host: NodeHost, owner: Program, names: Addresses) -> None:
         self.host, self.owner, self.names = host, owner, names
         self.files: dict[int, Endpoint] = {}
         self.ports: dict[tuple[int, int], Endpoint] = {}  # bound sockets, by type and port
         self.on_send: Callable[[str], None] = lambda node: None  # called for each TCP write
-        self.on_acknowledged: Callable[[], None] = lambda: None
-        self.send_blocked = False  # a send buffer was found full
         self.digest, self.traced = host._node.trace.digest, host._node.trace.level == "full"
-        self._source = ""  # of the connection request that is being handled
-        self._close_error = errno.ETIMEDOUT  # of the connections that end now; 0 for an orderly end
-        self._watched: dict[Endpoint, None] = {}
-        self._check_at_ns: int | None = None
-        self._check_timer = SteadyTimer(host._node, "tcp timeouts", self._check, in_kernel=True)
-        kernel: Any = _KernelHost(host, owner)
-        self.connections = Connections(kernel, self._delivered, self._lost, self._listens)
-        self.timer, self.resets = self.connections.timer, self.connections.resets
-        host.attach(self)
-        self.handlers: dict[type, Handler] = {
-            **dict.fromkeys(self.connections.handlers, self._on_control),
-            Segment: self._on_segment,
-            Acknowledged: self._on_acknowledged,
-            Datagram: self._on_datagram,
-        }
+        self.connections = _SocketConnections(self)
+        self.handlers: dict[type, Handler] = {Datagram: self._on_datagram}
 
     def open(self, endpoint: Endpoint) -> int:
         """Return a new descriptor for an endpoint."""
@@ -312,105 +232,6 @@ class NetworkStack:
         first.other, second.other = second, first
         return self.open(first), self.open(second)
 
-    @property
-    def is_drained(self) -> bool:
-        """Whether everything that was sent has arrived."""
-        return not any(connection.unacknowledged for connection in self.connections)
-
-    def retransmit_while_paused(self) -> None:
-        """Do nothing, because a pause does not divert the timers of this stack."""
-
-    def while_paused(self) -> Callable[[NodeId, Any], bool]:
-        """Return a handler that treats packets as always. The threads that they wake run after the pause."""
-
-        def handle(source: NodeId, packet: Any) -> bool:
-            handler = self.handlers.get(type(packet))
-            if handler is not None:
-                handler(source, packet)
-            return handler is None
-
-        return handle
-
-    def watch(self, endpoint: Endpoint, due_ns: int) -> None:
-        """Call the endpoint's `check` no later than `due_ns` on the local clock."""
-        self._watched[endpoint] = None
-        if self._check_at_ns is None or due_ns < self._check_at_ns:
-            self._check_at_ns = due_ns
-            self._check_timer.set(max(0, due_ns - self.host.now()))
-
-    def _check(self) -> None:
-        watched, self._watched, self._check_at_ns = self._watched, {}, None
-        for endpoint in watched:
-            endpoint.check()
-        self.owner.notify()
-
-    # Packets ------------------------------------------------------------------------------------
-
-    def _endpoint(self, source: NodeId, id: int, from_opener: bool) -> Endpoint | None:
-        connection = self.connections._table(not from_opener).get((source, id))
-        return None if connection is None else connection.owner
-
-    def _on_segment(self, source: NodeId, packet: Segment) -> None:
-        self.connections.on_segment(source, packet)
-        if endpoint := self._endpoint(source, packet.connection, packet.from_opener):
-            endpoint.heard()
-        self.owner.notify()
-
-    def _on_acknowledged(self, source: NodeId, packet: Acknowledged) -> None:
-        self.connections.on_acknowledged(source, packet)
-        if endpoint := self._endpoint(source, packet.connection, packet.from_opener):
-            endpoint.heard()
-            endpoint.release_if_finished()
-        self.on_acknowledged()
-        if self.send_blocked or endpoint is None:
-            self.send_blocked = False
-            self.owner.notify()
-
-    def _on_control(self, source: NodeId, packet: Any) -> None:
-        """Handle a packet that opens or ends connections."""
-        # The kernel closes the connections of a killed process just like those of one that exited.
-        self._source, self._close_error = source, 0 if type(packet) in (Close, Refused) else errno.ECONNRESET
-        self.connections.handlers[type(packet)](source, packet)
-        self._close_error = errno.ETIMEDOUT
-        if type(packet) is Open:
-            connection = self.connections._table(False).get((source, packet.connection))
-            if connection is not None and connection.owner is None:
-                self._accept(connection, self.ports[socket.SOCK_STREAM, int(packet.service)])
-        elif type(packet) is Opened and (endpoint := self._endpoint(source, packet.connection, False)):
-            endpoint.heard()
-        self.owner.notify()
-
-    def _listens(self, port: str) -> bool:
-        listener = self.ports.get((socket.SOCK_STREAM, int(port)))
-        if listener is None or not listener.listening:
-            return False
-        return self._source == self.host.id or listener.address != LOOPBACK
-
-    def _accept(self, connection: Connection, listener: Endpoint) -> None:
-        accepted = Endpoint(self)
-        accepted.options, accepted.address = dict(listener.options), listener.address
-        accepted.join(connection, listener.port, ephemeral_port(connection))
-        listener.backlog.append(accepted)
-
-    def _delivered(self, connection: Connection, packet: Data) -> None:
-        owner: Endpoint = connection.owner
-        if owner.closed and packet.data:
-            owner.abort(0)
-        elif packet.data:
-            owner.inbox += packet.data
-            stdlib_patches.last_sender = packet.line
-        else:
-            owner.eof = True
-            owner.release_if_finished()
-
-    def _lost(self, connection: Connection) -> None:
-        owner: Endpoint = connection.owner
-        if not connection.opened:
-            owner.abort(errno.ETIMEDOUT if self._close_error == errno.ETIMEDOUT else errno.ECONNREFUSED)
-        elif self._close_error:
-            owner.abort(0 if owner.eof else self._close_error)
-        owner.eof = True
-
     def _on_datagram(self, source: NodeId, packet: Datagram) -> None:
         receiver = self.ports.get((socket.SOCK_DGRAM, packet.port))
         if receiver is not None and (source == self.host.id or receiver.address != LOOPBACK):
@@ -423,19 +244,58 @@ def ephemeral_port(connection: Connection) -> int:
     return 32_768 + connection.id % 28_232
 
 
-class _KernelHost:
-    """The host of the connections: their timer ignores pauses, and can unblock the program's threads."""
+class _SocketConnections(Connections):
+    """Connections whose events change the state of sockets, which the program's threads then look at."""
 
-    def __init__(self, host: NodeHost, owner: Program) -> None:
-        self.host, self.owner = host, owner
-        self.id, self.now, self.send, self.connect = host.id, host.now, host.send, host.connect
+    def __init__(self, sockets: NetworkStack) -> None:
+        super().__init__(sockets.host, self._buffer, self._set_error, opened=self._add_to_backlog)
+        self._sockets = sockets
 
-    def attach(self, connections: Connections) -> None:
-        """Do nothing, because the `NetworkStack` attaches itself."""
+    def accepts(self, peer: NodeId, service: str) -> bool:
+        if not service.isdecimal():  # it is meant for a model on the same machine
+            return False
+        listener = self._sockets.ports.get((socket.SOCK_STREAM, int(service)))
+        if listener is None or not listener.listening:
+            return False
+        return peer == self._sockets.host.id or listener.address != LOOPBACK
 
-    def timer(self, name: str, callback: Callable[[], None]) -> Any:
-        def fire() -> None:
-            callback()
-            self.owner.notify()
+    def poll(self) -> None:
+        """Handle all events before any thread runs, so that none times out on data that has arrived."""
+        if self._events:
+            while self._events:
+                super().poll()
+            self._sockets.owner.notify()
 
-        return SteadyTimer(self.host._node, name, fire, in_kernel=True)
+    def end(self) -> None:
+        for connection in self:
+            if connection.owner is None or connection.owner.resets_on_close:
+                connection.reset()
+        super().end()
+
+    def on_end_of_stream(self, connection: Connection) -> None:
+        connection.owner.eof = True
+
+    def _add_to_backlog(self, connection: Connection) -> None:
+        if connection.opener:
+            return
+        listener = self._sockets.ports[socket.SOCK_STREAM, int(connection.service)]
+        accepted = Endpoint(self._sockets)
+        accepted.options, accepted.address = dict(listener.options), listener.address
+        accepted.join(connection, listener.port, ephemeral_port(connection))
+        listener.backlog.append(accepted)
+
+    def _buffer(self, connection: Connection, packet: Data) -> None:
+        connection.owner.inbox += packet.data
+        stdlib_patches.last_sender = packet.line
+
+    def _set_error(self, connection: Connection) -> None:
+        endpoint: Endpoint = connection.owner
+        if endpoint.eof:  # reads go on returning the end of the stream, and writes fail with EPIPE
+            endpoint.error = 0
+        elif connection.failure == "timeout":
+            endpoint.error = errno.ETIMEDOUT
+        elif connection.opened:
+            endpoint.error = errno.ECONNRESET
+        else:
+            endpoint.error = errno.ECONNREFUSED
+        endpoint.eof = endpoint.broken = True

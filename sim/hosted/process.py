@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import atexit
 import datetime
-import functools
 import inspect
 import logging
 import os
@@ -38,8 +37,6 @@ if TYPE_CHECKING:
 Main = Callable[..., Awaitable[Any] | None]
 POLL_NS = 10 * MS
 """How often a leader is asked again if the function passed to `leading` reads a clock itself."""
-DRAIN_NS = SECOND
-"""How long the kernel may take to deliver what a process sent before it exited."""
 SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 _POD_FILES = {"token": "token", "ca.crt": "certificate", "namespace": "default"}
 
@@ -180,14 +177,8 @@ class Service:
         self.exit(self._report_exit(SystemExit(status), traceback.extract_stack()))
 
     def exit(self, reason: str) -> None:
-        """End the process. The kernel still delivers what it has sent, before its peers learn of the exit."""
-        stack, finish = self.program.stack, functools.partial(self.host.exit, reason)
-        self.host.follow(reason)
-        if stack.is_drained:
-            finish()
-        else:
-            stack.on_acknowledged = lambda: stack.is_drained and finish()
-            self.host.timer("exit", finish).set(DRAIN_NS)
+        """End the process. The kernel still delivers what it has sent."""
+        self.host.exit(reason)
         self.program.end()
 
     def _on_stop(self, source: str, stop: Stop) -> None:

@@ -184,6 +184,7 @@ class Program:
         stdlib_patches.current, self.now, self._running = self, self.host.now(), True
         self.enter()
         try:
+            self.stack.connections.poll()  # what has arrived during a pause
             if first is not None:
                 first()
             self._run()

@@ -128,7 +128,7 @@ class Socket(socket.socket):
             enabled, seconds = struct.unpack("ii", value)
             end.aborts = bool(enabled) and not seconds
         end.options[key] = value
-        end.watch()
+        end.apply_options()
 
     def getsockopt(self, level: int, option: int, size: int = 0) -> Any:
         """Return an option. Reading SO_ERROR clears it."""
@@ -322,11 +322,11 @@ class Socket(socket.socket):
         end = self._open()
         if end.listening and how != socket.SHUT_WR:
             end.stop_listening()
-        elif end.other is None and (end.connection is None or (end.broken and not end.connection.is_open)):
+        elif end.other is None and (end.connection is None or not end.connection.exists):
             _fail(errno.ENOTCONN)
         end.read_shut |= how != socket.SHUT_WR
         if how != socket.SHUT_RD:
-            end.send_fin()
+            end.shut_down()
         end.stack.owner.notify()
 
     def _real_close(self, *_: Any) -> None:

@@ -7,15 +7,12 @@ from typing import Any
 
 import pytest
 
-from protocols.api import Handler, Host, ProtocolSpec, Refused, Role
+from protocols.api import SECOND, Handler, Host, ProtocolSpec, Role
 from protocols.tcp import (
-    CLOSE_RETRIES,
     FIRST_RTO,
     MINIMUM_RTO,
-    RETRIES,
+    TICK,
     Acknowledged,
-    Close,
-    Closed,
     Connection,
     Connections,
     Open,
@@ -34,7 +31,7 @@ class End:
         self.closed: list[Connection] = []
         self.closed_services: list[str] = ["closed"]
         self.connections = Connections(host, self._delivered, self.closed.append, self._offers)
-        self.handlers: Mapping[type, Handler] = self.connections.handlers
+        self.handlers: Mapping[type, Handler] = {}
 
     def start(self) -> None:
         """Wait."""
@@ -87,6 +84,16 @@ def collect(bench: Bench) -> None:
         bench._perform(node)
 
 
+def seconds_until_given_up(bench: Bench, connection: Connection) -> float:
+    """Lose everything that n1 sends until its kernel has forgotten the connection."""
+    host = bench.hosts["n1"]
+    while connection.exists:
+        host.now_ns += host.timers["retransmission"].after_ns or 0
+        bench.fire("n1", "retransmission")
+        bench.drop()
+    return host.now_ns / SECOND
+
+
 def payloads(bench: Bench) -> list[Any]:
     return [envelope.message.payload for envelope in bench.pending(Segment)]
 
@@ -105,7 +112,7 @@ def test_messages_arrive_once_and_in_order() -> None:
     bench.settle()
 
     assert other.delivered == [0, 1, 2]
-    assert not connection.ends._waiting
+    assert not connection.unacknowledged
 
 
 def test_what_waits_for_the_connection_is_sent_when_it_opens() -> None:
@@ -123,7 +130,7 @@ def test_what_waits_for_the_connection_is_sent_when_it_opens() -> None:
 
 
 def test_what_is_lost_is_sent_again_after_growing_times() -> None:
-    """RFC 6298 (5.5): the timeout doubles; an acknowledgement makes it small again."""
+    """RFC 6298 (5.5): the timeout doubles, but not after the tail loss probe."""
     bench, _one, other, connection = pair()
     connection.send("lost")
     collect(bench)
@@ -138,12 +145,12 @@ def test_what_is_lost_is_sent_again_after_growing_times() -> None:
         bench.fire("n1", "retransmission")
         assert payloads(bench) == ["lost"]
         bench.drop()
-    assert waits == [MINIMUM_RTO, 2 * MINIMUM_RTO, 4 * MINIMUM_RTO]
+    assert waits == [(MINIMUM_RTO + TICK) * factor for factor in (1, 1, 2)]
     bench.hosts["n1"].now_ns += 8 * MINIMUM_RTO
     bench.fire("n1", "retransmission")
     bench.settle()
 
-    assert (other.delivered, [*connection.ends._waiting]) == (["lost"], [])
+    assert (other.delivered, [*connection.unacknowledged]) == (["lost"], [])
 
 
 def test_a_lost_request_for_a_connection_is_repeated() -> None:
@@ -163,15 +170,11 @@ def test_a_lost_request_for_a_connection_is_repeated() -> None:
 
 
 def test_a_connection_ends_when_nothing_is_ever_acknowledged() -> None:
-    """As often as Linux tries (tcp_retries2)."""
+    """Linux's ip-sysctl.rst: at the first timeout after 924.6 s, which is at most 120 s later."""
     bench, one, _, connection = pair()
     connection.send("lost")
-    for _ in range(RETRIES + 1):
-        assert one.closed == []
-        bench.hosts["n1"].now_ns += 10**18
-        bench.fire("n1", "retransmission")
-        bench.drop()
 
+    assert 924.6 < seconds_until_given_up(bench, connection) < 924.6 + 120
     assert one.closed == [connection]
 
 
@@ -194,8 +197,8 @@ def test_a_late_copy_of_the_request_does_not_revive_a_connection_for_ever() -> N
     bench, one, other, connection = pair()
     connection.send("before")
     flush(bench)
-    other.connections.on_refused("n1", Refused("n1"))  # late news of the process before
-    other.connections.on_open("n1", Open(connection.id))
+    bench.tell("n1", "n2", Reset(connection.id, True))
+    bench.tell("n1", "n2", Open(connection.id))
     connection.send("after")
     flush(bench)
     assert one.closed == []
@@ -222,7 +225,7 @@ def test_an_answer_that_nothing_has_arrived_ends_no_healthy_connection() -> None
         bench.hosts["n1"].now_ns += 10 * FIRST_RTO
         bench.fire("n1", "retransmission")
     flush(bench)
-    one.connections.on_acknowledged("n2", Acknowledged(connection.id, False, 0))
+    bench.tell("n2", "n1", Acknowledged(connection.id, False, 0))
 
     assert other.delivered == ["first", "second"]
     assert (one.closed, connection.is_open) == ([], True)
@@ -231,7 +234,8 @@ def test_an_answer_that_nothing_has_arrived_ends_no_healthy_connection() -> None
 def test_a_process_that_ends_ends_its_connections() -> None:
     """What the operating system tells, where the machine lives on."""
     bench, one, _, connection = pair()
-    bench.tell("n2", "n1", Refused("n2"))
+    bench.hosts["n2"].tcp.end_programs()
+    flush(bench)
 
     assert one.closed == [connection]
 
@@ -251,20 +255,18 @@ def test_closing_is_said_again_until_the_other_side_knows() -> None:
     bench, one, other, connection = pair()
     one.connections.close(connection)
     collect(bench)
-    bench.drop(*bench.pending(Close))
+    bench.drop(bench.pending(Segment)[-1])
     assert other.closed == []
     bench.hosts["n1"].now_ns += FIRST_RTO
     bench.fire("n1", "retransmission")
-    (said,) = bench.pending(Close)
+    (said,) = bench.pending(Segment)
     again = bench.duplicate(said)
     bench.deliver(said)
     bench.deliver(again)
 
     assert len(other.closed) == 1
-    # Also who hears of it twice says that it knows: the first answer may be lost.
-    assert len(bench.pending(Closed)) == 2
-    bench.deliver(*bench.pending(Closed))
-    assert not one.connections._closing
+    bench.settle()
+    assert not any(host.tcp.connections for host in bench.hosts.values())
 
 
 @pytest.mark.parametrize("lost", [False, True])
@@ -274,29 +276,24 @@ def test_data_sent_before_closing_is_delivered_first(lost: bool) -> None:
     connection.send("release")
     one.connections.close(connection)
     collect(bench)
-    bench.deliver(*bench.pending(Close))
+    bench.deliver(bench.pending(Segment)[-1])
     assert other.closed == []
     if lost:
         bench.drop()
-        bench.hosts["n1"].now_ns = connection.deadline
+        bench.hosts["n1"].now_ns += FIRST_RTO
         bench.fire("n1", "retransmission")
     flush(bench)
 
     assert (other.delivered, len(other.closed)) == (["release"], 1)
-    assert not one.connections._closing
+    assert not connection.exists
 
 
 def test_closing_is_given_up_when_nobody_answers() -> None:
     """The operating system forgets what belongs to no program any more."""
     bench, one, _, connection = pair()
     one.connections.close(connection)
-    for _ in range(CLOSE_RETRIES + 1):
-        assert one.connections._closing
-        bench.drop()
-        bench.hosts["n1"].now_ns = connection.deadline
-        bench.fire("n1", "retransmission")
 
-    assert not one.connections._closing
+    assert seconds_until_given_up(bench, connection) == pytest.approx(512 * 0.201)
     assert one.closed == []
 
 
@@ -307,15 +304,25 @@ def test_an_old_copy_of_a_segment_brings_nothing_back() -> None:
     collect(bench)
     copy = bench.duplicate(bench.pending(Segment)[0])
     bench.deliver(bench.pending(Segment)[0])
-    bench.settle(among=("nobody",))
+    bench.drop(copy)
     one.connections.close(connection)
-    collect(bench)
-    bench.deliver(*bench.pending(Close))
-    bench.deliver(copy)
+    flush(bench)
+    bench.tell("n1", "n2", copy.message)
 
     assert other.delivered == ["once"]
-    assert len(bench.pending(Reset, "n2")) == 1
-    assert len(bench.pending(Acknowledged, "n2")) == 1
+    assert [type(envelope.message) for envelope in bench.pending()] == [Reset]
+
+
+def test_a_reset_does_not_overtake_data() -> None:
+    """A server's last reply would otherwise be lost whenever the network reorders two packets."""
+    bench, _, other, connection = pair()
+    connection.send("last")
+    connection.reset()
+    collect(bench)
+    bench.deliver(*bench.pending(Reset))
+    bench.settle()
+
+    assert (other.delivered, len(other.closed)) == (["last"], 1)
 
 
 def test_a_service_that_is_not_offered_is_refused() -> None:

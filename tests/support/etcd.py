@@ -83,6 +83,8 @@ class EtcdBench(Bench):
     def crash(self, node: NodeId) -> None:
         """End a process; those that are connected to it are told, as its machine stays up."""
         super().crash(node)
+        self.hosts[node].tcp.end_programs()
+        self._perform(node)
         for key in [key for key in self._due if key[0] == node]:
             del self._due[key]
         for other in list(self.processes):

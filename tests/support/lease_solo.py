@@ -19,13 +19,12 @@ class PerfectPeers(RecordingHost):
     def send(self, to: NodeId, message: Any) -> None:
         """Record the message, unless it is one of TCP's own."""
         match message:
-            case tcp.Open(connection):
-                self.answers.append((to, tcp.Opened(connection)))
-            case tcp.Segment(connection, from_opener, number, payload):
-                self.answers.append((to, tcp.Acknowledged(connection, not from_opener, number + 1)))
-                super().send(to, payload)
-            case tcp.Close(connection, from_opener):
-                self.answers.append((to, tcp.Closed(connection, from_opener)))
+            case tcp.Open(connection, _, sent_at):
+                self.answers.append((to, tcp.Opened(connection, sent_at)))
+            case tcp.Segment(connection, from_opener, number, payload, sent_at):
+                self.answers.append((to, tcp.Acknowledged(connection, not from_opener, number + 1, sent_at)))
+                if type(payload) is not tcp.Close:
+                    super().send(to, payload)
             case tcp.Opened() | tcp.Acknowledged():
                 pass
             case _:
@@ -51,7 +50,7 @@ class Solo:
     def _settle(self) -> None:
         while self.host.answers:
             source, packet = self.host.answers.pop(0)
-            self.process.handlers[type(packet)](source, packet)
+            self.host.tcp.handlers[type(packet)](source, packet)
 
     def pass_time(self, length_ns: int) -> None:
         """Let the clocks go on; no timer fires."""
@@ -71,7 +70,7 @@ class Solo:
         """Hand a message to the process, over its connection with `source` if it expects it there."""
         handlers = self.process.handlers
         if type(message) not in handlers:
-            connections: Any = self.host.transports[0]
+            handlers, connections = self.host.tcp.handlers, self.host.tcp.programs[0]
             if all(each.peer != source for each in connections):
                 handlers[tcp.Open](source, tcp.Open(1))
             end = next(each for each in connections if each.peer == source)

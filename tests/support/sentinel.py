@@ -6,10 +6,10 @@ from collections.abc import Callable, Collection
 from itertools import product
 from typing import Any
 
-from protocols.api import SECOND, Refused, Reply, Request, Stop
+from protocols.api import SECOND, Reply, Request, Stop
 from protocols.sentinel import SPEC
 from protocols.sentinel.parameters import SentinelParameters
-from protocols.tcp import Segment
+from protocols.tcp import PACKETS, Segment
 from protocols.testing import Bench, Sent, TimerCancelled, TimerSet
 
 
@@ -70,8 +70,11 @@ class Deployment(Bench):
                 continue
             if envelope.target in self.processes:
                 self.tell(envelope.source, envelope.target, envelope.message)
-            else:
-                self.tell(envelope.target, envelope.source, Refused(envelope.target))
+            elif isinstance(envelope.message, PACKETS):  # the kernel of a process that has ended
+                self.hosts[envelope.target].tcp.handlers[type(envelope.message)](
+                    envelope.source, envelope.message
+                )
+                self._perform(envelope.target)
         for node, effect in self.effects:
             if isinstance(effect, TimerSet):
                 self._deadlines[node, effect.name] = self.now_ns + effect.after_ns
@@ -87,11 +90,15 @@ class Deployment(Bench):
         others = others or [node for node in self.hosts if node not in some]
         self.cut |= {*product(some, others), *product(others, some)}
 
+    def crash(self, node: str) -> None:
+        """End a process while its machine stays up."""
+        super().crash(node)
+        self.hosts[node].tcp.end_programs()
+        self._perform(node)
+
     def kill(self, node: str) -> None:
-        """Kill a process, which resets its connections."""
+        """Kill a process, which closes its connections."""
         self.crash(node)
-        for other in list(self.processes):
-            self.tell(node, other, Refused(node))
         self._settle()
 
     def stop(self, node: str) -> None:

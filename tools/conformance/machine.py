@@ -15,7 +15,6 @@ from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from struct import iter_unpack, pack_into
-from typing import Any
 
 from protocols.api import SECOND, Group, Handler, Host, NodeId, Stop, message, record
 from protocols.tcp import Connection, Connections
@@ -97,9 +96,8 @@ class Program:
         self.listener, self.signals = File(STREAM), File(STREAM)
         self.errors = b""
         self.stop: Stop | None = None
-        self.connections = Connections(host, self._delivered, lambda connection: self._wake())
-        self.handlers = {kind: self._waking(handler) for kind, handler in self.connections.handlers.items()}
-        self.handlers[Stop] = self._waking(self._on_stop)
+        self.connections = Connections(host, self._delivered, self._changed, opened=self._changed)
+        self.handlers: dict[type, Handler] = {Stop: self._on_stop}
         self.timer = host.timer("poll", self._run)
         self.instance = wasm.Instance(wasm.load(BUILT / f"{name}.wasm"), self)
         self.memory = self.instance.memory
@@ -113,19 +111,17 @@ class Program:
     def _on_stop(self, source: NodeId, stop: Stop) -> None:
         self.stop = stop
         self.signals.unread.append(signal.SIGTERM)
+        self._wake()
 
     def _delivered(self, connection: Connection, payload: Data) -> None:
         if connection.owner is None:  # The empty write that ends a dial makes the listener accept it.
             connection.owner = File(STREAM, connection=connection)
             self.listener.backlog.append(connection.owner)
         connection.owner.unread += payload.data
+        self._wake()
 
-    def _waking(self, handler: Handler) -> Handler:
-        def handle(source: NodeId, packet: Any) -> None:
-            handler(source, packet)
-            self._wake()
-
-        return handle
+    def _changed(self, connection: Connection) -> None:
+        self._wake()
 
     def _wake(self) -> None:
         if self._ready():

@@ -18,7 +18,6 @@ from typing import Any, Protocol, cast
 
 import yaml
 
-from protocols.tcp import Close
 from sim.errors import one_line
 from sim.hosted import isolation, signals, stdlib_patches, uncaught
 from sim.hosted.network import Addresses, Endpoint
@@ -58,7 +57,7 @@ class ProcessHost:
     def __init__(self, host: Any, exited: Callable[[str], None]) -> None:
         self._host, self._node, self.exit = host, host._node, exited
         self.id, self.random, self.now, self.wall = host.id, host.random, host.now, host.wall
-        self.send, self.connect = host.send, host.connect
+        self.send, self.tcp = host.send, host.tcp
         self._timers: dict[str, Any] = {}
 
     def timer(self, name: str, callback: Callable[[], None]) -> Any:
@@ -66,12 +65,6 @@ class ProcessHost:
         if name not in self._timers:
             self._timers[name] = self._node.timer(name, callback)
         return self._timers[name]
-
-    def attach(self, transport: Any) -> None:
-        """Do nothing. The machine attaches the connections for as long as the process exists."""
-
-    def follow(self, reason: str) -> None:
-        """Do nothing, because it is PostgreSQL that leads."""
 
     def cancel_timers(self) -> None:
         """Cancel the timers of the process."""
@@ -112,7 +105,6 @@ class Patroni(Service):
         self._requests: list[tuple[Endpoint, Callable[[int, str], None]]] = []
         self._host = ProcessHost(machine.host, exited)
         super().__init__(cast(Any, self._host), names, lambda: None, {}, (), is_server=True)
-        self._node.transports.append(self.program.stack)
 
     def _call_main(self) -> None:
         sys.argv = ["patroni", CONFIG_FILE]
@@ -145,13 +137,9 @@ class Patroni(Service):
 
     def kill(self) -> None:
         """End the process. The kernel closes its connections, and the watchdog stays armed."""
-        stack = self.program.stack
         self._end("")
         self._host.cancel_timers()
-        self._node.transports.remove(stack)
-        for connection in stack.connections:
-            stack.connections._forget(connection)
-            self.host.send(connection.peer, Close(connection.id, connection.opener))
+        self.program.stack.connections.end()
         for _, answer in self._requests:
             answer(0, "")
 

@@ -16,14 +16,13 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from protocols.api import SECOND, DaemonAction, Group, Handler, NodeId, Refused, Stop, TransferLeadership
+from protocols.api import SECOND, DaemonAction, Group, Handler, NodeId, Stop, TransferLeadership
 from protocols.replication import Branch, FindPrimary, Position, PrimaryIs
-from protocols.tcp import Connections
 from sim.hosted import stdlib_patches
 from sim.hosted.files import FileSystem, Inode
 from sim.hosted.network import Addresses
 from sim.hosted.patroni.config import CONFIG_FILE, DATA, HOME, WATCHDOG, member_config
-from sim.hosted.patroni.daemon import Patroni, ProcessHost
+from sim.hosted.patroni.daemon import Patroni
 from sim.hosted.patroni.parameters import PatroniParameters
 from sim.hosted.patroni.postgres import FIRST_POSITION, Database, Postgres
 from sim.hosted.patroni.programs import FIRST_FILES
@@ -124,11 +123,8 @@ class Machine:
             phase_ns = host.random.randrange(0, max(1, parameters.timers["loop_wait"]) * SECOND)
             host.timer("phase", self._wake_loop).set(FORMED_NS + phase_ns)
             self._node.trace.of_node(host.id)["process_raised"].append(_refuse_if_fatal)
-        kernel: Any = ProcessHost(host, lambda reason: None)
-        self._no_patroni = Connections(kernel, lambda *_: None, lambda _: None, lambda port: False).handlers
         self.handlers: dict[type, Handler] = {
             **self.postgres.handlers,
-            **dict.fromkeys(self._no_patroni, self._on_packet),
             FindPrimary: self._on_health_check,
             TransferLeadership: self._on_switchover,
             Stop: self._on_stop,
@@ -142,12 +138,6 @@ class Machine:
     def record(self, program: str, message: str) -> None:
         """Record why a program of this machine did something."""
         self._node.trace.add_event(Logged(self._node.now, self.host.id, program, message))
-
-    def _on_packet(self, source: NodeId, packet: Any) -> None:
-        if type(packet) is Refused:
-            self.postgres.handlers[Refused](source, packet)
-        handlers = self._patroni.program.stack.handlers if self._patroni else self._no_patroni
-        handlers[type(packet)](source, packet)
 
     def _reset(self) -> None:
         self.record("watchdog", f"resets the machine after {self.watchdog.timeout_s} s without a keepalive")

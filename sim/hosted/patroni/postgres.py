@@ -12,12 +12,12 @@ from dataclasses import dataclass, field, replace
 from itertools import pairwise
 from typing import Any, Literal, Protocol
 
-from protocols.api import MS, SECOND, Handler, Host, NodeId, Refused, Request, Timer, message
+from protocols.api import MS, SECOND, Handler, Host, NodeId, Request, Timer, message
 from protocols.replication import Branch, Commits, Position
 from protocols.tcp import Connection, Connections
 from sim.hosted.patroni.config import milliseconds
 from sim.hosted.patroni.parameters import PatroniParameters
-from sim.hosted.patroni.streaming import Receiver, Senders, StandbyStatus, StartReplication, Wal
+from sim.hosted.patroni.streaming import SERVICE, Receiver, Senders, StandbyStatus, StartReplication, Wal
 
 START_NS = 100 * MS
 """The time until a server that was shut down cleanly accepts connections."""
@@ -90,47 +90,6 @@ class Snapshot:
         return "status: standby" if self.is_standby else "status: primary"
 
 
-@message
-class PostgresPacket:
-    """A TCP packet for the port of PostgreSQL, whose connections are kept apart from Patroni's."""
-
-    packet: Any
-
-    @property
-    def carried(self) -> Any:
-        """What traces show."""
-        return getattr(self.packet, "carried", self.packet)
-
-
-class _Port:
-    """The host of PostgreSQL's connections, and their `Transport`. It wraps and unwraps their packets."""
-
-    def __init__(self, host: Host) -> None:
-        self._host, self.id, self.now, self.connect = host, host.id, host.now, host.connect
-
-    def send(self, to: NodeId, packet: Any) -> None:
-        self._host.send(to, PostgresPacket(packet))
-
-    def timer(self, name: str, callback: Callable[[], None]) -> Timer:
-        return self._host.timer(f"postgres {name}", callback)
-
-    def attach(self, connections: Connections) -> None:
-        self._host.attach(_Transport(connections))
-
-
-class _Transport:
-    def __init__(self, connections: Connections) -> None:
-        self._connections, self.retransmit_while_paused = connections, connections.retransmit_while_paused
-        self.timer = connections.timer
-
-    def while_paused(self) -> Callable[[NodeId, Any], bool]:
-        answer = self._connections.while_paused()
-        return lambda source, each: type(each) is not PostgresPacket or answer(source, each.packet)
-
-    def resets(self) -> list[tuple[NodeId, Any, Any]]:
-        return [(peer, PostgresPacket(a), PostgresPacket(b)) for peer, a, b in self._connections.resets()]
-
-
 class Postgres:
     """The server of one machine. It leads while it is a primary that accepts writes."""
 
@@ -160,21 +119,15 @@ class Postgres:
         self._step = self.timer("postmaster", self._on_step)
         self._tick = self.timer("replication timeouts", self._on_tick)
         self._commits = Commits(host)
-        port: Any = _Port(host)
         self.connections = Connections(
-            port,
+            host,
             lambda connection, payload: self._run(self._on_payload, connection, payload),
             lambda connection: self._run(self._on_closed, connection),
-            lambda service: self.phase != "down",
-            timestamps=True,
+            lambda service: service == SERVICE and self.phase != "down",
         )
         self.senders, self.receiver = Senders(self), Receiver(self)
         self.handlers: dict[type, Handler] = {
             Request: lambda source, request: self._run(self._on_request, request),
-            PostgresPacket: lambda source, each: self.connections.handlers[type(each.packet)](
-                source, each.packet
-            ),
-            Refused: self.connections.on_refused,
         }
 
     @property
@@ -387,7 +340,7 @@ class Postgres:
 
     def inspect(self, node: NodeId) -> Connection:
         """Connect a local program to another server. Its `Snapshot` is appended to the list `owner`."""
-        connection = self.connections.open(node)
+        connection = self.connections.open(node, SERVICE)
         connection.owner = []
         connection.send(Inspect())
         return connection

@@ -19,6 +19,9 @@ from sim.hosted.patroni.parameters import PatroniParameters
 
 STATUS_INTERVAL_NS = 10 * SECOND  # wal_receiver_status_interval
 
+SERVICE = "postgresql"
+"""The port of PostgreSQL, which shares its machine with Patroni's REST API."""
+
 
 class Server(Protocol):
     """What replication needs of its PostgreSQL server."""
@@ -242,7 +245,7 @@ class Receiver:
             self._retry.set(self.backlog_ns)
         elif source:
             self._attempted_at_ns = server.host.now()
-            self.connection = server.connections.open(source[1])
+            self.connection = server.connections.open(source[1], SERVICE)
             self.connection.send(StartReplication(server.settings["primary_slot_name"], server.position))
 
     def on_closed(self) -> None:

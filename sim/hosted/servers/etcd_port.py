@@ -321,7 +321,7 @@ class Gateway(EtcdService):
     def __init__(self, member: Any, parameters: EtcdParameters) -> None:
         super().__init__(member, parameters)
         self._host: Host = member.host
-        self._connections._offers = lambda port: port == PORT
+        self._connections.offers = lambda port: port == PORT
         self._inquiries: dict[int, tuple[Client, Fields, int]] = {}  # by ticket, with the deadline
         self._inquiry = self._host.timer("lease read", self._inquire)
         self.handlers = {**self.handlers, TimeToLive: self._on_inquiry, TimeToLiveReply: self._on_answer}
@@ -343,11 +343,7 @@ class Gateway(EtcdService):
     def _delivered(self, connection: Connection, payload: Data) -> None:
         stdlib_patches.last_sender = payload.line
         connection.owner = connection.owner or Client(connection, self)
-        if payload.data:
-            connection.owner.http.receive(payload.data)
-        else:
-            self._connections.close(connection)
-            self._closed(connection)
+        connection.owner.http.receive(payload.data)
 
     def _closed(self, connection: Connection) -> None:
         super()._closed(connection.owner)

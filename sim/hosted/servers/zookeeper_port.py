@@ -220,8 +220,8 @@ class Member(QuorumPeer):
         stdlib_patches.last_sender = packet.line
         if packet.data == b"srvr":  # the only four-letter command enabled by default
             connection.send(Data(b"Zookeeper version: 3.8.4-0, built on 2024-02-12\nMode: follower\n"))
-            connection.send(Data(b""))
-        elif not packet.data or not self.serving:
+            self.connections.close(connection)
+        elif not self.serving:
             self.connections.close(connection)
             self.service.on_closed(client)
         else:

@@ -99,13 +99,13 @@ def test_a_replica_that_is_ahead_of_the_promoted_one_starts_afresh(behind: str, 
 
 
 def test_the_stream_resumes_only_at_the_next_retransmission() -> None:
-    """Retransmissions follow after 0.2, 0.6, 1.4, 3.0, 6.2 and 12.6 s."""
+    """A probe follows after the timeout of 201 ms, and retransmissions after 2, 4, ..., 64 times that."""
     redis = Deployment()
     redis.separate(["n1"], ["n2"])
     redis.write("n1")
     redis.wait(7)
     redis.cut.clear()
-    assert redis.wait(10, lambda: redis["n2"].position.offset) == pytest.approx(12.6 - 7)
+    assert redis.wait(10, lambda: redis["n2"].position.offset) == pytest.approx(64 * 0.201 - 7)
 
 
 def test_pings_keep_an_idle_link_up_and_silence_ends_it() -> None:

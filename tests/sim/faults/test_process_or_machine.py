@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from leadersim.errors import ScenarioError
-from protocols.api import MS, Refused
+from protocols.api import MS
 from protocols.tcp import Connection, Connections
 from sim.cluster.cluster import Cluster
 from sim.trace.records import Crashed, FaultStarted, Paused
@@ -15,7 +15,7 @@ from tests.support.faults import at, of, world
 
 
 class Ends:
-    """An extra TCP stack on each of n1 and n2, beside ZooKeeper servers that are never addressed."""
+    """An extra program on each of n1 and n2, beside ZooKeeper servers that are never addressed."""
 
     def __init__(self, faults: list[dict[str, Any]]) -> None:
         self.cluster = cluster = world(faults, protocol="zookeeper-election")
@@ -26,15 +26,12 @@ class Ends:
     def _stack(self, name: str) -> Connections:
         node = self.cluster.nodes[name]
         assert node.host is not None
-        for timer in node.clock.timers:  # silence the process that was there
+        for timer in node.host._timers.values():  # silence the process that was there
             timer.cancel()
-        node.transports.clear()
-        node.host._timers.clear()
-        stack = Connections(
+        node.tcp.power_off()
+        return Connections(
             node.host, lambda _, payload: self._note(name, payload), lambda _: self._note(name, "closed")
         )
-        node.attach(stack.handlers)
-        return stack
 
     def _note(self, name: str, what: Any) -> None:
         self.seen.append((self.cluster.now // MS, name, what))
@@ -58,7 +55,7 @@ def test_only_the_kernel_of_a_paused_process_accepts_and_acknowledges(fault: str
     connection.send("b")
 
     ends.at(5999)
-    assert (connection.opened, connection.unacknowledged == 0, ends.seen) == (answers, answers, [])
+    assert (connection.opened, not connection.unacknowledged, ends.seen) == (answers, answers, [])
     assert [record.frozen for record in of(ends.cluster, Paused)] == [not answers]
     ends.at(9000)
     assert [(name, what) for _, name, what in ends.seen] == [(SECOND, "a"), (SECOND, "b")]
@@ -87,9 +84,9 @@ def test_the_kernel_answers_again_when_a_freeze_ends_during_a_pause() -> None:
     connection.send("a")
 
     ends.at(2999)
-    assert connection.unacknowledged == 1
+    assert len(connection.unacknowledged) == 1
     ends.at(3010)
-    assert (connection.unacknowledged, ends.seen) == (0, [])
+    assert (len(connection.unacknowledged), ends.seen) == (0, [])
 
 
 @pytest.mark.parametrize(("fault", "noticed"), [("crash", True), ("power_off", False)])
@@ -101,21 +98,67 @@ def test_only_a_killed_process_closes_its_connections(fault: str, noticed: bool)
     assert connection.is_open is not noticed
 
 
-def test_a_process_that_started_after_the_request_to_connect_closes_the_connection_too() -> None:
-    """Clients start before their servers, and an idle client would otherwise never notice the crash."""
-    cluster = world([{"at": "1s", "crash": "n2"}])
-    client, server = cluster.nodes["n1"], cluster.nodes["n2"]
-    refused: list[str] = []
-    process: Any = client.process
-    process.handlers[Refused] = lambda source, refusal: refused.append(source)
-    client.attach(process.handlers)
-    server.crash()
-    cluster.network.connect(client, "n2")
-    server.start()
-    cluster.network.cut(None, [("n1", "n2")], "drop")  # so that no message of n1 is refused
+@pytest.mark.parametrize(
+    ("faults", "partition_s", "seen"),
+    [
+        ([{"at": "2s", "crash": FIRST}], 45, ["late", "closed"]),
+        ([{"at": "2s", "crash": FIRST}], 60, []),
+        ([], 60, ["late"]),
+        ([{"at": "2s", "power_off": FIRST}], 8, []),
+        ([{"at": "2s", "crash": FIRST}, {"every": "1h", "first": "3s", "power_off": FIRST}], 8, []),
+        (
+            [{"at": "2s", "freeze": FIRST, "for": "9s"}, {"every": "1h", "first": "5s", "crash": FIRST}],
+            8,
+            ["late", "closed"],
+        ),
+    ],
+)
+def test_a_write_outlives_its_process_but_not_its_machine(
+    faults: list[dict[str, Any]], partition_s: int, seen: list[str]
+) -> None:
+    """On Linux, the write of a dead process arrived after a partition of 45 s, but not after one of 60 s."""
+    ends = Ends([{"at": "900ms", "isolate": FIRST, "for": f"{partition_s}s"}, *faults])
+    connection = ends.open()
+    ends.at(1000)
+    connection.send("late")
 
-    at(cluster, 1002)
-    assert refused == ["n2"]
+    ends.at(120_000)
+    assert [what for _, _, what in ends.seen] == seen
+
+
+def test_a_process_that_dies_with_unread_data_discards_its_own() -> None:
+    cut = {"at": "900ms", "isolate": FIRST, "for": "5s"}
+    ends = Ends(
+        [cut, {"at": "500ms", "pause": FIRST, "for": "9s"}, {"every": "1h", "first": "2s", "crash": FIRST}]
+    )
+    connection = ends.open()
+    ends.at(600)
+    next(iter(ends.stacks[SECOND])).send("unread")
+    ends.at(1000)
+    connection.send("late")
+
+    ends.at(9000)
+    assert ends.seen == []
+
+
+@pytest.mark.parametrize(("dies", "seen"), [(False, ["saved", "closed"]), (True, ["closed"])])
+def test_a_message_waits_for_the_disk_but_an_acknowledgement_does_not(dies: bool, seen: list[str]) -> None:
+    """Otherwise the kernel would deliver a reply whose save was lost in the crash."""
+    crash = [{"at": "2s", "crash": FIRST}] if dies else []
+    ends = Ends([{"at": "500ms", "stall_disk": FIRST, "for": "3s"}, *crash])
+    connection = ends.open()
+    host = ends.at(1000).nodes[FIRST].host
+    assert host is not None
+    host.save("a record")
+    connection.send("saved")
+    (accepted,) = ends.stacks[SECOND]
+    accepted.send("request")
+    ends.at(1010)
+    ends.stacks[FIRST].close(connection)
+
+    assert not accepted.unacknowledged
+    ends.at(9000)
+    assert [what for _, name, what in ends.seen if name == SECOND] == seen
 
 
 def test_a_machine_can_die_after_its_process() -> None:
