@@ -145,7 +145,7 @@ def test_a_process_that_dies_with_unread_data_discards_its_own() -> None:
 def test_a_message_waits_for_the_disk_but_an_acknowledgement_does_not(dies: bool, seen: list[str]) -> None:
     """Otherwise the kernel would deliver a reply whose save was lost in the crash."""
     crash = [{"at": "2s", "crash": FIRST}] if dies else []
-    ends = Ends([{"at": "500ms", "stall_disk": FIRST, "for": "3s"}, *crash])
+    ends = Ends([{"at": "500ms", "disk": {"of": FIRST, "stall": True}, "for": "3s"}, *crash])
     connection = ends.open()
     host = ends.at(1000).nodes[FIRST].host
     assert host is not None
