@@ -15,7 +15,7 @@ BIN := .venv/bin
 PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile
 PYTEST := $(BIN)/python -m pytest
 
-.PHONY: help setup demo test slow lint verify fix browser notebook bench soak corpus alarms calibrate conformance gallery servers matrix wheel page docs site clean
+.PHONY: help setup demo test slow lint verify fix browser notebook bench soak corpus alarms calibrate conformance gallery servers sockets matrix wheel page docs site clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -84,6 +84,9 @@ gallery: .venv/.installed-dev ## run libraries that elect leaders under faults, 
 
 servers: .venv/.installed-dev ## record the answers of real PostgreSQL, etcd, Kubernetes and Redis servers for the tests
 	$(BIN)/python -m tools.servers
+
+sockets: .venv/.installed-dev ## record what Linux's sockets do under faults for the tests; needs root and iproute2 (four minutes)
+	$(BIN)/python -m tools.sockets
 
 matrix: .venv/.installed-dev ## compare digests across Pythons, with oldest and newest dependencies
 	$(BIN)/python -m tools.matrix

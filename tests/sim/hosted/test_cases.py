@@ -40,6 +40,20 @@ def test_the_documented_example_holds_under_a_pause() -> None:
     assert [each.exception for each in of(ProcessRaised, result)] == ["redis.exceptions.LockNotOwnedError"]
 
 
+def test_an_exit_during_a_partition_frees_the_advisory_lock_afterwards() -> None:
+    """With PostgreSQL 15 on Linux, the standby had the lock 14.1 s after the cut.
+
+    The holder's next query leaves within 2 s of the cut. Its first retransmission after the partition comes
+    64 timeouts of 200 to 220 ms later, and the FIN follows it.
+    """
+    result = run("exit_in_partition", {"at": "10s", "isolate": "leader", "for": "10s"})
+
+    assert result.verdict.status == "pass"
+    first, second = of(Led, result)
+    assert second.node != first.node
+    assert 64 * 0.2 <= second.at_ns / 1e9 - 10 <= 2 + 64 * 0.22
+
+
 @pytest.mark.parametrize("case", ["library_writes", "pod_name", "with_httpx"])
 def test_one_node_leads_a_run_without_faults(case: str) -> None:
     """A write counts for its caller only, each node has its HOSTNAME, and trio is optional for httpx."""

@@ -6,6 +6,7 @@ for _name in [
     "background_thread",
     "careful",
     "dying_standbys",
+    "exit_in_partition",
     "exiting",
     "failing_task",
     "in_cluster",
