@@ -8,6 +8,10 @@ exit in a short partition:
   n1: connect, at 3, send late, exit
   n2: accept, recv, recv
   faults: [{at: 2s, isolate: n1, for: 9s}]
+exit of the server after its first write, in a partition of 60 s:
+  n1: connect, recv
+  n2: accept, at 3, send late, exit
+  faults: [{at: 2s, isolate: n1, for: 60s}]
 kill with only a FIN to send:
   n1: connect
   n2: accept, recv
@@ -92,6 +96,15 @@ the user timeout expires:
   n1: user_timeout 10, keepalive 3 1 2, connect, at 3, send request, recv, recv, send again
   n2: accept, recv, recv
   faults: [{at: 2s, cut: {from: n2, to: n1}, for: 20s}]
+a write during back-off waits for an acknowledgement:
+  n1: connect, at 3, send first, at 5, send second
+  n2: accept, recv, recv
+  faults: [{at: 2s, cut: {from: n2, to: n1}, for: 9s}]
+a FIN during back-off waits for an acknowledgement:
+  n1: connect, at 3, send first, at 5, exit
+  n2: accept, recv, recv
+  faults: [{at: 2s, cut: {from: n2, to: n1}, for: 9s}]
+
 a user timeout shortens the life of an orphan:
   n1: user_timeout 5, connect, at 3, send late, exit
   n2: accept, recv

@@ -26,6 +26,13 @@ less would double or halve a delay.
 """
 
 
+def interruptible(fault: dict[str, Any]) -> dict[str, Any]:
+    """Write the length of a pause as a distribution, because the loader refuses a crash in a fixed one."""
+    if "pause" in fault:
+        return fault | {"for": {"uniform": [fault["for"], fault["for"]]}}
+    return fault
+
+
 def simulate(timeline: dict[str, Any]) -> dict[str, list[Any]]:
     """Return the observations of each node, as pairs of seconds and outcome."""
     protocol = {"name": "tests.sim.hosted.socket_scripts:SPEC", "nodes": 2, "timeline": json.dumps(timeline)}
@@ -37,7 +44,7 @@ def simulate(timeline: dict[str, Any]) -> dict[str, list[Any]]:
         "protocol": protocol,
         "network": {"latency": "50us"},
         "nodes": {"restart": "never"},
-        "faults": timeline["faults"],
+        "faults": [interruptible(fault) for fault in timeline["faults"]],
     }
     observed: dict[str, list[Any]] = {node: [] for node in ADDRESSES}
     for record in leadersim.run(scenario).records:
