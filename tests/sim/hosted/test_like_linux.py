@@ -27,9 +27,9 @@ less would double or halve a delay.
 
 
 def interruptible(fault: dict[str, Any]) -> dict[str, Any]:
-    """Write the length of a pause as a distribution, because the loader refuses a crash in a fixed one."""
+    """Lengthen a pause by up to 1 ms, because the loader refuses a crash during one of fixed length."""
     if "pause" in fault:
-        return fault | {"for": {"uniform": [fault["for"], fault["for"]]}}
+        return fault | {"for": {"uniform": [fault["for"], fault["for"].replace("s", ".001s")]}}
     return fault
 
 
