@@ -290,10 +290,10 @@ class _SocketConnections(Connections):
 
     def _set_error(self, connection: Connection) -> None:
         endpoint: Endpoint = connection.owner
-        if endpoint.eof:  # reads go on returning the end of the stream, and writes fail with EPIPE
-            endpoint.error = 0
-        elif connection.failure == "timeout":
+        if connection.failure == "timeout":
             endpoint.error = errno.ETIMEDOUT
+        elif endpoint.eof:
+            endpoint.error = errno.EPIPE
         elif connection.opened:
             endpoint.error = errno.ECONNRESET
         else:

@@ -287,7 +287,7 @@ class Socket(socket.socket):
         needed = size if flags & _WAITALL and self._timeout_s is None else min(size, 1)
         if len(end.inbox) < needed:
             self._wait(lambda: len(end.inbox) >= needed or end.eof or end.read_shut, flags, _RECEIVE_TIMEOUT)
-        if not end.inbox:
+        if not end.inbox and end.error != errno.EPIPE:  # after FIN, a reset concerns only writes
             self._raise_pending_error()
         data = bytes(end.inbox[:size])
         if not flags & _PEEK:

@@ -69,6 +69,8 @@ def _series(group: Group) -> list[Series]:
         raise ValueError(f"{group.system}: nobody models the fault '{group.fault}'")
     if hit.direction != "in" or hit.acknowledged is not None:
         return _of_model(model, group, hit)
+    if group.system == "zookeeper":  # its model uses TCP, whose acknowledgements every cut drops
+        return _of_model(model, group, hit)
     return [
         replace(series, name=f"{series.name}, if {told}", variant=told)
         for passed, told in ACKNOWLEDGED.items()
@@ -293,12 +295,11 @@ def zookeeper_killed(group: Group, hit: Hit) -> Settings:
 
 def zookeeper_cut(group: Group, hit: Hit) -> Settings:
     """Return the same where the leader is isolated, for twice as long as anybody waits."""
+    if hit.acknowledged:
+        raise ValueError("zookeeper: no fault drops incoming data while TCP's acknowledgements pass")
     known = configured(group, _ZOOKEEPER)
     way: dict[str, str] = {} if hit.direction == "both" else {"faults.0.direction": hit.direction}
     length = 2 * known["syncLimit"] * known["tick_ms"] + 30_000
-    if hit.direction == "in":  # it pings its followers twice a tick
-        until = silent_after_ms(known["tick_ms"] / 2, 2 * known[DELAY])
-        way["faults.0.silent_after"] = us(length if hit.acknowledged else until)
     return {
         **zookeeper_killed(group, hit),
         "faults.0.for": us(length),

@@ -16,7 +16,7 @@ from typing import Any, NoReturn, Self
 
 from protocols.api import SECOND
 from sim.hosted import stdlib_patches
-from sim.hosted.network import CONNECT_TIMEOUT_NS, is_loopback
+from sim.hosted.network import is_loopback
 from sim.hosted.patroni.config import DATA
 from sim.hosted.patroni.postgres import DEFAULTS, Postgres, Snapshot, history_file, lsn
 from sim.hosted.scheduler import program
@@ -58,9 +58,7 @@ def local_server() -> Postgres:
 def inspect(node: str, timeout_s: float | None = None) -> Snapshot | None:
     """Return the state of the server on another machine, or None if it refuses or does not answer."""
     connection = local_server().inspect(node)
-    program().wait_until(
-        lambda: connection.owner or not connection.is_open, timeout_s or CONNECT_TIMEOUT_NS / SECOND
-    )
+    program().wait_until(lambda: connection.owner or not connection.is_open, timeout_s or None)
     local_server().connections.close(connection)
     return next(iter(connection.owner), None)
 
