@@ -297,8 +297,12 @@ def test_a_mutant_is_found_where_the_right_servers_only_change_the_leader(
     scenario: dict[str, Any], mutant: Mutant
 ) -> None:
     """An elected server must be alive and able to lead; a node that outlives its session blocks elections."""
-    assert findings(scenario, 1, mutant).intersection(mutant.found_by)
-    assert findings(scenario, 1) == {"a change of leader"}
+    # Z14 shows only if the servers hear of each other in a certain order.
+    found = (seed for seed in range(1, 5) if findings(scenario, seed, mutant).intersection(mutant.found_by))
+    seed = next(found, None)
+
+    assert seed is not None
+    assert findings(scenario, seed) == {"a change of leader"}
 
 
 def test_sessions_do_not_expire_because_a_wall_clock_jumps() -> None:
