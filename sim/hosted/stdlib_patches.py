@@ -380,6 +380,19 @@ def _remember(obj: Any, hashed: int) -> int:
     return hashed
 
 
+class _DefaultHash:
+    """The `__hash__` of a class that defines none. It yields to a later base, as in `Name(Mixin, str)`."""
+
+    def __init__(self, owner: type) -> None:
+        self._owner: Any = owner
+
+    def __get__(self, obj: Any, subclass: Any) -> Any:
+        inherited: Any = super(self._owner, subclass).__hash__
+        if inherited is object.__hash__:
+            inherited = _stable_hash
+        return None if inherited is None else inherited.__get__(obj, subclass)
+
+
 def use_stable_ids(module: Any) -> None:
     """Make `id` number objects by first use within one module, which must not pass the numbers to `copy`."""
     seen: dict[int, tuple[int, Any]] = {}
@@ -406,7 +419,10 @@ def install_stable_hashes() -> None:
             _remember(obj, object.__hash__(obj))
     for obj in classes:
         with suppress(TypeError):  # classes written in C are immutable
-            type.__setattr__(obj, "__hash__", _stable_hash)
+            if "__hash__" in vars(obj):
+                type.__setattr__(obj, "__hash__", _stable_hash)
+            elif obj.__hash__ is object.__hash__:  # otherwise a base class has just been given one
+                type.__setattr__(obj, "__hash__", _DefaultHash(obj))
     gc.freeze()  # so that the next call sees only new objects
 
 
