@@ -96,7 +96,13 @@ ALLOWED = {
     # The time zone of a hosted process, and servers that run on its simulated clocks and randomness.
     "sim/hosted/isolation.py": {"time.tzset"},
     "sim/hosted/process.py": {"time.timezone", "time.altzone"},
-    "sim/hosted/servers": {"datetime.datetime.now", "time.monotonic", "uuid.uuid4"},
+    "sim/hosted/servers": {
+        "datetime.datetime.now",
+        "time.monotonic",
+        "time.time_ns",
+        "uuid.UUID",
+        "uuid.uuid4",
+    },
     "sim/hosted/writes.py": {"id"},  # only to drop duplicates from an ordered list
 }
 # It replaces all of them for the services that it runs, and has to name them.

@@ -14,6 +14,8 @@ import psycopg2
 import sqlalchemy
 from sqlalchemy.ext.asyncio import create_async_engine
 
+from tools.servers import postgres_table_calls
+
 MINE = "locktype = 'advisory' AND pid = pg_backend_pid()"
 DATABASE = "select oid from pg_database where datname = current_database()"
 LOCKS = "select classid, objid, objsubid, mode, granted from pg_locks"
@@ -102,11 +104,11 @@ def _execute(connection: Any, sql: str) -> Any:
     return *result, connection.info.transaction_status, list(connection.notices)
 
 
-def _script(dsn: str) -> Iterator[Any]:
+def _script(dsn: str, script: str) -> Iterator[Any]:
     sessions, background = {name: psycopg2.connect(dsn) for name in "abcd"}, dict[str, Any]()
     for connection in sessions.values():
         connection.autocommit = True
-    for line in SCRIPT.strip().splitlines():
+    for line in script.strip().splitlines():
         name, sql = line[0], line[2:].strip()
         if line[1] == "&":
             background[name] = _in_thread(_execute, sessions[name], sql)
@@ -215,7 +217,9 @@ def _sqlalchemy(dsn: str) -> Iterator[Any]:
 
 def dialogue(host: str, port: int) -> Iterator[Any]:
     dsn = f"postgresql://app@{host}:{port}/postgres"
-    yield from _script(dsn)
+    yield from _script(dsn, SCRIPT)
     yield from _psycopg(dsn)
     yield "asyncio", asyncio.run(_asynchronous(dsn))
     yield from _sqlalchemy(dsn)
+    yield from _script(dsn, postgres_table_calls.SCRIPT)
+    yield from postgres_table_calls.with_each_driver(dsn)

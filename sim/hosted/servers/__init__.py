@@ -8,7 +8,8 @@ Attributes:
         gRPC. Their disks survive a crash.
     kubernetes: The Kubernetes API server on port 8080, without TLS. It stores Leases, ConfigMaps and
         Endpoints, and does not support watches. The objects survive a crash.
-    postgres: PostgreSQL 15 on port 5432, with advisory locks and without tables. A crash releases all locks.
+    postgres: PostgreSQL 15 on port 5432, with advisory locks, and with tables in autocommit mode. A crash
+        releases all locks, and committed rows survive it.
     redis: Redis 7.4 on port 6379, with the commands and Lua scripting of fakeredis. It has no replicas,
         Sentinel or cluster mode. A crash loses all keys.
     zookeeper: An ensemble of three ZooKeeper 3.8 servers on port 2181. Their disks survive a crash.

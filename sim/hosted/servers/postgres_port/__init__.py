@@ -1,7 +1,8 @@
-"""PostgreSQL on port 5432, with advisory locks and without tables.
+"""PostgreSQL on port 5432, with advisory locks, and with tables for single statements in autocommit mode.
 
 `backend` speaks the wire protocol, `session` runs the statements, `select` compiles queries, and `locks`
-grants locks. `tools/servers` compares the answers with those of PostgreSQL 15.
+grants locks. `changes` translates writes for SQLite, and `storage` keeps their results on the disk.
+`tools/servers` compares the answers with those of PostgreSQL 15.
 """
 
 from sim.hosted.servers.postgres_port.backend import serve

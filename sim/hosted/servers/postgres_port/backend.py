@@ -14,20 +14,28 @@ from io import BytesIO
 from typing import Any
 
 from sim.hosted.scheduler import program
+from sim.hosted.servers.postgres_port.errors import Fatal, SqlError, Unsupported
 from sim.hosted.servers.postgres_port.select import Value
-from sim.hosted.servers.postgres_port.session import REPORTED, Server, Session, Statement, compiled, split
-from sim.hosted.servers.postgres_port.values import (
-    BINARY,
-    Fatal,
-    SqlError,
-    Type,
-    Unsupported,
-    decoded,
-    encoded,
-    refuse,
+from sim.hosted.servers.postgres_port.session import (
+    IN_TRANSACTION,
+    REPORTED,
+    Server,
+    Session,
+    Statement,
+    split,
 )
+from sim.hosted.servers.postgres_port.values import BINARY, decoded, encoded
+from sim.hosted.servers.refusal import refuse
 
 PROTOCOL, CANCEL_REQUEST, SSL_REQUEST, GSS_REQUEST = 3 << 16, 80877102, 80877103, 80877104
+_TAGS = {
+    "select": "SELECT {}",
+    "insert": "INSERT 0 {}",
+    "update": "UPDATE {}",
+    "delete": "DELETE {}",
+    "show": "SHOW",
+}
+"""The command tags of the statements that yield rows, with a slot for their number."""
 
 
 class Body(BytesIO):
@@ -85,7 +93,7 @@ class Backend:
                 self._report(b"E", "FATAL", *error.args)
                 self._flush()
             except Unsupported as error:
-                refuse(f"{error} (in {self._sql[:200]})")
+                refuse("postgres", f"{error} (in {self._sql[:200]})", error.advice)
 
     def _read(self, size: int) -> bytes:
         data = b""
@@ -146,6 +154,9 @@ class Backend:
             body, failed = self._body(), failed and kind != b"S"
             if kind not in handlers:
                 raise Unsupported(f"the message {kind.decode()}")
+            if kind == b"H" and self.session.has_used_table:  # the client would act before the commit
+                raise Unsupported(*IN_TRANSACTION)
+            self.session.statement_start_us = self.session.clock_us()
             try:
                 if not failed:  # after an error, messages are skipped up to the next Sync
                     handlers[kind](body)
@@ -180,7 +191,9 @@ class Backend:
 
     def _query(self, body: Body) -> None:
         for self._sql in split(body.text()) or [""]:
-            portal = Portal(compiled(self._sql), [])
+            portal = Portal(self.session.compile(self._sql), [])
+            if portal.statement.parameters:
+                raise SqlError("42P02", "there is no parameter $1")
             if portal.statement.columns is not None:
                 self.session.admit(portal.statement)
                 self._columns(portal.statement.columns, ())
@@ -193,7 +206,7 @@ class Backend:
             raise SqlError("42601", "cannot insert multiple commands into a prepared statement")
         if name and name in self.session.prepared:
             raise SqlError("42P05", f'prepared statement "{name}" already exists')
-        statement = compiled(self._sql, body.numbers("i"))
+        statement = self.session.compile(self._sql, body.numbers("i"))
         self.session.admit(statement)
         self.session.prepared[name] = statement
         self._send(b"1")
@@ -210,6 +223,7 @@ class Backend:
 
     def _bind(self, body: Body) -> None:
         name, statement, formats = body.text(), self._statement(body.text()), body.numbers("h")
+        self._sql = statement.sql
         if body.number("h") != len(statement.parameters):
             raise SqlError("08P01", "bind message supplies the wrong number of parameters")
         arguments = [
@@ -236,8 +250,6 @@ class Backend:
     def _columns(self, columns: list[Value], formats: tuple[int, ...]) -> None:
         body = struct.pack("!h", len(columns))
         for index, (kind, _, name, _) in enumerate(columns):
-            if kind in (Type.NUMERIC, Type.FLOAT8):
-                raise Unsupported(f"a column of the type {kind.name.lower()}")
             size = BINARY[kind].size if kind in BINARY else -1
             body += f"{name}\0".encode() + struct.pack(
                 "!ihihih", 0, 0, kind, size, -1, _format(formats, index)
@@ -254,8 +266,12 @@ class Backend:
             portal.result = self.session.execute(statement, portal.arguments)
         while self.session.warnings:
             self._report(b"N", "WARNING", *self.session.warnings.pop(0))
-        if statement.columns is None:
+        if statement.command not in _TAGS:
             self._send(*((b"C", f"{portal.result}\0".encode()) if portal.result else (b"I", b"")))
+            return
+        tag = f"{_TAGS[statement.command]}\0".format(len(portal.result)).encode()
+        if statement.columns is None:
+            self._send(b"C", tag)
             return
         rows = portal.result[: limit or None]
         portal.result = portal.result[len(rows) :]
@@ -269,7 +285,7 @@ class Backend:
         if limit and len(rows) == limit:
             self._send(b"s")
         else:
-            self._send(b"C", b"SHOW\0" if statement.command == "show" else b"SELECT %d\0" % len(rows))
+            self._send(b"C", tag)
 
     def _close(self, body: Body) -> None:
         names: dict[str, Any] = self.session.prepared if body.read(1) == b"S" else self._portals

@@ -1,4 +1,4 @@
-"""Compiles SELECT statements: expressions, the functions for advisory locks, and the view pg_locks.
+"""Compiles expressions and SELECT statements, with the functions for advisory locks and the view pg_locks.
 
 sqlglot parses them. A node or a clause that this module does not name raises `Unsupported`.
 """
@@ -7,28 +7,35 @@ from __future__ import annotations
 
 import operator
 import re
-from collections.abc import Callable
-from functools import partial
+from collections.abc import Callable, Iterator
+from decimal import MAX_PREC, Decimal, localcontext
 from typing import Any, NamedTuple, Protocol
 
-import sqlglot
 from sqlglot import exp
 
+from sim.hosted.servers.postgres_port.errors import SqlError, Unsupported
+from sim.hosted.servers.postgres_port.schema import Column, Table, find_table
+from sim.hosted.servers.postgres_port.syntax import EXCLUDED, alias_of, name_of, only, type_of, user_tables
+from sim.hosted.servers.postgres_port.times import SECOND_US, UNITS_US, UNIX_EPOCH_US
 from sim.hosted.servers.postgres_port.values import (
-    INTEGERS,
     NUMBERS,
     TEXTS,
-    SqlError,
+    TIMESTAMPS,
+    Row,
     Type,
-    Unsupported,
     checked,
+    converted,
+    fits,
     hash_bytes,
+    is_assignable,
     parsed,
+    signed,
 )
 
-sqlglot.parse_one("select 1", read="postgres")  # load the dialect now, once for all runs
 VERSION = "15.18"
-Row = dict[str, Any]
+Scope = dict[str, dict[str, Type]]
+"""The types of the columns that an expression may use, by the names of the table and of the column."""
+FLOAT8, INTERVAL, TIMESTAMPTZ = Type.FLOAT8, Type.INTERVAL, Type.TIMESTAMPTZ
 BOOLEAN, INTEGER, BIGINT, TEXT, OID = Type.BOOLEAN, Type.INTEGER, Type.BIGINT, Type.TEXT, Type.OID
 
 
@@ -40,6 +47,9 @@ class Context(Protocol):
     @property
     def server(self) -> object:
         """The server, which has a method for each view that returns its rows."""
+
+    def rows(self, table: Table) -> list[Row]:
+        """Return the committed rows of a table."""
 
     def lock(self, numbers: tuple[int, ...], shared: bool, of_transaction: bool, wait: bool) -> bool:
         """Request an advisory lock, and return whether it was granted."""
@@ -64,10 +74,6 @@ class Query(NamedTuple):
     rows: Callable[[Context], list[list[Any]]]
 
 
-def _signed(value: int, bits: int) -> int:
-    return (value + (1 << bits - 1)) % (1 << bits) - (1 << bits - 1)
-
-
 # By name: the result type, the argument types, and the implementation, which first takes the session.
 _FUNCTIONS: dict[str, tuple[Type, tuple[Type, ...], Callable[..., Any]]] = {
     "version": (TEXT, (), lambda _: f"PostgreSQL {VERSION} on x86_64-pc-linux-gnu"),
@@ -82,9 +88,20 @@ _FUNCTIONS: dict[str, tuple[Type, tuple[Type, ...], Callable[..., Any]]] = {
     "pg_terminate_backend": (BOOLEAN, (INTEGER,), lambda session, pid: session.signal(pid, terminate=True)),
     "pg_sleep": (Type.VOID, (Type.FLOAT8,), lambda session, seconds: session.sleep(seconds)),
     "pg_advisory_unlock_all": (Type.VOID, (), lambda session: session.unlock_all()),
-    "hashtext": (INTEGER, (TEXT,), lambda _, text: _signed(hash_bytes(text.encode()), 32)),
+    "hashtext": (INTEGER, (TEXT,), lambda _, text: signed(hash_bytes(text.encode()), 32)),
     "hashtextextended": (BIGINT, (TEXT, BIGINT), lambda _, text, seed: hash_bytes(text.encode(), seed)),
+    "now": (TIMESTAMPTZ, (), lambda session: session.transaction_start_us),
+    "transaction_timestamp": (TIMESTAMPTZ, (), lambda session: session.transaction_start_us),
+    "statement_timestamp": (TIMESTAMPTZ, (), lambda session: session.statement_start_us),
+    "clock_timestamp": (TIMESTAMPTZ, (), lambda session: session.clock_us()),
+    "to_timestamp": (
+        TIMESTAMPTZ,
+        (FLOAT8,),
+        lambda _, seconds: round((seconds + UNIX_EPOCH_US / SECOND_US) * SECOND_US),
+    ),
 }
+_WITH_EFFECT = re.compile("set_config|pg_sleep|pg_(cancel|terminate)_backend|pg_.*advisory.*")
+_INTERVAL_FIELDS = ("years", "months", "weeks", "days", "hours", "mins", "secs")
 _KEYWORD_FUNCTIONS = (exp.CurrentSchema, exp.CurrentDatabase, exp.CurrentUser)
 _LOCK = re.compile("pg_(try_)?advisory_(xact_)?lock(_shared)?|pg_advisory_(un)lock(_shared)?")
 _VIEWS = {
@@ -98,26 +115,21 @@ _VIEWS = {
     | dict.fromkeys(("database", "classid", "objid"), OID),
     "pg_database": {"oid": OID, "datname": Type.NAME},
 }
-_CASTS = {"BOOLEAN": BOOLEAN, "SMALLINT": Type.SMALLINT, "INT": INTEGER, "BIGINT": BIGINT, "OID": OID}
-_CASTS |= {"TEXT": TEXT, "VARCHAR": Type.VARCHAR}
 _CAST_NAMES = {BOOLEAN: "bool", Type.SMALLINT: "int2", INTEGER: "int4", BIGINT: "int8"}
 _COMPARISONS = {exp.EQ: "eq", exp.NEQ: "ne", exp.LT: "lt", exp.LTE: "le", exp.GT: "gt", exp.GTE: "ge"}
 _ARITHMETIC = {exp.Add: "add", exp.Sub: "sub", exp.Mul: "mul", exp.BitwiseAnd: "and_", exp.BitwiseOr: "or_"}
 _SHIFTS = {exp.BitwiseLeftShift: "lshift", exp.BitwiseRightShift: "rshift"}
-
-
-def _only(node: Any, *parts: str) -> None:
-    """Raise `Unsupported` if `node` has other parts than these."""
-    if any(value for part, value in node.args.items() if part not in parts):
-        raise Unsupported(node.sql("postgres"))
-
-
-def _name(identifier: Any) -> str:
-    return str(
-        identifier.name
-        if getattr(identifier, "quoted", False)
-        else getattr(identifier, "name", identifier).lower()
-    )
+# The operator, the types of its operands, and that of its result. The first that fits is taken.
+_TIME_OPERATORS = [
+    (exp.Add, INTERVAL, INTERVAL, INTERVAL),
+    (exp.Sub, INTERVAL, INTERVAL, INTERVAL),
+    (exp.Mul, INTERVAL, FLOAT8, INTERVAL),
+    (exp.Mul, FLOAT8, INTERVAL, INTERVAL),
+    *((exp.Sub, kind, kind, INTERVAL) for kind in TIMESTAMPS),
+    *((exp.Sub, kind, INTERVAL, kind) for kind in TIMESTAMPS),
+    *((exp.Add, kind, INTERVAL, kind) for kind in TIMESTAMPS),
+    *((exp.Add, INTERVAL, kind, kind) for kind in TIMESTAMPS),
+]
 
 
 def _strict(kind: Type, function: Callable[..., Any], *arguments: Value, name: str = "?column?") -> Value:
@@ -130,30 +142,22 @@ def _strict(kind: Type, function: Callable[..., Any], *arguments: Value, name: s
     return Value(kind, of, name)
 
 
-def _fits(given: Type, wanted: Type) -> bool:
-    """Return whether PostgreSQL converts between two types implicitly."""
-    if given in NUMBERS and wanted in NUMBERS:
-        return NUMBERS.index(given) <= NUMBERS.index(wanted)
-    return (
-        given in (wanted, Type.UNKNOWN)
-        or {given, wanted} <= {*TEXTS}
-        or (wanted is OID and given in INTEGERS)
-    )
+def _exactly(function: Callable[[Any, Any], Any], left: Any, right: Any) -> Any:
+    """Calculate without rounding a numeric."""
+    with localcontext(prec=MAX_PREC):
+        return function(left, right)
 
 
 class Compiler:
     """Compiles one statement. `parameters` has the type of each parameter, which is inferred if UNKNOWN."""
 
-    def __init__(self, parameters: dict[int, Type]) -> None:
-        self.parameters = parameters
-        self._columns: dict[str, Type] = {}
+    def __init__(self, node: Any, parameters: dict[int, Type], tables: tuple[Table, ...]) -> None:
+        self.parameters, self._tables = parameters, tables
+        self.scope: Scope = {}
+        self._uses_table = bool(user_tables(node))
 
-    def statement(self, sql: str) -> Query:
-        """Compile the text of a SELECT."""
-        try:
-            node = sqlglot.parse_one(sql, read="postgres")
-        except sqlglot.errors.SqlglotError:
-            raise Unsupported("the syntax") from None
+    def select(self, node: Any, sql: str) -> Query:
+        """Compile a SELECT, whose text is `sql`."""
         table = node.find(exp.Table)
         return self._type_lookup(node, sql) if table and table.name == "pg_type" else self._query(node)
 
@@ -168,31 +172,32 @@ class Compiler:
 
         return Query([Value(TEXT, lambda *_: None, each.output_name) for each in node.expressions], rows)
 
-    def _source(self, node: Any) -> tuple[dict[str, Type], Callable[[Context], list[Row]]]:
+    def _source(self, node: Any) -> tuple[Scope, Callable[[Context], list[Row]]]:
         """Return the columns and the rows of the FROM clause."""
         if not node.args.get("from_"):
             return {}, lambda _: [{}]
         table = node.args["from_"].this
         if not isinstance(table, exp.Table) or table.name not in _VIEWS or table.db not in ("", "pg_catalog"):
-            raise Unsupported(f"the table {table.sql('postgres')}")
-        _only(table, "this", "db", "alias")
+            found = find_table(table, self._tables)
+            return {alias_of(table): found.types}, lambda session: session.rows(found)
+        only(table, "this", "db", "alias")
         if not re.search("'advisory'|objid|classid|datname", str(node.args.get("where"))):
             raise Unsupported(f"all rows of {table.name}")  # the real views have those of the system too
-        return _VIEWS[table.name], lambda session: getattr(session.server, table.name)()
+        return {alias_of(table): _VIEWS[table.name]}, lambda session: getattr(session.server, table.name)()
 
     def _query(self, node: Any) -> Query:
         if not isinstance(node, exp.Select):
             raise Unsupported(node.key.upper())
-        outer, (self._columns, source) = self._columns, self._source(node)
-        _only(node, "expressions", "from_", "where", "limit")
-        where = self._as(BOOLEAN, node.args["where"].this if node.args.get("where") else exp.true())
+        outer, (self.scope, source) = self.scope, self._source(node)
+        only(node, "expressions", "from_", "where", "limit")
+        where = self.condition(node)
         counts = any(each.parent_select is node for each in node.find_all(exp.Count))
-        self._columns = {} if counts else self._columns
-        columns = [self._known(self._value(each), TEXT) for each in node.expressions]
-        limit = self._as(
+        self.scope = {} if counts else self.scope
+        columns = self.outputs(node.expressions)
+        limit = self.typed(
             BIGINT, node.args["limit"].args.get("expression") if node.args.get("limit") else exp.null()
         )
-        self._columns = outer
+        self.scope = outer
 
         def rows(session: Context) -> list[list[Any]]:
             found = [row for row in source(session) if where.of(session, row)]
@@ -201,22 +206,72 @@ class Compiler:
 
         return Query(columns, rows)
 
+    def condition(self, node: Any) -> Value:
+        """Compile the WHERE clause of `node`, which is true if there is none."""
+        return self.typed(BOOLEAN, node.args["where"].this if node.args.get("where") else exp.true())
+
+    def outputs(self, nodes: list[Any]) -> list[Value]:
+        """Compile the list after SELECT or RETURNING."""
+        expanded: list[Any] = []
+        for node in nodes:
+            if isinstance(node, exp.Star):
+                only(node)
+                if not self.scope or any(types in _VIEWS.values() for types in self.scope.values()):
+                    raise Unsupported(
+                        "* except for a table of the program"
+                    )  # the real views have more columns
+                expanded += [exp.column(name, quoted=True) for types in self.scope.values() for name in types]
+            else:
+                expanded.append(node)
+        return [self._known(self.value(node), TEXT) for node in expanded]
+
+    def assigned(self, column: Column, value: Value) -> Value:
+        """Convert a value in order to store it in a column."""
+        value, length = self._known(value, column.type), column.length
+        if not is_assignable(value.type, column.type):
+            raise Unsupported(f"{value.type.name.lower()} in a column of the type {column.type.name.lower()}")
+
+        def limited(_: Context, text: str) -> str:
+            if text[length:].strip(" "):
+                raise SqlError("22001", f"value too long for type character varying({length})")
+            return text[:length]
+
+        value = self._converted(value, column.type)
+        return _strict(column.type, limited, value) if length else value
+
+    def _converted(self, value: Value, kind: Type) -> Value:
+        if value.type in (kind, Type.UNKNOWN):
+            return self._known(value, kind)
+        return _strict(kind, lambda _, given: converted(given, value.type, kind), value, name=value.name)
+
+    def _unified(self, node: Any, values: list[Value]) -> list[Value]:
+        """Convert the operands of `node` to the one of their types that fits all."""
+        kinds: list[Type] = [value.type for value in values if value.type is not Type.UNKNOWN] or [TEXT]
+        for kind in kinds:
+            if all(fits(other, kind) for other in kinds):
+                return [self._converted(value, kind) for value in values]
+        raise Unsupported(f"{node.sql('postgres')} for {' and '.join(kind.name.lower() for kind in kinds)}")
+
     def _known(self, value: Value, kind: Type) -> Value:
         """Give `kind` to a value whose type is unknown."""
         if value.type is not Type.UNKNOWN:
             return value
         if value.parameter:
+            if self.parameters[value.parameter] not in (kind, Type.UNKNOWN):
+                raise SqlError("42P08", f"inconsistent types deduced for parameter ${value.parameter}")
             self.parameters[value.parameter] = kind
             return value._replace(type=kind)
         return _strict(kind, lambda _, text: parsed(text, kind), value, name=value.name)
 
-    def _as(self, kind: Type, node: Any) -> Value:
-        value = self._value(node)
-        if not _fits(value.type, kind):
+    def typed(self, kind: Type, node: Any) -> Value:
+        """Compile an expression that must fit a type."""
+        value = self.value(node)
+        if not fits(value.type, kind):
             raise Unsupported(f"{node.sql('postgres')} as {kind.name.lower()}")
-        return self._known(value, kind)
+        return self._converted(value, kind)
 
-    def _value(self, node: Any) -> Value:
+    def value(self, node: Any) -> Value:
+        """Compile an expression."""
         if type(node) in (*_COMPARISONS, *_ARITHMETIC, *_SHIFTS):
             return self._operator(node)
         if isinstance(node, _KEYWORD_FUNCTIONS):
@@ -227,40 +282,80 @@ class Compiler:
         return compile_it(node)
 
     def _operator(self, node: Any) -> Value:
-        left, right = self._value(node.this), self._value(node.expression)
-        left = self._known(left, right.type or TEXT)
-        right = self._known(right, left.type)
-        kind = left.type if _fits(right.type, left.type) else right.type
+        left, right = self.value(node.this), self.value(node.expression)
         function = getattr(operator, {**_COMPARISONS, **_ARITHMETIC, **_SHIFTS}[type(node)])
-        if type(node) in _COMPARISONS and kind is OID:
-            return _strict(
-                BOOLEAN,
-                lambda _, a, b: function(_cast(left.type, OID, a), _cast(right.type, OID, b)),
-                left,
-                right,
-            )
-        if type(node) in _COMPARISONS and _fits(left.type, kind):
-            return _strict(BOOLEAN, lambda _, a, b: function(a, b), left, right)
-        if not {left.type, right.type} <= {*NUMBERS[:3]}:
+        if type(node) in _COMPARISONS:
+            # A varchar is compared as text, which matters for the type of a parameter.
+            operands = [each._replace(type=TEXT) if each.type in TEXTS else each for each in (left, right)]
+            return _strict(BOOLEAN, lambda _, a, b: function(a, b), *self._unified(node, operands))
+        if {left.type, right.type} & {INTERVAL, *TIMESTAMPS}:
+            for symbol, first, second, result in _TIME_OPERATORS:
+                if type(node) is symbol and fits(left.type, first) and fits(right.type, second):
+                    operands = [self._converted(left, first), self._converted(right, second)]
+                    return _strict(result, lambda _, a, b: round(function(a, b)), *operands)
+        operands = self._unified(node, [left, right])
+        kind = operands[0].type
+        if kind not in (NUMBERS if isinstance(node, exp.Add | exp.Sub | exp.Mul) else NUMBERS[:3]):
             raise Unsupported(node.sql("postgres"))
         if type(node) in _SHIFTS:
-            bits = 16 << NUMBERS.index(left.type)
-            return _strict(
-                left.type, lambda _, a, b: _signed(function(a, b % max(32, bits)), bits), left, right
-            )
-        return _strict(kind, lambda _, a, b: function(a, b), left, right)
+            kind = left.type or kind
+            bits = 16 << NUMBERS.index(kind)
+            return _strict(kind, lambda _, a, b: signed(function(a, b % max(32, bits)), bits), *operands)
+        return _strict(kind, lambda _, a, b: _exactly(function, a, b), *operands)
+
+    def _make_interval(self, nodes: list[Any]) -> Value:
+        fields: dict[str, Value] = {}
+        for name, node in zip(_INTERVAL_FIELDS, nodes, strict=False):
+            if isinstance(node, exp.Kwarg | exp.PropertyEQ):
+                name, node = name_of(node.this), node.expression
+            fields[name] = self.typed(FLOAT8 if name == "secs" else INTEGER, node)
+        if len(fields) < len(nodes) or not {*fields} <= {*_INTERVAL_FIELDS}:
+            raise Unsupported("these arguments of make_interval")
+
+        def length_us(_: Context, *numbers: float) -> int:
+            given = {name: number for name, number in zip(fields, numbers, strict=True) if number}
+            if "years" in given or "months" in given:
+                raise Unsupported("an interval of months")
+            return sum(round(number * UNITS_US[name]) for name, number in given.items())
+
+        return _strict(INTERVAL, length_us, *fields.values(), name="make_interval")
+
+    def _in_zone(self, zone: Any, node: Any) -> Value:
+        def same(_: Context, name: str, time_us: int) -> int:
+            if name.upper() != "UTC":
+                raise Unsupported(f"the time zone {name}", "use UTC")
+            return time_us
+
+        kind = TIMESTAMPTZ if self.value(node).type is Type.TIMESTAMP else Type.TIMESTAMP
+        return _strict(kind, same, self.typed(TEXT, zone), self.typed(TIMESTAMPTZ, node), name="timezone")
+
+    def _choice(self, node: Any, choose: Callable[[Iterator[Any]], Any]) -> Value:
+        """Compile a function that chooses among those of its arguments that are not NULL."""
+        values = self._unified(node, [*map(self.value, [node.this, *node.expressions])])
+
+        def of(session: Context, row: Row) -> Any:
+            return choose(found for value in values if (found := value.of(session, row)) is not None)
+
+        return Value(values[0].type, of, node.key)
 
     def _call(self, name: str, nodes: list[Any]) -> Value:
+        if self._uses_table and _WITH_EFFECT.fullmatch(name):
+            advice = "the query plan decides when it is called, so call it in a statement of its own"
+            raise Unsupported(f"{name} in a statement on a table", advice)
+        if name == "make_interval":
+            return self._make_interval(nodes)
+        if name == "timezone" and len(nodes) == 2:
+            return self._in_zone(*nodes)
         if lock := _LOCK.fullmatch(name):
-            return self._lock(lock, [self._value(node) for node in nodes])
+            return self._lock(lock, [self.value(node) for node in nodes])
         if name not in _FUNCTIONS or len(nodes) != len(_FUNCTIONS[name][1]):
             raise Unsupported(f"the function {name}")
         result, kinds, function = _FUNCTIONS[name]
-        return _strict(result, function, *map(self._as, kinds, nodes), name=name)
+        return _strict(result, function, *map(self.typed, kinds, nodes), name=name)
 
     def _lock(self, name: re.Match[str], keys: list[Value]) -> Value:
         kind = BIGINT if len(keys) == 1 else INTEGER
-        if len(keys) not in (1, 2) or not all(_fits(key.type, kind) for key in keys):
+        if len(keys) not in (1, 2) or not all(fits(key.type, kind) for key in keys):
             given = ", ".join(key.type.name.lower() for key in keys)
             raise SqlError("42883", f"function {name[0]}({given}) does not exist")
         tries, transaction, shared, unlocks = bool(name[1]), bool(name[2]), "shared" in name[0], bool(name[4])
@@ -277,21 +372,81 @@ class Compiler:
     # One method for each kind of node, named after its class ---------------------------------------
 
     def _on_anonymous(self, node: Any) -> Value:
-        return self._call(_name(node.this), node.expressions)
+        return self._call(name_of(node.this), node.expressions)
 
     def _on_currentversion(self, node: Any) -> Value:
         return self._call("version", [])
 
-    def _on_dot(self, node: Any) -> Value:
-        if _name(node.this) != "pg_catalog":
+    def _on_currenttimestamp(self, node: Any) -> Value:
+        only(node)
+        return self._call("now", [])._replace(name="current_timestamp")
+
+    def _on_localtimestamp(self, node: Any) -> Value:
+        return self._on_currenttimestamp(node)._replace(type=Type.TIMESTAMP, name="localtimestamp")
+
+    def _on_unixtotime(self, node: Any) -> Value:
+        only(node, "this")
+        return self._call("to_timestamp", [node.this])
+
+    def _on_attimezone(self, node: Any) -> Value:
+        return self._in_zone(node.args["zone"], node.this)
+
+    def _on_extract(self, node: Any) -> Value:
+        value = self.value(node.expression)
+        if node.name.lower() != "epoch" or value.type not in (INTERVAL, *TIMESTAMPS):
             raise Unsupported(node.sql("postgres"))
-        return self._value(node.expression)
+        origin_us = 0 if value.type is INTERVAL else UNIX_EPOCH_US
+        return _strict(
+            Type.NUMERIC, lambda _, time_us: Decimal(f"{time_us - origin_us}e-6"), value, name="extract"
+        )
+
+    def _on_coalesce(self, node: Any) -> Value:
+        return self._choice(node, lambda values: next(values, None))
+
+    def _on_greatest(self, node: Any) -> Value:
+        return self._choice(node, lambda values: max(values, default=None))
+
+    def _on_least(self, node: Any) -> Value:
+        return self._choice(node, lambda values: min(values, default=None))
+
+    def _on_case(self, node: Any) -> Value:
+        tests, results = [], []
+        for branch in node.args["ifs"]:
+            tests.append(self.typed(BOOLEAN, node.this.eq(branch.this) if node.this else branch.this))
+            results.append(self.value(branch.args["true"]))
+        default, *results = self._unified(
+            node, [self.value(node.args.get("default") or exp.null()), *results]
+        )
+
+        def of(session: Context, row: Row) -> Any:
+            chosen = (result for test, result in zip(tests, results, strict=True) if test.of(session, row))
+            return next(chosen, default).of(session, row)
+
+        return Value(default.type, of, "case" if default.name == "?column?" else default.name)
+
+    def _on_in(self, node: Any) -> Value:
+        only(node, "this", "expressions")
+        if not node.expressions:
+            raise SqlError("42601", 'syntax error at or near ")"')
+        return self.value(exp.or_(*map(node.this.eq, node.expressions)))
+
+    def _on_nullsafeeq(self, node: Any) -> Value:
+        left, right = self._unified(node, [self.value(node.this), self.value(node.expression)])
+        return Value(BOOLEAN, lambda session, row: left.of(session, row) == right.of(session, row))
+
+    def _on_nullsafeneq(self, node: Any) -> Value:
+        return _strict(BOOLEAN, lambda _, same: not same, self._on_nullsafeeq(node))
+
+    def _on_dot(self, node: Any) -> Value:
+        if name_of(node.this) != "pg_catalog":
+            raise Unsupported(node.sql("postgres"))
+        return self.value(node.expression)
 
     def _on_alias(self, node: Any) -> Value:
-        return self._value(node.this)._replace(name=_name(node.args["alias"]))
+        return self.value(node.this)._replace(name=name_of(node.args["alias"]))
 
     def _on_paren(self, node: Any) -> Value:
-        return self._value(node.this)
+        return self.value(node.this)
 
     def _on_null(self, node: Any) -> Value:
         return Value(Type.UNKNOWN, lambda *_: None)
@@ -299,18 +454,19 @@ class Compiler:
     def _on_boolean(self, node: Any) -> Value:
         return Value(BOOLEAN, lambda *_: node.this)
 
-    def _on_literal(self, node: Any, sign: int = 1) -> Value:
+    def _on_literal(self, node: Any, sign: str = "") -> Value:
         if node.is_string:
             return Value(Type.UNKNOWN, lambda *_: node.this)
-        if not node.this.isdigit():
-            return Value(Type.NUMERIC, lambda *_: sign * float(node.this))
-        number = sign * int(node.this)
-        kinds = (kind for kind, bits in ((INTEGER, 32), (BIGINT, 64)) if _signed(number, bits) == number)
-        return Value(next(kinds, Type.NUMERIC), lambda *_: number)
+        if node.this.isdigit():
+            number = int(sign + node.this)
+            for kind, bits in ((INTEGER, 32), (BIGINT, 64)):
+                if signed(number, bits) == number:
+                    return Value(kind, lambda *_: number)
+        return Value(Type.NUMERIC, lambda *_: Decimal(sign + node.this))
 
     def _on_neg(self, node: Any) -> Value:
         if isinstance(node.this, exp.Literal) and not node.this.is_string:
-            return self._on_literal(node.this, -1)
+            return self._on_literal(node.this, "-")
         return self._operator(
             exp.Sub(this=exp.cast(exp.Literal.number(0), "smallint"), expression=node.this.copy())
         )
@@ -321,44 +477,60 @@ class Compiler:
         return Value(kind, lambda session, _: session.arguments[number - 1], parameter=number)
 
     def _on_column(self, node: Any) -> Value:
-        if (name := _name(node.this)) not in self._columns:
-            raise Unsupported(f"the column {name}")
-        return Value(self._columns[name], lambda _, row: row[name], name)
+        only(node, "this", "table")
+        name = name_of(node.this)
+        candidates = [name_of(node.args["table"])] if node.table else list(self.scope)
+        tables = [table for table in candidates if name in self.scope.get(table, ())]
+        if not tables:
+            raise Unsupported(f"the column {node.sql('postgres')}")
+        if len(tables) > 1:
+            raise SqlError("42702", f'column reference "{name}" is ambiguous')
+        key = f"{EXCLUDED}.{name}" if tables == [EXCLUDED] else name
+        return Value(self.scope[tables[0]][name], lambda _, row: row[key], name)
 
     def _on_count(self, node: Any) -> Value:
-        if node.this.sql() not in ("*", "1"):
+        if node.this.sql() not in ("*", "1") or not isinstance(
+            node.find_ancestor(exp.Select, exp.Where), exp.Select
+        ):
             raise Unsupported(node.sql("postgres"))
         return Value(BIGINT, lambda _, row: row["count"], "count")
 
     def _on_cast(self, node: Any) -> Value:
-        kind = _CASTS.get(node.to.sql().partition("(")[0], Type.UNKNOWN)
-        value = self._known(self._value(node.this), kind)
-        if not kind or not (value.type in (kind, *TEXTS) or (value.type in INTEGERS and kind is not BOOLEAN)):
+        kind, length = type_of(node.to)
+        value = self._known(self.value(node.this), kind)
+        if not (
+            value.type in TEXTS or is_assignable(value.type, kind) or (value.type, kind) == (BOOLEAN, INTEGER)
+        ):
             raise Unsupported(node.sql("postgres"))
-        inner = self._value(
+        inner = self.value(
             next(each for each in node.walk(bfs=False) if not isinstance(each, (exp.Cast, exp.Paren)))
         )
         name = _CAST_NAMES.get(kind, kind.name.lower()) if inner.name == "?column?" else inner.name
-        length = next((int(each.name) for each in node.to.args.get("expressions") or ()), None)
-        convert = partial(_cast, value.type, kind)
         return _strict(
-            kind, lambda _, given: convert(given)[:length] if length else convert(given), value, name=name
+            kind,
+            lambda _, given: given[:length] if length else given,
+            self._converted(value, kind),
+            name=name,
         )
 
     def _on_dpipe(self, node: Any) -> Value:
-        return _strict(
-            TEXT, lambda _, a, b: a + b, self._as(TEXT, node.this), self._as(TEXT, node.expression)
-        )
+        parts = [self._known(self.value(each), TEXT) for each in (node.this, node.expression)]
+        kinds = {part.type for part in parts}
+        if kinds.isdisjoint(TEXTS) or not all(is_assignable(kind, TEXT) for kind in kinds):
+            raise Unsupported(node.sql("postgres"))
+        return _strict(TEXT, lambda _, a, b: a + b, *(self._converted(part, TEXT) for part in parts))
 
     def _on_abs(self, node: Any) -> Value:
-        value = self._as(BIGINT, node.this)
+        value = self._known(self.value(node.this), FLOAT8)
+        if value.type not in NUMBERS:
+            raise Unsupported(node.sql("postgres"))
         return _strict(value.type, lambda _, number: abs(number), value, name="abs")
 
     def _on_not(self, node: Any) -> Value:
-        return _strict(BOOLEAN, lambda _, truth: not truth, self._as(BOOLEAN, node.this))
+        return _strict(BOOLEAN, lambda _, truth: not truth, self.typed(BOOLEAN, node.this))
 
     def _on_and(self, node: Any, decisive: bool = False) -> Value:
-        left, right = self._as(BOOLEAN, node.this), self._as(BOOLEAN, node.expression)
+        left, right = self.typed(BOOLEAN, node.this), self.typed(BOOLEAN, node.expression)
 
         def of(session: Context, row: Row) -> Any:
             if (first := left.of(session, row)) is decisive or (second := right.of(session, row)) is decisive:
@@ -372,8 +544,10 @@ class Compiler:
 
     def _on_is(self, node: Any) -> Value:
         left, right, negated = (
-            self._value(node.this),
-            self._as(BOOLEAN, node.expression),
+            self.value(node.this)
+            if isinstance(node.expression, exp.Null)
+            else self.typed(BOOLEAN, node.this),
+            self.typed(BOOLEAN, node.expression),
             bool(node.args.get("negate")),
         )
         return Value(
@@ -388,7 +562,7 @@ class Compiler:
         return Value(BOOLEAN, lambda session, _: bool(rows(session)), "exists")
 
     def _on_subquery(self, node: Any) -> Value:
-        _only(node, "this")
+        only(node, "this")
         query = self._query(node.this)
 
         def of(session: Context, _: Row) -> Any:
@@ -397,12 +571,3 @@ class Compiler:
             return rows[0][0] if rows else None
 
         return query.columns[0]._replace(of=of, parameter=0)
-
-
-def _cast(given: Type, wanted: Type, value: Any) -> Any:
-    """Convert between integers and text. An OID and a 32-bit integer are converted bit for bit."""
-    if given in TEXTS or wanted in TEXTS:
-        return parsed(str(value), wanted)
-    if wanted is OID and given is not BIGINT:
-        return value % (1 << 32)
-    return _signed(value, 32) if (given, wanted) == (OID, INTEGER) else checked(value, wanted)

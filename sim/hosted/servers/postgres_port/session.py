@@ -13,10 +13,18 @@ from functools import lru_cache
 from itertools import count
 from typing import Any, NamedTuple
 
+from sqlglot import exp
+
 from sim.hosted.scheduler import program
+from sim.hosted.servers.postgres_port.changes import Change
+from sim.hosted.servers.postgres_port.errors import Fatal, SqlError, Unsupported
 from sim.hosted.servers.postgres_port.locks import Lock, Locks
-from sim.hosted.servers.postgres_port.select import VERSION, Compiler, Row, Value
-from sim.hosted.servers.postgres_port.values import Fatal, SqlError, Type, Unsupported
+from sim.hosted.servers.postgres_port.schema import Table, find_table
+from sim.hosted.servers.postgres_port.select import VERSION, Compiler, Value
+from sim.hosted.servers.postgres_port.storage import Storage
+from sim.hosted.servers.postgres_port.syntax import tree, user_tables
+from sim.hosted.servers.postgres_port.times import UNIX_EPOCH_US
+from sim.hosted.servers.postgres_port.values import Row, Type
 
 REPORTED = {
     "server_version": VERSION,
@@ -74,16 +82,23 @@ _COMMANDS = {  # by the name of the method, which receives the groups
 }
 _ALIASES = {"transaction isolation level": "transaction_isolation", "time zone": "timezone"}
 _TOKEN = re.compile(r"""'[^']*'|"[^"]*"|(?P<space>(?:\s|--.*|/\*[\s\S]*?\*/)+)|(?P<end>;)""")
+IN_TRANSACTION = (
+    "tables inside a transaction",
+    "SQLite would hide the races of READ COMMITTED and report broken code as safe, "
+    "so use autocommit mode and send one statement at a time",
+)
+"""The arguments of that refusal."""
 
 
 class Statement(NamedTuple):
-    """A compiled statement. `run` returns the rows if it has `columns`, and otherwise its command tag."""
+    """A compiled statement. `run` returns the rows that it selects or changes, or else its command tag."""
 
     sql: str
     command: str
     parameters: tuple[Type, ...]
     columns: list[Value] | None
     run: Callable[[Session], Any]
+    uses_table: bool = False
 
 
 def _normalised(token: re.Match[str]) -> str:
@@ -101,22 +116,34 @@ def split(text: str) -> list[str]:
 
 
 @lru_cache(maxsize=1000)
-def compiled(sql: str, declared: tuple[int, ...] = ()) -> Statement:
-    """Compile one statement. `declared` has the OIDs of the types of its first parameters."""
+def _compiled(
+    sql: str, declared: tuple[int, ...], tables: tuple[Table, ...], in_transaction: bool
+) -> Statement:
     if not {*declared} <= {*Type}:
         raise Unsupported(f"parameters of the types {declared}")
     for command, pattern in _COMMANDS.items():
         if match := re.fullmatch(pattern, sql, re.IGNORECASE):
             columns = [Value(Type.TEXT, lambda *_: None, _setting(match[1]))] if command == "show" else None
             return Statement(sql, command, (), columns, _method(f"_on_{command}", match.groups()))
-    if not re.match(r"select\b", sql, re.IGNORECASE):
-        if sql:
-            raise Unsupported(sql.split()[0].upper())
+    if not sql:
         return Statement(sql, "empty", (), None, lambda _: "")
-    compiler = Compiler(dict(enumerate(map(Type, declared), 1)))
-    query = compiler.statement(sql)
+    node = tree(sql)
+    uses_table = bool(user_tables(node))
+    if uses_table and in_transaction:  # say this first, because no other rewriting would help
+        raise Unsupported(*IN_TRANSACTION)
+    compiler = Compiler(node, dict(enumerate(map(Type, declared), 1)), tables)
+    if isinstance(node, exp.Create):
+        change = Change(node, Table(sql), compiler)
+        columns, run = None, _method("_create", (change, node.args.get("exists")))
+    elif isinstance(node, exp.Insert | exp.Update | exp.Delete):
+        target = node.this.this if isinstance(node.this, exp.Schema) else node.this
+        change = Change(node, find_table(target or node, tables), compiler)
+        columns, run = change.columns, _method("_write", (change,))
+    else:
+        columns, run = compiler.select(node, sql)
     numbers = range(1, max(compiler.parameters, default=0) + 1)
-    return Statement(sql, "select", tuple(compiler.parameters.get(n) or Type.TEXT for n in numbers), *query)
+    parameters = tuple(compiler.parameters.get(number) or Type.TEXT for number in numbers)
+    return Statement(sql, node.key, parameters, columns, run, uses_table)
 
 
 def _method(name: str, arguments: tuple[Any, ...]) -> Callable[[Session], Any]:
@@ -132,10 +159,10 @@ def _identifier(name: str) -> str:
 
 
 class Server:
-    """The state that sessions share. It is lost in a crash, as in PostgreSQL. Every database exists."""
+    """The state that sessions share. Only the tables survive a crash. Every database exists."""
 
     def __init__(self) -> None:
-        self.locks = Locks()
+        self.locks, self.storage = Locks(), Storage()
         self.sessions: dict[int, Session] = {}
         self.databases: dict[str, int] = {}
         self.pids = count(os.getpid() * 1000)  # different after a restart
@@ -179,6 +206,9 @@ class Session:
         self.pid, self.status = next(server.pids), "I"
         self.prepared: dict[str, Statement] = {}
         self.arguments: list[Any] = []  # of the running statement
+        self.transaction_start_us: int | None = None
+        self.statement_start_us = 0
+        self.has_used_table = False  # in this transaction
         self.warnings: list[tuple[str, str]] = []
         self.interrupt: Exception | None = None  # from another session, or a CancelRequest
         self._deadline = math.inf  # of the running statement
@@ -197,16 +227,31 @@ class Session:
 
     # Statements and transactions ----------------------------------------------------------------
 
+    def clock_us(self) -> int:
+        """Return the wall clock of the server as a timestamp."""
+        return time.time_ns() // 1000 + UNIX_EPOCH_US
+
+    def compile(self, sql: str, declared: tuple[int, ...] = ()) -> Statement:
+        """Compile one statement. `declared` has the OIDs of the types of its first parameters."""
+        return _compiled(sql, declared, self.server.storage.tables(self.database), bool(self._levels))
+
     def admit(self, statement: Statement) -> None:
         """Fail unless the statement may run in the current state of the transaction."""
         if self.status == "E" and statement.command not in ("commit", "rollback", "rollback_to", "empty"):
             raise SqlError(
                 "25P02", "current transaction is aborted, commands ignored until end of transaction block"
             )
+        if self.transaction_start_us is None:  # parsing begins it too, which can be a round trip earlier
+            self.transaction_start_us = self.statement_start_us
 
     def execute(self, statement: Statement, arguments: list[Any]) -> Any:
         """Run a statement. Outside a transaction block, it begins a transaction that `finish` ends."""
         self.admit(statement)
+        if self.has_used_table or (statement.uses_table and self._levels):
+            raise Unsupported(*IN_TRANSACTION)
+        if statement.uses_table:
+            self._require_default_modes()
+            self.has_used_table = True
         if not self._levels:
             self._push(None)
         self.arguments, self._deadline = arguments, self._after("statement_timeout")
@@ -240,6 +285,7 @@ class Session:
             self._release([lock for level in self._levels for lock in level.locks])
             self._change(self._settings if commit else self._levels[0].settings[0], {})
         self._levels, self.status = [], "I"
+        self.transaction_start_us, self.has_used_table = None, False
 
     def _on_begin(self, words: str, modes: str, _: Any) -> str:
         if self.status == "T":
@@ -249,7 +295,9 @@ class Session:
         return "START TRANSACTION" if words.lower().startswith("start") else "BEGIN"
 
     def _on_set_modes(self, of_session: str | None, modes: str, isolation: str | None) -> str:
-        """Remember the isolation level. Without tables, no mode changes what a transaction does."""
+        """Remember the modes. No mode changes what a transaction without tables does."""
+        if of_session and (access := re.findall("read (only|write)", modes.lower())):
+            self._assign("default_transaction_read_only", access[-1] == "only", local=False)
         if isolation:
             name = "default_transaction_isolation" if of_session else "transaction_isolation"
             self._assign(name, isolation.lower(), local=not of_session)
@@ -308,6 +356,50 @@ class Session:
 
     def _on_nothing(self, words: str) -> str:
         return "CLOSE CURSOR ALL" if words.lower() == "close all" else "UNLISTEN"
+
+    # Tables -------------------------------------------------------------------------------------
+
+    def _require_default_modes(self) -> None:
+        if (isolation := self.get("default_transaction_isolation").lower()) != "read committed":
+            advice = "SQLite would hide its serialization failures, so use READ COMMITTED"
+            raise Unsupported(f"tables at the isolation level {isolation}", advice)
+        if self.get("default_transaction_read_only"):
+            raise Unsupported("tables in a read-only session")
+        if self.get("search_path") not in (_DEFAULTS["search_path"], "public"):
+            raise Unsupported("tables with another search_path", "use the schema public")
+
+    def rows(self, table: Table) -> list[Row]:
+        """Return the committed rows of a table."""
+        return self.server.storage.rows(self.database, table)
+
+    def _create(self, change: Change, if_not_exists: bool) -> str:
+        name, storage = change.table.name, self.server.storage
+
+        def exists() -> bool:
+            return any(table.name == name for table in storage.tables(self.database))
+
+        self._wait_for_lock(lambda: exists() or not storage.is_committing, self._after("lock_timeout"))
+        if not exists():
+            self._commit(change.table, change.apply(self, b"")[1])
+        elif not if_not_exists:
+            raise SqlError("42P07", f'relation "{name}" already exists')
+        return "CREATE TABLE"
+
+    def _write(self, change: Change) -> list[list[Any]]:
+        """Change rows. As under READ COMMITTED, wait for another writer and check the condition again."""
+        storage, key = self.server.storage, (self.database, change.table)
+        if storage.is_committing:
+            if change.command != "insert" and not change.apply(self, storage.images[key])[0]:
+                return []  # no committed row matches, so there is no row lock to wait for
+            self._wait_for_lock(lambda: not storage.is_committing, self._after("lock_timeout"))
+        rows, image = change.apply(self, storage.images[key])
+        if rows:
+            self._commit(change.table, image)
+        return rows
+
+    def _commit(self, table: Table, image: bytes) -> None:
+        self.server.storage.commit({(self.database, table): image})
+        program().notify()
 
     # Settings -----------------------------------------------------------------------------------
 
@@ -438,7 +530,10 @@ class Session:
                 raise SqlError("40P01", "deadlock detected")
             if self.server.locks.is_deadlocked(self.pid, through_queues=True):
                 raise Unsupported("the reordering of wait queues to resolve a deadlock")
-        if not self._wait(lambda: lock.granted, timeout):
+        self._wait_for_lock(lambda: lock.granted, timeout)
+
+    def _wait_for_lock(self, granted: Callable[[], bool], until: float) -> None:
+        if not self._wait(granted, until):
             raise SqlError("55P03", "canceling statement due to lock timeout")
 
     def unlock(self, numbers: tuple[int, ...], shared: bool) -> bool:

@@ -1,30 +1,18 @@
-"""The SQL types that the server has, their formats on the wire, and its errors."""
+"""The SQL types that the server has, their conversions, and their formats on the wire."""
 
 from __future__ import annotations
 
+import math
 import struct
+from decimal import ROUND_HALF_UP, Decimal, InvalidOperation
 from enum import IntEnum
-from typing import Any, NoReturn
+from typing import Any
+from uuid import UUID  # noqa: TID251  only to parse and format
 
-from sim.hosted.servers import refusal
+from sim.hosted.servers.postgres_port import times
+from sim.hosted.servers.postgres_port.errors import SqlError, Unsupported
 
-
-class SqlError(Exception):
-    """An ErrorResponse. The arguments are its SQLSTATE and its message."""
-
-
-class Fatal(Exception):
-    """Like `SqlError`, but it also ends the session."""
-
-
-class Unsupported(Exception):
-    """The server does not implement a part of a statement. The argument names that part."""
-
-
-def refuse(what: str) -> NoReturn:
-    """Abort the run."""
-    advice = "it has advisory locks, transactions and pg_locks but no tables, so stub this in the test"
-    refusal.refuse("postgres", what, advice)
+Row = dict[str, Any]
 
 
 class Type(IntEnum):
@@ -40,64 +28,162 @@ class Type(IntEnum):
     OID = 26
     FLOAT8 = 701
     VARCHAR = 1043
+    TIMESTAMP = 1114
+    TIMESTAMPTZ = 1184
+    INTERVAL = 1186
     NUMERIC = 1700
     VOID = 2278
+    UUID = 2950
 
 
 NUMBERS = (Type.SMALLINT, Type.INTEGER, Type.BIGINT, Type.NUMERIC, Type.FLOAT8)
 """Each can be converted implicitly to the later ones."""
 INTEGERS = (*NUMBERS[:3], Type.OID)
 TEXTS = (Type.TEXT, Type.VARCHAR, Type.NAME)
+TIMESTAMPS = (Type.TIMESTAMP, Type.TIMESTAMPTZ)
 BINARY = dict(
     zip(
-        (*INTEGERS, Type.BOOLEAN, Type.FLOAT8),
-        map(struct.Struct, ["!h", "!i", "!q", "!I", "!?", "!d"]),
+        (*INTEGERS, Type.BOOLEAN, Type.FLOAT8, *TIMESTAMPS),
+        map(struct.Struct, ["!h", "!i", "!q", "!I", "!?", "!d", "!q", "!q"]),
         strict=True,
     )
 )
+_FIRST_US = times.parsed_timestamp("0001-01-01", has_zone=False)
+_LAST_US = times.parsed_timestamp("9999-12-31 23:59:59.999999", has_zone=False)
+_NEGATIVE = 0x4000  # the sign of a numeric
 
 
 def checked(value: Any, kind: Type) -> Any:
-    """Return `value`, or fail if it is outside the range of an integer type."""
+    """Return `value`, or fail if it is outside the range of its type."""
     if kind in INTEGERS:
         try:
             BINARY[kind].pack(value)
         except struct.error:
             raise SqlError("22003", f"{kind.name.lower()} out of range") from None
+    if kind in (Type.NUMERIC, Type.FLOAT8) and not math.isfinite(value):
+        raise Unsupported(f"the number {value}")
+    if kind in TIMESTAMPS and not _FIRST_US <= value <= _LAST_US:
+        raise Unsupported("a timestamp that is infinite, or outside the years 1 to 9999")
+    if kind is Type.INTERVAL and abs(value) > _LAST_US - _FIRST_US:
+        raise Unsupported("an interval of more than 9999 years")
     return value
+
+
+def signed(value: int, bits: int) -> int:
+    """Return the low bits of `value` in two's complement."""
+    return (value + (1 << bits - 1)) % (1 << bits) - (1 << bits - 1)
+
+
+def fits(given: Type, wanted: Type) -> bool:
+    """Return whether PostgreSQL converts between two types implicitly."""
+    for family in (NUMBERS, TIMESTAMPS):
+        if given in family and wanted in family:
+            return family.index(given) <= family.index(wanted)
+    return (
+        given in (wanted, Type.UNKNOWN)
+        or {given, wanted} <= {*TEXTS}
+        or (wanted is Type.OID and given in INTEGERS)
+    )
+
+
+def is_assignable(given: Type, wanted: Type) -> bool:
+    """Return whether a value of one type can be stored in a column of the other."""
+    if wanted in TEXTS:
+        return given in (*TEXTS, *NUMBERS, Type.OID, Type.UUID)
+    return fits(given, wanted) or fits(wanted, given)
+
+
+def converted(value: Any, given: Type, wanted: Type) -> Any:
+    """Return a value as another type. An OID and a 32-bit integer are converted bit for bit."""
+    if given in TEXTS or wanted in TEXTS:
+        return parsed(_text(value, given), wanted)
+    if wanted is Type.OID and given is not Type.BIGINT:
+        return value % (1 << 32)
+    if (given, wanted) == (Type.OID, Type.INTEGER):
+        return signed(value, 32)
+    if wanted in INTEGERS:
+        return int(value.to_integral_value(ROUND_HALF_UP)) if given is Type.NUMERIC else round(value)
+    if wanted is Type.NUMERIC:
+        return Decimal(f"{value:.15g}" if given is Type.FLOAT8 else value)
+    return float(value) if wanted is Type.FLOAT8 else value
 
 
 def parsed(text: str, kind: Type) -> Any:
     """Return the value that `text` stands for."""
+    if kind in TIMESTAMPS:
+        return times.parsed_timestamp(text, has_zone=kind is Type.TIMESTAMPTZ)
+    if kind is Type.INTERVAL:
+        return times.parsed_interval(text)
     try:
         if kind is Type.BOOLEAN:
             return ["f", "false", "off", "no", "0", "t", "true", "on", "yes", "1"].index(
                 text.strip().lower()
             ) >= 5
         if kind in (*NUMBERS, Type.OID):
-            return checked(int(text), kind) if kind in INTEGERS else float(text)
-    except ValueError:
+            return {Type.NUMERIC: Decimal, Type.FLOAT8: float}.get(kind, int)(text)
+        if kind is Type.UUID:
+            return str(UUID(text))
+    except (ValueError, InvalidOperation):
         raise SqlError("22P02", f'invalid input syntax for type {kind.name.lower()}: "{text}"') from None
     return text
 
 
+def _text(value: Any, kind: Type) -> str:
+    if kind is Type.BOOLEAN:
+        return "t" if value else "f"
+    if kind in TIMESTAMPS:
+        return times.timestamp_text(value, has_zone=kind is Type.TIMESTAMPTZ)
+    if kind is Type.INTERVAL:
+        return times.interval_text(value)
+    if kind is Type.FLOAT8:
+        return repr(value).removesuffix(".0")
+    return f"{value:zf}" if kind is Type.NUMERIC else str(value)
+
+
+def _unpacked(data: bytes, kind: Type) -> Any:
+    if kind in BINARY:
+        return BINARY[kind].unpack(data)[0]
+    if kind is Type.INTERVAL:
+        time_us, days, months = struct.unpack("!qii", data)
+        if months:
+            raise Unsupported("an interval of months")
+        return time_us + days * times.DAY_US
+    if kind is Type.NUMERIC:
+        count, weight, sign, scale = struct.unpack_from("!hhHh", data)
+        if sign not in (0, _NEGATIVE):
+            return Decimal("NaN")
+        digits = "".join(f"{digit:04}" for digit in struct.unpack_from(f"!{count}h", data, 8))
+        number = Decimal(f"0.{digits}e{4 * (weight + 1)}")
+        number = Decimal(f"{number:.{scale}f}")
+        return number.copy_negate() if sign else number
+    return str(UUID(bytes=data)) if kind is Type.UUID else data.decode()
+
+
+def _packed(value: Any, kind: Type) -> bytes:
+    if kind in BINARY:
+        return BINARY[kind].pack(value)
+    if kind is Type.INTERVAL:
+        return struct.pack("!qii", value, 0, 0)
+    if kind is Type.NUMERIC:  # its digits have the base 10,000
+        whole, _, fraction = f"{value:f}".lstrip("-0").partition(".")
+        groups = math.ceil(len(whole) / 4)
+        text = whole.zfill(4 * groups) + fraction
+        digits = [int(text[at : at + 4].ljust(4, "0")) for at in range(0, len(text), 4)]
+        sign = _NEGATIVE if value < 0 else 0
+        return struct.pack(f"!hhHh{len(digits)}h", len(digits), groups - 1, sign, len(fraction), *digits)
+    return UUID(value).bytes if kind is Type.UUID else str(value).encode()
+
+
 def decoded(data: bytes, kind: Type, binary: int) -> Any:
     """Return the value of a parameter."""
-    if binary and kind is Type.NUMERIC:
-        refuse("a numeric parameter in the binary format")
-    return BINARY[kind].unpack(data)[0] if binary and kind in BINARY else parsed(data.decode(), kind)
+    return checked(_unpacked(data, kind) if binary else parsed(data.decode(), kind), kind)
 
 
 def encoded(value: Any, kind: Type, binary: int) -> bytes:
     """Return a column of a row, with its length."""
     if value is None:
         return struct.pack("!i", -1)
-    if binary and kind in BINARY:
-        data = BINARY[kind].pack(value)
-    elif kind is Type.BOOLEAN:
-        data = b"t" if value else b"f"
-    else:
-        data = str(value).encode()
+    data = _packed(value, kind) if binary else _text(value, kind).encode()
     return struct.pack("!i", len(data)) + data
 
 

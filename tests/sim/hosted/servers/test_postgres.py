@@ -87,7 +87,7 @@ def test_a_call_of_psycopg2_ends_when_the_real_one_does(
     ("sql", "named"),
     [
         ("select * from leases for update", "the table leases"),
-        ("update leases set holder = 'n1'", "UPDATE"),
+        ("update leases set holder = 'n1'", "the table leases"),
         ("listen leader", "LISTEN"),
         ("select pid from pg_locks where objid = 1 order by pid", "ORDER BY"),
         ("set client_connection_check_interval = 1000", "client_connection_check_interval"),

@@ -1,0 +1,23 @@
+"""The errors that a client receives, and the refusal that ends the run instead."""
+
+from __future__ import annotations
+
+
+class SqlError(Exception):
+    """An ErrorResponse. The arguments are its SQLSTATE and its message."""
+
+
+class Fatal(Exception):
+    """Like `SqlError`, but it also ends the session."""
+
+
+class Unsupported(Exception):
+    """The server does not implement a part of a statement. `what` names that part."""
+
+    def __init__(
+        self,
+        what: str,
+        advice: str = "it has only the SQL of advisory locks and lease rows, so rewrite or stub this",
+    ) -> None:
+        super().__init__(what)
+        self.advice = advice
