@@ -250,11 +250,15 @@ class Client:
     """One HTTP connection. To the service it looks like a connection that carries the model's messages."""
 
     def __init__(self, connection: Connection, gateway: Gateway) -> None:
-        self._gateway = gateway
-        self.http = HttpConnection(
-            lambda data: connection.send(Data(data)), lambda asked: gateway.serve(self, asked)
-        )
+        self._gateway, self._connection = gateway, connection
+        self.http = HttpConnection(self._transmit, lambda asked: gateway.serve(self, asked))
         self.render: Render = lambda _: {}  # for the request in progress
+
+    def _transmit(self, data: bytes) -> None:
+        if data:
+            self._connection.send(Data(data))
+        else:
+            self._connection.ends.close(self._connection)
 
     def respond(self, body: Json, revision: int | None = None) -> None:
         """Send a response."""
