@@ -119,7 +119,11 @@ class Sentinel:
         for instance in (self.master, *self.replicas):
             instance.close(instance.commands)
             instance.close(instance.subscription)
+        old = self.master
         self._monitor(master, now)
+        # Redis reuses the instance and its link, and does not reset these. The first connection to the new
+        # master can thus be a second away, which a shorter down-after-milliseconds takes for a failure.
+        self.master.last_reconnect, self.master.info_refresh = old.last_reconnect, old.info_refresh
         self.leader = None
         self._flush_config()
 
