@@ -572,8 +572,10 @@ class Role:
             the node's `Storage`. It returns the process.
         storage: A function that returns an empty disk image. Leave it out, or pass None, if the processes
             keep nothing on disk; whatever they save is then discarded.
-        create_lossless: Replaces `create` in scenarios without packet loss and connection resets. Its
-            processes may leave out TCP, which more than doubles the cost of a message.
+        create_lossless: Replaces `create` in scenarios without packet loss, connection resets and partitions
+            that heal. Its processes may leave out TCP, which more than doubles the cost of a message.
+        lossless_pause_ns: The longest pause, in nanoseconds, that the connections certainly survive. A
+            scenario with a longer one uses `create`. None means that no pause needs TCP.
     """
 
     name: Literal["contender", "server"]
@@ -582,6 +584,7 @@ class Role:
     create: Callable[[Host, Group, Any, Any], Process]
     storage: Callable[[], Storage] = EmptyStorage
     create_lossless: Callable[[Host, Group, Any, Any], Process] | None = None
+    lossless_pause_ns: int | None = None
 
     def __post_init__(self) -> None:
         storage: object = self.storage  # users may pass None, which readers then need not handle

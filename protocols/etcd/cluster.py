@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from protocols.api import MS, SECOND, Preset, Setting, parameter
-from protocols.etcd.streams import StreamingRaft
+from protocols.etcd.streams import LINK_HEARTBEAT, READ_TIMEOUT, StreamingRaft
 from protocols.lease.base import seconds
 from protocols.raft import product_spec
 from protocols.raft.parameters import RaftParameters, check_features, inherited
@@ -130,5 +130,6 @@ SPEC = product_spec(
     _check,
     lambda parameters: timer_notices(parameters.heartbeat_interval, parameters.election_timeout),
     (ETCD_3_4, ETCD_3_5, ETCD_3_6),
-    StreamingRaft,
+    over_tcp=StreamingRaft,
+    lossless_pause_ns=READ_TIMEOUT - LINK_HEARTBEAT,
 )

@@ -10,16 +10,18 @@ entries. Without a stream it posts each message in an HTTP request of its own, w
 from __future__ import annotations
 
 from functools import partial
-from typing import Any, cast
+from typing import Any
 
 from protocols.api import MS, SECOND, Group, Host, NodeId, message
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import RaftParameters, timeouts
 from protocols.raft.server import Raft
+from protocols.raft.transport import sending_through
 from protocols.tcp import Connection, Connections
 
 READ_TIMEOUT = 5 * SECOND
-"""The silence after which a reader dials again (`ConnReadTimeout`). Writers break it three times as often."""
+"""The silence after which a reader dials again (`ConnReadTimeout`)."""
+LINK_HEARTBEAT = READ_TIMEOUT // 3
 REDIAL = 100 * MS
 """The time between a failure and the next attempt (`DialRetryFrequency`)."""
 
@@ -38,23 +40,6 @@ class LinkHeartbeat:
     label = "link heartbeat"
 
 
-class _StreamHost:
-    """The host as Raft sees it: a message to a peer takes that peer's stream if there is one."""
-
-    def __init__(self, host: Host, writers: dict[NodeId, Connection]) -> None:
-        self._host, self._writers = host, writers
-        self.id, self.now, self.random, self.save = host.id, host.now, host.random, host.save
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._host, name)
-
-    def send(self, to: NodeId, message: Any) -> None:
-        if to in self._writers:
-            self._writers[to].send(message)
-        else:
-            self._host.send(to, message)
-
-
 class StreamingRaft(Raft):
     """A Raft server that exchanges its messages over etcd's streams."""
 
@@ -63,7 +48,8 @@ class StreamingRaft(Raft):
     ) -> None:
         self._writers: dict[NodeId, Connection] = {}
         self._readers: dict[NodeId, Connection] = {}
-        super().__init__(cast(Host, _StreamHost(host, self._writers)), group, parameters, storage, **parts)
+        self._post = host.send
+        super().__init__(sending_through(host, self._send), group, parameters, storage, **parts)
         self._connections = Connections(host, self._on_payload, self._on_closed)
         self._dial_timeout_ns = SECOND + timeouts(parameters)[0]  # `PeerDialTimeout`
         self._link_timer = host.timer("link heartbeat", self._on_link_timer)
@@ -80,8 +66,14 @@ class StreamingRaft(Raft):
         for peer in self._read_timers:
             self._keep_reading(peer)
 
+    def _send(self, to: NodeId, message: Any) -> None:
+        if to in self._writers:
+            self._writers[to].send(message)
+        else:
+            self._post(to, message)
+
     def _on_link_timer(self) -> None:
-        self._link_timer.set(READ_TIMEOUT // 3)
+        self._link_timer.set(LINK_HEARTBEAT)
         for writer in self._writers.values():
             writer.send(LinkHeartbeat())
 

@@ -15,6 +15,7 @@ from protocols.api import MS, SECOND, ProtocolSpec, Remark, parameter
 from protocols.lease.base import seconds
 from protocols.raft import product_spec
 from protocols.raft.parameters import RaftParameters, inherited
+from protocols.raft.rpc import CallingRaft
 
 TIMEOUT_MIN = 5 * MS
 MULTIPLIER_MAX = 10
@@ -99,6 +100,7 @@ LIBRARY = product_spec(
     "The Go library hashicorp/raft 1.7 and later, with the settings of raft.Config",
     LibraryParameters,
     _check_library,
+    over_tcp=CallingRaft,
 )
 
 # Products ---------------------------------------------------------------------------------------
@@ -211,7 +213,7 @@ def _timeouts(parameters: _Product) -> Iterator[str]:
 
 def _agent_spec(name: str, summary: str, parameters: type) -> ProtocolSpec:
     leaving = "a server that leaves the cluster on SIGTERM is not modelled, only the default of false"
-    spec = product_spec(name, summary, parameters, _check_multiplier, _timeouts)
+    spec = product_spec(name, summary, parameters, _check_multiplier, _timeouts, over_tcp=CallingRaft)
     return replace(spec, not_modelled=(("leave_on_terminate", leaving),))
 
 
@@ -227,4 +229,5 @@ VAULT = product_spec(
     VaultParameters,
     lambda parameters: (),
     _timeouts,
+    over_tcp=CallingRaft,
 )

@@ -132,8 +132,9 @@ class Reads:
     def give_up(self, leader: NodeId | None) -> None:
         """Fail the reads that were forwarded to any server other than `leader`."""
         for number in [n for n, (_, asked) in self._forwarded.items() if asked != leader]:
-            then, _ = self._forwarded.pop(number)
-            then(False)
+            if number in self._forwarded:  # an earlier callback may have abandoned it
+                then, _ = self._forwarded.pop(number)
+                then(False)
 
     # The leader ---------------------------------------------------------------------------------
 

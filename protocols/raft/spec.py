@@ -83,12 +83,14 @@ def product_spec(
     check: Callable[[Any], Iterable[str]],
     notices: Callable[[Any], Iterable[str]] = lambda parameters: (),
     presets: tuple[Preset, ...] = (),
-    over_tcp: type[Raft] | None = None,
+    *,
+    over_tcp: type[Raft],
+    lossless_pause_ns: int | None = None,
 ) -> ProtocolSpec:
     """Return the specification of a product that runs Raft, and has settings and rules of its own.
 
     The dataclass `parameters` has a field `nodes`, and a property `raft` that returns the `RaftParameters`
-    which its settings amount to. `over_tcp` is the server for scenarios with packet loss or resets.
+    which its settings amount to. `over_tcp` is the server for scenarios in which TCP matters; see `Role`.
     """
 
     def role(server: type[Raft]) -> Role:
@@ -99,12 +101,14 @@ def product_spec(
 
     return replace(
         make_spec(name),
-        roles=(replace(role(over_tcp), create_lossless=role(Raft).create) if over_tcp else role(Raft),),
+        roles=(
+            replace(role(over_tcp), create_lossless=role(Raft).create, lossless_pause_ns=lossless_pause_ns),
+        ),
         summary=summary,
         parameters=parameters,
         check=check,
         notices=notices,
-        loss_notice=lambda settings: "" if over_tcp else WITHOUT_TCP,
+        loss_notice=lambda settings: "",
         presets=presets,
         conditions=lambda settings: conditions(settings.raft),
         never_promoted=lambda settings: never_promoted(settings.raft),

@@ -77,7 +77,7 @@ def test_show_prints_the_accuracy(arguments: str, phrase: str) -> None:
 def test_a_product_without_tcp_says_so_under_packet_loss(
     name: str, keys: dict[str, Any], has_loss: bool
 ) -> None:
-    """`raft` is the algorithm of the paper, which has no TCP to miss, and `etcd-cluster` has TCP."""
+    """`raft` is the algorithm of the paper, which has no TCP to miss, and the two clusters have TCP."""
     scenario = from_dict({"duration": "5s", "protocol": {"name": name}, **keys})
 
-    assert (WITHOUT_TCP in scenario.notices) == (has_loss and name not in ("raft", "etcd-cluster"))
+    assert (WITHOUT_TCP in scenario.notices) == (has_loss and name == "etcd-election")

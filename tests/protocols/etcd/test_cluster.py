@@ -10,9 +10,11 @@ import pytest
 
 from leadersim import run
 from leadersim._loading import from_dict
+from protocols.api import MS, Entry
+from protocols.raft.messages import PreVoteReply, RequestVote, RequestVoteReply
 from sim.scenario import Scenario, ScenarioError
 from sim.trace.records import FaultStarted, Followed
-from tests.support.raft import measured
+from tests.support.raft import append, measured, server, tell
 
 CRASH = {"duration": "8s", "faults": [{"at": "4s", "crash": "leader"}]}
 
@@ -119,3 +121,38 @@ def test_a_silent_stream_is_replaced_instead_of_waiting_for_its_back_off() -> No
     keys = {"duration": "42s", "protocol": "etcd-cluster", "network": {"loss": "0.01%"}, "faults": faults}
 
     assert not any(type(record) is Followed for record in run(keys).records)
+
+
+def test_a_higher_term_restarts_the_election_timer_even_if_the_vote_is_refused() -> None:
+    """becomeFollower calls reset."""
+    raft, host = server(tick=100 * MS)
+    raft.log.append((Entry(1, None),))
+    host.timers["election"].cancel()
+    tell(raft, "n2", RequestVote(2, "n2", 0, 0))
+
+    assert raft.voted_for is None
+    assert host.timers["election"].after_ns
+
+
+@pytest.mark.parametrize("refusal", [PreVoteReply(0, False), RequestVoteReply(1, False)])
+def test_a_candidate_that_a_majority_refuses_becomes_a_follower(refusal: Any) -> None:
+    """stepCandidate, VoteLost."""
+    raft, host = server(nodes=3, tick=100 * MS, pre_vote=type(refusal) is PreVoteReply)
+    host.timers["election"].fire()
+    follows = []
+    for voter in ("n2", "n2", "n3"):
+        tell(raft, voter, refusal)
+        follows.append(raft.role == "follower")
+
+    assert follows == [False, False, True]
+
+
+def test_a_pre_candidate_that_hears_its_leader_again_draws_a_new_timeout() -> None:
+    """A member that drew a short timeout therefore does not keep it for the whole term."""
+    raft, host = server(tick=100 * MS, pre_vote=True)
+    host.script.fractions.extend((0.05, 0.85))
+    tell(raft, "n2", append(1, (0, 0)))
+    host.timers["election"].fire()
+    tell(raft, "n2", append(1, (0, 0)))
+
+    assert host.timers["election"].after_ns == 1800 * MS

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, cast
 
 import pytest
 
@@ -75,28 +75,53 @@ def test_linearizable_read_at_a_follower_sees_all_that_was_acknowledged() -> Non
     assert [values(answer) for answer in calls.answers[1::2]] == [[0], [1], [2]]
 
 
+class Reader:
+    """A service whose requests for a read index are answered by the test."""
+
+    def __init__(self) -> None:
+        self.asked: dict[int, Any] = {}
+        self.answers: list[Any] = []
+        self.host, self.machine = RecordingHost("s1"), SimpleNamespace(machine=store())
+        self._service = EtcdService(cast(Any, self), EtcdParameters())
+
+    def read_index(self, then: Any) -> int:
+        self.asked[len(self.asked) + 1] = then
+        return len(self.asked)
+
+    def abandon(self, number: int) -> None:
+        self.asked[number] = lambda certain: None
+
+    def read(self, serial: int) -> None:
+        client: Any = SimpleNamespace(send=lambda reply: self.answers.append((reply.serial, reply.outcome)))
+        self._service._on_unary(client, Unary(serial, Get("k"), False))
+
+
 def test_read_is_not_answered_by_the_read_index_of_an_earlier_one() -> None:
     """The earlier read timed out meanwhile, and the index may lack what was written since."""
-    asked: list[Any] = []
-    answers: list[Any] = []
-
-    def read_index(then: Any) -> int:
-        asked.append(then)
-        return len(asked)
-
-    machine = SimpleNamespace(machine=store())
-    member: Any = SimpleNamespace(host=RecordingHost("s1"), machine=machine, read_index=read_index)
-    service = EtcdService(member, EtcdParameters())
-    client: Any = SimpleNamespace(send=lambda reply: answers.append((reply.serial, reply.outcome)))
-    service._on_unary(client, Unary(1, Get("k"), False))
+    member = Reader()
+    member.read(1)
     member.host.now_ns = 7 * S
     member.host.timers["request deadline"].fire()
-    service._on_unary(client, Unary(2, Get("k"), False))
-    asked[0](True)
-    assert answers == [(1, "timeout")]
-    asked[1](True)
+    member.read(2)
+    member.asked[1](True)
+    assert member.answers == [(1, "timeout")]
+    member.asked[2](True)
 
-    assert answers[1:] == [(2, "ok")]
+    assert member.answers[1:] == [(2, "ok")]
+
+
+def test_a_read_index_counts_even_if_it_arrives_after_the_retry() -> None:
+    """A follower needs two round trips for it, which may always take longer than the 500 ms."""
+    member = Reader()
+    member.read(1)
+    member.read(2)
+    member.host.timers["read index retry"].fire()
+    member.asked[1](True)
+    member.asked[2](True)
+    assert member.answers == [(1, "ok")]
+    member.asked[3](True)
+
+    assert member.answers[1:] == [(2, "ok")]
 
 
 def test_proposal_survives_a_change_of_leader() -> None:
