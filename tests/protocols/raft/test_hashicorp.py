@@ -150,6 +150,8 @@ def test_consul_without_pre_vote_fails_over_as_measured() -> None:
         ("consul-cluster", {"crash": "n1"}, False),
         ("consul-cluster", {"isolate": "n1"}, False),
         ("consul-cluster", {"isolate": "n1", "for": "1s"}, True),
+        ("consul-cluster", {"isolate": "n1", "direction": "in"}, True),
+        ("consul-cluster", {"isolate": "n1", "direction": "in", "silent_after": "1s"}, False),
         ("consul-cluster", {"freeze": "n1", "for": "1s"}, True),
         ("consul-cluster", {"degrade": {"loss": "1%"}, "for": "1s"}, True),
         ("consul-cluster", {"degrade": {"latency": "9ms"}, "for": "1s"}, False),

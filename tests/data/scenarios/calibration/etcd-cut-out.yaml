@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: etcd-cut-out
-description: The etcd leader can receive but not send. It learns of its successor at once.
+description: The etcd leader can receive but not send. It learns of its successor at once, unless TCP has stalled.
 duration: 40s
 protocol: {name: etcd-cluster, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
@@ -11,5 +11,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   election_time: ">= 800ms"
-  # The new leader's first message deposes it, unless CheckQuorum already has.
-  stale_leader_time: "< 10ms"
+  # The new leader's first message deposes it, unless that stream has stalled for lack of acknowledgements. Then
+  # CheckQuorum does, at most two election timeouts after the cut.
+  stale_leader_time: "<= 1.2s"
