@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tools.conformance.combinations import LIBRARIES, Combination, Library
-from tools.conformance.known import KNOWN, NEVER_SPLIT
+from tools.conformance.known import KNOWN, waived, with_experiments
 from tools.conformance.outcomes import (
     MODEL_SEEDS,
     SEEDS,
@@ -15,13 +15,13 @@ from tools.conformance.outcomes import (
     recorded,
 )
 
-COMBINATIONS = [combination for library in LIBRARIES for combination in library.combinations()]
+COMBINATIONS = [combination for library in LIBRARIES for combination in with_experiments(library)]
 
 
 @pytest.mark.parametrize("library", LIBRARIES, ids=lambda library: library.name)
 def test_the_tables_are_complete(library: Library) -> None:
     """A combination that is new or was changed needs `python -m tools.conformance --run missing`."""
-    runs = [len(recorded(combination)) for combination in library.combinations()]
+    runs = [len(recorded(combination)) for combination in with_experiments(library)]
 
     assert len(runs) >= 20
     assert set(runs) == {SEEDS}
@@ -29,7 +29,17 @@ def test_the_tables_are_complete(library: Library) -> None:
 
 def test_known_differences_name_combinations_that_exist() -> None:
     """Otherwise the accuracy page would explain a difference that nothing checks."""
-    assert set(KNOWN) <= set(map(str, COMBINATIONS))
+    assert set(KNOWN) <= {str(each) for each in COMBINATIONS if not each.experiment}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("combination", [each for each in COMBINATIONS if waived(each)], ids=str)
+def test_a_known_difference_exists_and_has_an_experiment(combination: Combination) -> None:
+    """The next test shows that it is gone in the experiment."""
+    found = differences(recorded(combination), list(outcomes(combination, range(20))))
+
+    assert set(found) == waived(combination)
+    assert KNOWN[str(combination)].experiment
 
 
 @pytest.mark.slow
@@ -38,9 +48,8 @@ def test_known_differences_name_combinations_that_exist() -> None:
 def test_the_model_agrees_with_the_library(combination: Combination, seeds: int) -> None:
     """Failover times, lost leadership and split brain differ only where `known.py` explains why."""
     real = recorded(combination)
-    known = KNOWN[str(combination)].measures if str(combination) in KNOWN else ()
 
     found = differences(real, list(outcomes(combination, range(seeds))))
 
-    assert set(found) <= set(known)
-    assert NEVER_SPLIT in known or not misses_split_brain(combination, real)
+    assert set(found) <= waived(combination)
+    assert not misses_split_brain(combination, real)

@@ -30,10 +30,21 @@ def test_each_measure_can_differ() -> None:
     real = [Outcome(1000 + seed, 1, 0) for seed in range(50)]
 
     assert differences(real, [Outcome(1080 + seed, 1, 0) for seed in range(50)]) == []
-    assert differences(real, [Outcome(1200 + seed, 1, 0) for seed in range(50)]) == ["failover"]
+    assert differences(real, [Outcome(1200 + seed, 1, 0) for seed in range(50)]) == [
+        "median failover",
+        "p90 failover",
+    ]
     assert differences(real, [run._replace(lost=2) for run in real]) == ["lost leadership"]
     assert differences(real, [run._replace(split_brain_ms=1) for run in real]) == ["split brain"]
     assert differences(real, [run._replace(failover_ms=None) for run in real]) == ["new leader"]
+
+
+def test_a_missing_tail_differs_although_the_medians_agree() -> None:
+    """A fifth of the library's failovers need a second round."""
+    model = [Outcome(1000 + seed % 50, 1, 0) for seed in range(100)]
+    real = model[10:50] + [Outcome(2000 + seed, 1, 0) for seed in range(10)]
+
+    assert differences(real, model) == ["p90 failover"]
 
 
 def test_a_model_that_never_has_split_brain_is_caught() -> None:

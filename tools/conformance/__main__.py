@@ -8,10 +8,11 @@ import click
 
 from tools.conformance.build import build
 from tools.conformance.combinations import LIBRARIES, Combination
-from tools.conformance.known import KNOWN, NEVER_SPLIT
+from tools.conformance.known import waived, with_experiments
 from tools.conformance.outcomes import (
     COUNTS,
     MODEL_SEEDS,
+    QUANTILES,
     SEEDS,
     Outcome,
     cells,
@@ -50,8 +51,8 @@ def main(names: tuple[str, ...], run: str, fault: str, model_seeds: int) -> None
         build()
     failed = False
     for library in (library for library in LIBRARIES if library.name in names or not names):
-        click.echo(f"\n{library.name:24}" + "".join(f"{title:>18}" for title in ("median ms", *COUNTS)))
-        table = [(combination, recorded(combination)) for combination in library.combinations()]
+        click.echo(f"\n{library.name:24}" + "".join(f"{title:>18}" for title in (*QUANTILES, *COUNTS)))
+        table = [(combination, recorded(combination)) for combination in with_experiments(library)]
         for combination, real in table:
             if fault not in combination.fault:
                 continue
@@ -61,10 +62,11 @@ def main(names: tuple[str, ...], run: str, fault: str, model_seeds: int) -> None
             if not real:
                 sys.exit(f"the table of {library.name} lacks {combination.fault}: use --run missing")
             model = list(outcomes(combination, range(model_seeds)))
-            differing = differences(real, model) + [NEVER_SPLIT] * misses_split_brain(combination, real)
+            differing = differences(real, model)
+            if misses_split_brain(combination, real):
+                differing.append("never has split brain")
             pairs = "".join(f"{a:>9} / {b:<6}" for a, b in zip(cells(real), cells(model), strict=True))
-            known = KNOWN.get(str(combination))
-            is_new = not set(differing) <= set(known.measures if known else ())
+            is_new = not set(differing) <= waived(combination)
             failed |= is_new
             verdict = f"  {'DIFFERS' if is_new else 'known'}: {', '.join(differing)}" if differing else ""
             click.echo(f"{combination.fault:26}{pairs}{combination.changes}{verdict}")

@@ -7,9 +7,11 @@ faults scale with the timers. Several last about as long as a timeout, where a m
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from random import Random
 from typing import Any
+
+from tools.conformance.models import WRITE_INTERVAL_MS
 
 Settings = dict[str, Any]
 """The flags of a Go program, and `nodes`. Durations are whole milliseconds, as other numbers do not occur."""
@@ -51,6 +53,7 @@ class Library:
         warm_up: Returns the time after which a leader is established. The fault starts up to 25 % later.
         model: Returns the `protocol` block of the model with the same settings.
         extra: Further combinations, each the name of a disturbance and the changes to the defaults.
+        has_log: Whether it replicates a log, to which the workload of `models.py` then appends.
     """
 
     name: str
@@ -62,6 +65,7 @@ class Library:
     warm_up: Callable[[Settings], float]
     model: Callable[[Settings], dict[str, Any]]
     extra: tuple[tuple[str, Settings], ...] = ()
+    has_log: bool = True
 
     def combinations(self) -> Iterator[Combination]:
         """Yield every combination. The draws are seeded by name, so that adding a fault changes no other."""
@@ -74,11 +78,12 @@ class Library:
 
 @dataclass(frozen=True)
 class Combination:
-    """One row of a library's table."""
+    """One row of a library's table. An `experiment` replaces keys of the scenario; see `known.py`."""
 
     library: Library
     fault: str
     settings: Settings
+    experiment: dict[str, Any] = field(default_factory=dict)
 
     def __str__(self) -> str:
         return f"{self.library.name}: {self.fault}, {self.changes}"
@@ -94,6 +99,8 @@ class Combination:
         changed = [
             f"{key}={value}" for key, value in _written(self.settings).items() if value != defaults[key]
         ]
+        if self.experiment:
+            changed.append("(experiment)")
         return " ".join(changed).lower() or "default"
 
     def scenario(self, real: bool) -> dict[str, Any]:
@@ -101,17 +108,23 @@ class Combination:
         protocol, disturbance = self.library.model(self.settings), self.disturbance
         if real:
             flags = [f"-{key}={value}" for key, value in _written(self.settings).items() if key != "nodes"]
+            if self.library.has_log:
+                flags.append(f"-write_interval={ms(WRITE_INTERVAL_MS)}")
             name = f"{__package__}.libraries:{self.library.program}"
             protocol = {"name": name, "nodes": self.settings["nodes"], "flags": " ".join(flags)}
+        elif self.library.has_log:
+            protocol["name"] = f"{__package__}.models:{protocol['name'].replace('-', '_')}"
         start = self.library.warm_up(self.settings)
         return {
             "schema": 2,
             "duration": ms(1.25 * start + disturbance.observed),
             "protocol": protocol,
-            "network": {"latency": {"uniform": ["1ms", "3ms"]}},
+            "network": NETWORK,
             "disk": {"fsync": "1ms"},
             "faults": [{"at": f"{ms(start)}..{ms(1.25 * start)}", **disturbance.fault}],
-        } | (disturbance.background or {})
+            **(disturbance.background or {}),
+            **self.experiment,
+        }
 
 
 def _written(settings: Settings) -> dict[str, Any]:
@@ -125,7 +138,8 @@ def _between(random: Random, low: float, high: float, step: int) -> int:
 
 
 DRIFT = {"clocks": {"drift": {"uniform": ["-20%", "20%"]}}}
-LOSSY = {"network": {"latency": {"uniform": ["1ms", "3ms"]}, "loss": "5%"}}
+NETWORK = {"latency": {"uniform": ["1ms", "3ms"]}}
+LOSSY = {"network": {**NETWORK, "loss": "5%"}}
 UNTIL_REPLACED = {"stop_when": {"event": "leader_elected", "nth": 2}}
 
 # Raft ---------------------------------------------------------------------------------------------
@@ -140,14 +154,15 @@ def _raft(timeout: float, patience: float) -> dict[str, Disturbance]:
         "long pause": Disturbance({"pause": "leader", "for": ms(5 * timeout)}, 7 * timeout),
         "short pause": Disturbance({"pause": "leader", "for": ms(1.3 * timeout)}, 6 * timeout),
         "leader partitioned": Disturbance({"isolate": "leader", "for": ms(5 * timeout)}, 7 * timeout),
-        "follower partitioned": Disturbance({"isolate": "a follower", "for": ms(4 * timeout)}, 9 * timeout),
+        "follower partitioned": Disturbance({"isolate": "a follower", "for": ms(4 * timeout)}, 14 * timeout),
         "slow followers": Disturbance(
             {"degrade": {"to": "leader", "latency": ms(0.9 * patience)}, "for": ms(3 * timeout)}, 7 * timeout
         ),
         "absent followers": Disturbance(
             {"crash": "followers", "restart_after": ms(3 * timeout)}, 9 * timeout, blocks=3 * timeout
         ),
-        "packet loss": Disturbance({"degrade": {"loss": "20%"}, "for": ms(8 * timeout)}, 8 * timeout),
+        # With less loss, so few runs lose their leader that a model which never did would agree.
+        "packet loss": Disturbance({"degrade": {"loss": "35%"}, "for": ms(8 * timeout)}, 8 * timeout),
         "kill with packet loss": Disturbance({"crash": "leader"}, 7 * timeout, background=LOSSY),
         "partition with drift": Disturbance({"isolate": "leader"}, 7 * timeout, background=DRIFT),
     }
@@ -290,6 +305,7 @@ CLIENT_GO = Library(
         ("server absent", {"nodes": 1}),
         ("server absent", {"lease_duration": 137_000, "renew_deadline": 107_000, "retry_period": 26_000}),
     ),
+    has_log=False,
 )
 
 LIBRARIES = (CLIENT_GO, HASHICORP, ETCD)

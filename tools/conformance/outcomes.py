@@ -12,8 +12,10 @@ import zlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from math import sqrt
 from pathlib import Path
-from statistics import fmean, median, variance
+from statistics import fmean, variance
 from typing import Any, NamedTuple
+
+from numpy import quantile
 
 from leadersim._loading import from_dict
 from protocols.api import MS
@@ -121,13 +123,21 @@ def failovers(runs: Iterable[Outcome]) -> list[int]:
     return [run.failover_ms for run in runs if run.failover_ms is not None]
 
 
-def medians_agree(real: Sequence[int], model: Sequence[int]) -> bool:
-    """Return whether two medians are within the tolerance, or within sampling error by Mood's median test."""
-    if not real or not model or abs(median(model) - median(real)) <= TOLERANCE * abs(median(real)):
+def quantiles_agree(real: Sequence[int], model: Sequence[int], level: float) -> bool:
+    """Return whether two quantiles are within the tolerance, or within sampling error.
+
+    The latter is Mood's median test, applied to any quantile: both samples should have the same fraction of
+    their values above the quantile of their union.
+    """
+    if not real or not model:
         return True
-    pooled = median([*real, *model])
+    expected = quantile(real, level)
+    if abs(quantile(model, level) - expected) <= TOLERANCE * abs(expected):
+        return True
+    pooled = float(quantile([*real, *model], level))
     above = [fmean((value > pooled) + (value == pooled) / 2 for value in side) for side in (real, model)]
-    return abs(above[0] - above[1]) <= STANDARD_ERRORS * sqrt((1 / len(real) + 1 / len(model)) / 4)
+    error = sqrt(level * (1 - level) * (1 / len(real) + 1 / len(model)))
+    return abs(above[0] - above[1]) <= STANDARD_ERRORS * error
 
 
 def means_agree(real: Sequence[int], model: Sequence[int]) -> bool:
@@ -136,6 +146,8 @@ def means_agree(real: Sequence[int], model: Sequence[int]) -> bool:
     return abs(fmean(model) - fmean(real)) <= max(TOLERANCE * fmean(real), STANDARD_ERRORS * error)
 
 
+QUANTILES = {"median failover": 0.5, "p90 failover": 0.9}
+"""The quantiles of the failover time that are compared."""
 COUNTS: dict[str, Callable[[Outcome], int]] = {
     "new leader": lambda run: int(run.failover_ms is not None),
     "lost leadership": lambda run: run.lost,
@@ -146,7 +158,11 @@ COUNTS: dict[str, Callable[[Outcome], int]] = {
 
 def differences(real: Sequence[Outcome], model: Sequence[Outcome]) -> list[str]:
     """Return the names of the measures in which the model differs from the library."""
-    names = [] if medians_agree(failovers(real), failovers(model)) else ["failover"]
+    names = [
+        name
+        for name, level in QUANTILES.items()
+        if not quantiles_agree(failovers(real), failovers(model), level)
+    ]
     return names + [
         name for name, of in COUNTS.items() if not means_agree([*map(of, real)], [*map(of, model)])
     ]
@@ -160,9 +176,9 @@ def misses_split_brain(combination: Combination, real: Iterable[Outcome], seeds:
 
 
 def cells(runs: Sequence[Outcome]) -> list[str]:
-    """Return the median failover time, and the mean of each count."""
+    """Return the quantiles of the failover time, and the mean of each count."""
     times = failovers(runs)
     return [
-        f"{median(times):.0f}" if times else "-",
+        *(f"{quantile(times, level):.0f}" if times else "-" for level in QUANTILES.values()),
         *(f"{fmean(map(of, runs)):.2f}" for of in COUNTS.values()),
     ]

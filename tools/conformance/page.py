@@ -1,4 +1,4 @@
-"""Writes the generated sections of docs/accuracy.md. It needs no Go, and takes about a minute."""
+"""Writes the generated sections of docs/accuracy.md. It needs no Go, and takes a few minutes."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from leadersim._accuracy import of_protocols
 from tests.support.paths import ROOT
 from tools.conformance.build import release
 from tools.conformance.combinations import LIBRARIES
-from tools.conformance.known import KNOWN
-from tools.conformance.outcomes import COUNTS, MODEL_SEEDS, cells, differences, outcomes, recorded
+from tools.conformance.known import KNOWN, with_experiments
+from tools.conformance.outcomes import COUNTS, MODEL_SEEDS, QUANTILES, cells, differences, outcomes, recorded
 
 PAGE = ROOT / "docs" / "accuracy.md"
 
@@ -34,12 +34,9 @@ def models() -> Iterator[str]:
 
 
 def known() -> Iterator[str]:
-    """Yield an item for each cause of a difference, with the combinations that show it."""
-    for cause in dict.fromkeys(difference.cause for difference in KNOWN.values()):
-        yield f"- {cause}"
-        for name, difference in KNOWN.items():
-            if difference.cause == cause:
-                yield f"  - `{name}` ({', '.join(difference.measures)})"
+    """Yield an item for each known difference."""
+    for name, difference in KNOWN.items():
+        yield f"- `{name}` ({', '.join(difference.measures)}). {difference.cause}"
     yield ""
 
 
@@ -47,9 +44,9 @@ def results() -> Iterator[str]:
     """Run the models, and yield a table for each library."""
     for library in LIBRARIES:
         yield f"### {library.module} {release(library.module)}\n"
-        yield f"| fault | settings | median failover (ms) | {' | '.join(COUNTS)} | differs in |"
-        yield "|---|---|---|---|---|---|---|"
-        for combination in library.combinations():
+        yield f"| fault | settings | {' (ms) | '.join(QUANTILES)} (ms) | {' | '.join(COUNTS)} | differs in |"
+        yield "|---|---|---|---|---|---|---|---|"
+        for combination in with_experiments(library):
             real, model = recorded(combination), list(outcomes(combination, range(MODEL_SEEDS)))
             pairs = " | ".join(map(" / ".join, zip(cells(real), cells(model), strict=True)))
             differing = ", ".join(f"**{name}**" for name in differences(real, model))

@@ -31,18 +31,14 @@ func main() {
 	heartbeat := flag.Duration("heartbeat_interval", 100*time.Millisecond, "")
 	election := flag.Duration("election_timeout", time.Second, "")
 	preVote := flag.Bool("pre_vote", true, "")
+	writeInterval := flag.Duration("write_interval", 0, "the time between the leader's proposals")
 	flag.Parse()
 
 	servers := strings.Split(os.Getenv("SERVERS"), ",")
 	me := uint64(slices.Index(servers, os.Getenv("ADDRESS")) + 1)
 	var voters []uint64
-	outboxes := map[uint64]chan *pb.Message{}
-	for i, address := range servers {
-		id := uint64(i + 1)
-		if voters = append(voters, id); id != me {
-			outboxes[id] = make(chan *pb.Message, 4096)
-			go send(address, time.Second+*election, outboxes[id])
-		}
+	for i := range servers {
+		voters = append(voters, uint64(i+1))
 	}
 
 	storage, one := raft.NewMemoryStorage(), new(uint64(1))
@@ -59,7 +55,20 @@ func main() {
 		Storage: storage, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 512,
 		Logger: &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
 	})
-	go receive(os.Getenv("ADDRESS"), node)
+	peers := map[uint64]*peer{}
+	for i, address := range servers {
+		if voters[i] != me {
+			peers[voters[i]] = startPeer(me, address, time.Second+*election, node)
+		}
+	}
+	go serve(os.Getenv("ADDRESS"), peers, node)
+	go func() {
+		for range time.Tick(*writeInterval) {
+			if node.Status().Lead == me {
+				node.Propose(context.Background(), []byte{0})
+			}
+		}
+	}()
 	go stopOnSignal(node, me, me%uint64(len(servers))+1, *heartbeat, 5*time.Second+2**election)
 
 	time.Sleep(rand.N(*heartbeat)) // Real servers do not start at the same instant, so their ticks are out of phase.
@@ -79,10 +88,7 @@ func main() {
 				fmt.Println("following")
 			}
 			for _, message := range ready.Messages {
-				select {
-				case outboxes[message.GetTo()] <- message:
-				default:
-				}
+				peers[message.GetTo()].send(message)
 			}
 			node.Advance()
 		}

@@ -23,6 +23,7 @@ func main() {
 	flag.DurationVar(&config.LeaderLeaseTimeout, "leader_lease_timeout", config.LeaderLeaseTimeout, "")
 	preVote := flag.Bool("pre_vote", !config.PreVoteDisabled, "")
 	transfer := flag.Bool("leadership_transfer", false, "call LeadershipTransfer on SIGTERM")
+	writeInterval := flag.Duration("write_interval", 0, "the time between the leader's proposals")
 	flag.Parse()
 
 	me, changes := os.Getenv("ADDRESS"), make(chan bool, 16)
@@ -44,6 +45,13 @@ func main() {
 			node.LeadershipTransfer().Error()
 		}
 		os.Exit(0)
+	}()
+	go func() {
+		for range time.Tick(*writeInterval) {
+			if node.State() == raft.Leader {
+				node.Apply([]byte{0}, 0)
+			}
+		}
 	}()
 	for leads := range changes {
 		if leads {

@@ -1,0 +1,48 @@
+"""The models of the Raft libraries, with the workload that the Go programs have too.
+
+Whoever considers itself the leader appends entries. A follower that is cut off therefore returns with a
+log that is too short to win an election, and a leader that is cut off with entries that nobody else has.
+The workload has no clients, so that a change to those does not invalidate the tables.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from protocols.api import MS, ProtocolSpec
+from protocols.client_sessions import NOOP
+from protocols.etcd import cluster
+from protocols.raft.hashicorp import LIBRARY, VAULT
+from protocols.raft.service import Member, NoService
+
+WRITE_INTERVAL_MS = 233
+"""A prime, so that the writes are in step with no heartbeat."""
+
+
+class Writer(NoService):
+    """Proposes an entry at each interval in which its server leads."""
+
+    def __init__(self, member: Member, parameters: Any) -> None:
+        self._member = member
+        self._timer = member.host.timer("write", self._write)
+
+    def start(self) -> None:
+        self._write()
+
+    def _write(self) -> None:
+        self._timer.set(WRITE_INTERVAL_MS * MS)
+        if self._member.is_leader:
+            self._member.propose(NOOP)
+
+
+def _writing(spec: ProtocolSpec) -> ProtocolSpec:
+    role: Any = spec.roles[0]
+    create, lossless = (partial(each, service=Writer) for each in (role.create, role.create_lossless))
+    return replace(spec, roles=(replace(role, create=create, create_lossless=lossless),))
+
+
+etcd_cluster = _writing(cluster.SPEC)
+hashicorp_raft = _writing(LIBRARY)
+vault_cluster = _writing(VAULT)
