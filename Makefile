@@ -73,7 +73,7 @@ calibrate: .venv/.installed-dev ## compare with published and measured fail-over
 	$(BIN)/python -m tools.calibration --out out/calibration $(if $(DATA),--data "$(DATA)")
 	$(if $(DATA),,$(BIN)/python -m tools.calibration.yearly)
 
-conformance: .venv/.installed-dev ## run client-go and two Raft libraries in the simulator, and compare the models; needs Go (half an hour)
+conformance: .venv/.installed-dev ## run client-go and two Raft libraries in the simulator, and compare the models; needs Go (an hour)
 	@$(BIN)/python -m tools.conformance.build
 	$(PIP) --editable '.[conformance]'
 	$(BIN)/python -m tools.conformance

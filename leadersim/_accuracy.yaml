@@ -28,14 +28,15 @@ kubernetes:
 etcd-cluster:
   compared_with: [real processes, real code]
   agreement: Median failover times are within 14 % of etcd 3.4.23. It agrees with etcd's Raft library
-    3.7.0 in 21 of 26 combinations of settings and faults. In two runs of four minutes with 20 % packet
-    loss, etcd 3.4.23 had three and four elections, and with 10 % it had none. The model has about as many.
+    3.7.0 in 26 of 26 combinations of settings and faults. Under heavy packet loss it is too optimistic, by about a
+    factor of two.
   deviations:
-    - The members use TCP streams only in scenarios with packet loss or connection resets, which run two to three
-      times slower. That TCP has neither fast retransmission nor congestion control.
-    - In other scenarios the members exchange datagrams, and find each other sooner after a partition has healed.
-      etcd also closes a stream after 5 s of silence. With election timeouts of several seconds, the model
-      therefore survives a slow network or a pause more often.
+    - The simulated TCP has neither fast retransmission nor congestion control, on which the effect of heavy packet
+      loss depends. In four minutes with 20 % loss, etcd 3.4.23 had 6, 6 and 7 elections with CUBIC, which is Linux's
+      default, and 2, 3 and 5 with BBR. The model has about three.
+    - The members use TCP only in scenarios with packet loss, resets, freezes, pauses of over 3.3 s, or partitions that
+      heal or are one-way, which run two to three times slower. Otherwise they exchange datagrams, so latency alone
+      never makes a stream time out. etcd's second stream, for log entries, is not modelled.
     - A starting member does not advance its election ticks, so the first election is up to one timeout late.
     - On SIGTERM, etcd first drains its client connections, which can take 5 s and two election timeouts. The
       model transfers its leadership at once.
@@ -49,6 +50,7 @@ etcd-cluster:
     etcd-3.4:
       compared_with: [real processes, real code]
       agreement: Median failover times are within 14 % of etcd 3.4.23, when its leader is killed, paused or stopped.
+        The time for which a returning member with a stale log prevents an election agrees with 30 trials.
     etcd-3.5 etcd-3.6:
       compared_with: [real code]
       agreement: etcd's Raft library was run with these settings. No server of this release was measured.
@@ -78,13 +80,15 @@ etcd-naive-blind-put etcd-naive-key-per-node:
 
 hashicorp-raft:
   compared_with: [real code]
-  agreement: It agrees with hashicorp/raft 1.8.0 in 23 of 28 combinations of settings and faults. It is too
-    optimistic about heavy packet loss.
+  agreement: It agrees with hashicorp/raft 1.8.0 in 27 of 28 combinations of settings and faults.
   deviations:
-    - Servers exchange datagrams, whereas the real ones use TCP, in which a lost packet delays those behind it. The
-      model therefore keeps its leader under heavy packet loss more often, and its servers find each other sooner
-      after a partition has healed.
-    - The leader does not back off after failed requests, so a follower that returns catches up sooner.
+    - Packet loss was compared only on the simulated TCP, which has neither fast retransmission nor congestion control.
+      For etcd, that TCP halves the number of elections under heavy loss, so this model is probably too optimistic too.
+    - The servers use TCP only in scenarios with packet loss, resets, freezes, or partitions that heal or are one-way.
+      Otherwise they exchange datagrams, and the leader does not back off after failed calls, so a follower that
+      restarts catches up as much as 10 s sooner.
+    - Every call times out after 10 s, whereas the library allows more for a large snapshot. A leader whose disk has
+      stalled opens no new connection, not even for heartbeats.
     - The leader writes its log in parallel with its followers, and not before them. A server whose disk has
       stalled still runs its timers, whereas the library's main loop blocks.
 
@@ -93,7 +97,7 @@ consul-cluster:
   agreement: With `raft_prevote_disabled`, median failover times are within 9 % of Consul 1.7.3, when its leader is
     killed or stopped. Releases with pre-vote were not measured, but their library was compared; see hashicorp-raft.
   deviations:
-    - &library The deviations of `hashicorp-raft` apply, so the model is too optimistic about heavy packet loss.
+    - &library The deviations of `hashicorp-raft` apply.
     - &election-only Only the Raft election is modelled. Gossip, autopilot and the work of a new leader before it
       serves are not, and in Vault that work can take seconds.
     - "`leave_on_terminate` is not modelled."
@@ -104,7 +108,8 @@ consul-lock:
     machine dies or is partitioned, at three settings of the TTL and the lock-delay. So is the time for which a
     partitioned holder goes on leading. Later releases were read (1.21), and not measured.
   deviations:
-    - The servers have the deviations of `hashicorp-raft`. Their first election takes no time.
+    - The servers have the deviations of `hashicorp-raft`, and always exchange datagrams among themselves. Under heavy
+      packet loss they keep their leader more often than real ones. Their first election takes no time.
     - Gossip is reduced to the leader's probes of each agent, with the other servers as relays. An agent counts as
       failed after a fixed time, and as healthy as soon as it is reachable. A new leader starts counting anew.
     - Each contender has an agent on its machine, which no fault hits alone. The agent's connections end with the
@@ -196,7 +201,8 @@ redis-sentinel:
   compared_with: [real processes]
   agreement: In 17 combinations of settings and faults (kill, SIGTERM, pause and partition), median failover times
     are within 12 % of Redis Sentinel 7.0.15, and in 16 of them within 3 %. Median periods of lost writes are within
-    14 %. After a quick restart, both lose all writes since the last snapshot. No parameter was fitted.
+    14 %. After a quick restart, both lose all writes since the last snapshot. With a `down-after-milliseconds` of
+    500, both now and then promote a second replica (Redis in 1 of 29 trials). No parameter was fitted.
     `WAIT`, append-only files, TILT and packet loss were read in the source code, and not
     measured.
   deviations:
