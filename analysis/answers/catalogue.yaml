@@ -73,8 +73,9 @@ findings:
       The store accepted writes from a replaced leader in {runs:,} of {total:,} runs, at most {count:,} in a run.
     about: >-
       A write of an old leader was accepted after its successor had already written or read there. No timeout
-      can rule this out, because a leader may be paused between checking its role and writing. A store that
-      checks fencing tokens rejects such writes: set `workload.fenced` to true.
+      can rule this out, because a leader may be paused between checking its role and writing, and TCP may
+      deliver a write long after it was sent. A store that checks fencing tokens rejects such writes: set
+      `workload.fenced` to true.
   split-brain:
     severity: unsafe
     title: unfenced split brain
@@ -353,6 +354,20 @@ findings:
       the duration.
     about: >-
       A paused leader does its harm when it resumes. A run that ends before then says nothing about its safety.
+  stale-writes-pending:
+    severity: warning
+    title: stale writes on their way
+    one: >-
+      The run ended while TCP was still retransmitting {count:write|writes} of a replaced leader, which the store
+      would accept. Let the run continue for longer after the fault has ended.
+    many: >-
+      In {runs:,} of {total:,} runs TCP was still retransmitting writes of a replaced leader at the end, which the
+      store would accept. Let the runs continue for longer after the fault has ended.
+    about: >-
+      A write that was sent into a partition is retransmitted at growing intervals, even after its client has
+      given up or its process has ended. It can arrive as long after the partition as that had lasted. A run
+      that ends before then does not show that the store is safe, so its settings are never recommended. A store
+      that checks fencing tokens rejects the write.
   invariants-not-checked:
     severity: warning
     title: unchecked invariants

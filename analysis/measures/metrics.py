@@ -34,6 +34,7 @@ from sim.trace.records import (
     Led,
     Violated,
     WriteJudged,
+    WritePending,
 )
 from sim.trace.run_data import Run
 from sim.workloads.registry import BUILT_IN, LOST_WRITE_PERIOD
@@ -380,6 +381,12 @@ def missed_faults(facts: Facts) -> Value:
 def paused_leaders(facts: Facts) -> Value:
     """Leaders that are still paused when the run ends, and could cause split brain when they resume."""
     return 0 if facts.was_stopped else len(facts.timeline.paused_leaders)
+
+
+@metric("detail.at_end.pending_writes", unit="count")
+def pending_writes(facts: Facts) -> Value:
+    """Writes of replaced leaders that TCP is still sending to an unfenced store when the run ends."""
+    return len(facts.of(WritePending))
 
 
 @metric("detail.at_end.split_brain", unit="count")

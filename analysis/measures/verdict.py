@@ -249,6 +249,12 @@ def _allows(stated: Sequence[Condition], violation: Violated) -> bool:
             return True
         if condition.allows_any and condition.metric == own:
             return True
+        if (
+            violation.property == "stale_write"
+            and condition.metric == "stale_writes"
+            and condition.allows_any
+        ):
+            return True
         if violation.broken_assumption and condition.metric == BEYOND_ASSUMPTIONS:
             return True
     return False

@@ -21,7 +21,7 @@ from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX, split_percentil
 
 UNTESTED = ("no-fault-struck", "first-leader-late", "ended-too-early")
 """The warnings that the runs may not have tested what they were meant to."""
-_RULING_OUT = (*UNTESTED, "unsafe-settings")
+_RULING_OUT = (*UNTESTED, "unsafe-settings", "stale-writes-pending")
 LATEST_START = "detail.anomalies.late_start.max"
 _UNEXPLAINED = 0.05
 """From this fraction of failed requests beyond the outages on, downtime does not describe the service."""
@@ -300,6 +300,8 @@ class _Finder:
             # With random faults some runs end like this, however long they are.
             is_inevitable = self._is_random and self._runs.runs > 1
             yield self._found("paused-at-end" if is_inevitable else "ended-too-early", seeds)
+        if pending := _highest(self._runs.above_zero("detail.at_end.pending_writes")):
+            yield self._found("stale-writes-pending", pending, count=max(pending.values()))
 
     # Notes --------------------------------------------------------------------------------------
 

@@ -15,7 +15,7 @@ from copy import copy
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from protocols.api import Handler, Host, NodeId, message, record
-from sim.trace.records import AnomalyDetected, AnomalyTotal, WriteJudged
+from sim.trace.records import AnomalyDetected, AnomalyTotal, Led, WriteJudged, WritePending
 from sim.workloads.fencing import NONE_ADMITTED, Admitted, OwnerQuery, OwnerReply, fence_for
 
 if TYPE_CHECKING:
@@ -176,6 +176,13 @@ class AnomalyChecker:
         for name in self._anomalies:
             if name in totals:
                 self.world.trace.add_event(AnomalyTotal(self.world.now, name, totals[name]))
+
+
+def report_pending_write(world: World, resource: NodeId, node: NodeId, term: int) -> None:
+    """At the end of a run, record a write that is still on its way, if it would arrive as a stale write."""
+    start, *events = world.trace.events
+    if not start.fenced and any(type(event) is Led and event.term > term for event in events):
+        world.trace.add_event(WritePending(world.now, resource, node, term))
 
 
 class Resource:

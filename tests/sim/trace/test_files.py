@@ -53,6 +53,7 @@ from sim.trace.records import (
     TimerFired,
     Violated,
     WriteJudged,
+    WritePending,
 )
 
 # One of every kind, in order of time, with what JSON might spoil: nested tuples, quotes, letters of all
@@ -82,6 +83,7 @@ SAMPLE: list[Record] = [
     ClockChanged(18, "n1", -5, 0.1),
     WriteJudged(19, "r1", "n1", 1, True, 0),
     AnomalyDetected(19, "jobs_run_twice", "r1", "n1", 1, 2, "job 7"),
+    WritePending(19, "r1", "n1", 2),
     AnomalyTotal(19, "jobs_run_twice", 2),
     BoundMeasured(19, "pause", None, 10**9, 5, "n1"),
     Violated(20, "election_safety", ("n1", "n2"), "both lead in 1", ""),
