@@ -33,6 +33,7 @@ from protocols.etcd.messages import (
 )
 from protocols.etcd.parameters import RENEWALS, RETRY_WAIT, EtcdParameters
 from protocols.script import Sleep
+from protocols.shuffling import shuffled
 from protocols.tcp import Connection, Connections
 
 BACKOFF_BASE = SECOND  # gRPC, doc/connection-backoff.md
@@ -87,15 +88,12 @@ class ClientWatch:
 class EtcdClient:
     """An etcd client. Its session sets the callbacks `on_keep_alive` and `on_stream_end`."""
 
-    def __init__(
-        self, host: Host, servers: tuple[NodeId, ...], first: int, parameters: EtcdParameters
-    ) -> None:
+    def __init__(self, host: Host, servers: tuple[NodeId, ...], parameters: EtcdParameters) -> None:
         self.host = host
         self._parameters = parameters
         self._connections = Connections(host, self._delivered, self._closed)
-        # Round-robin order. Each client starts with a different member.
-        first %= len(servers)
-        self._endpoints = [Endpoint(name) for name in (*servers[first:], *servers[:first])]
+        # gRPC's round-robin order is random, whatever the order of the configured endpoints.
+        self._endpoints = [Endpoint(name) for name in shuffled(servers, host.random)]
         self._pending: dict[int, PendingCall] = {}
         self._watches: dict[int, ClientWatch] = {}
         self._serial = 0

@@ -185,7 +185,7 @@ class Contender:
         self.host = host
         self.parameters = parameters
         self._number = group.contenders.index(host.id)
-        self.client = EtcdClient(host, group.servers, self._number, parameters)
+        self.client = EtcdClient(host, group.servers, parameters)
         self.handlers: Mapping[type, Handler] = {Stop: self._on_stop}
         self.session = Session(self.client, parameters, self._on_session_end)
         self.term: int | None = None  # None unless it is the leader

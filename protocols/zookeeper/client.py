@@ -11,6 +11,7 @@ from collections.abc import Callable
 from typing import Any
 
 from protocols.api import MS, Host, NodeId
+from protocols.shuffling import shuffled
 from protocols.tcp import Connection, Connections
 from protocols.zookeeper.messages import (
     CLIENT,
@@ -59,9 +60,7 @@ class ZooKeeperClient:
         self._event = event
         self._late = late
         self.connections = Connections(host, self._delivered, self._closed, lambda port: False)
-        # Start at a random server (StaticHostProvider shuffles the list).
-        first = host.random.randrange(0, len(servers))
-        self._servers = servers[first:] + servers[:first]
+        self._servers = shuffled(servers, host.random)  # as in StaticHostProvider
         self._next = 0
         self._last_connected = 0  # the index of that server
         self.state = DISCONNECTED

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import MS, Handler, Host, NodeId, Refused, Reply, Request, Storage, parameter
+from protocols.shuffling import shuffled
 from sim.engine.kernel import Event, Steps
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential
@@ -55,7 +56,10 @@ class ClientParameters:
         "Distribution of the gaps between commands: poisson (exponential) or steady (constant).",
     )
     loyal: bool = parameter(
-        False, "flag", "Each client stays with one server and does not follow redirects, as in Jepsen."
+        False,
+        "flag",
+        "Each client stays with one server (the first with the first, and so on) and does not follow "
+        "redirects, as in Jepsen.",
     )
 
 
@@ -115,7 +119,11 @@ class Command:
 
 
 class Caller:
-    """Sends commands to the server that it believes is the leader, and retries at the others."""
+    """Sends commands to the server that it believes is the leader, and retries at the others.
+
+    After a failure it turns to the server that it has not used for the longest time, at first in a random
+    order. If it always turned to the same one, that could send it back to a deposed leader for ever.
+    """
 
     def __init__(
         self,
@@ -129,8 +137,10 @@ class Caller:
         self._world = world
         self._kernel = world.kernel
         self._parameters = parameters
-        self._servers = world.contenders
-        self._target = self._servers[world.group.clients.index(host.id) % len(self._servers)]
+        self._servers = shuffled(world.contenders, world.seed.stream(f"{host.id} servers"))
+        self._target = self._servers[0]
+        if parameters.loyal:
+            self._target = world.contenders[world.group.clients.index(host.id) % len(world.contenders)]
         self._duplicates = world.may_duplicate(host.id)
         self._open: dict[int, Command] = {}  # by serial, the oldest first
         # A restarted client must not reuse serials, or its new commands would be treated as duplicates.
@@ -205,11 +215,13 @@ class Caller:
 
     def _switch_from(self, failed: NodeId) -> None:
         if self._target == failed:
-            self._switch_to(self._servers[(self._servers.index(failed) + 1) % len(self._servers)])
+            self._switch_to(next((server for server in self._servers if server != failed), failed))
 
     def _switch_to(self, server: NodeId) -> bool:
         """Make `server` the target, unless the client is `loyal`. Return whether it is now the target."""
         if not self._parameters.loyal:
+            self._servers.remove(self._target)
+            self._servers.append(self._target)
             self._target = server
         return self._target == server
 

@@ -163,11 +163,11 @@ class HealthCheckedClient(DatabaseClient):
 
     def _choose(self) -> None:
         named = [
-            (answer.term, answer.node == self._target, answer.node)
+            (answer.term, answer.node == self._target, self._servers.index(answer.node))
             for check, answer in self._answers.values()
             if answer.node is not None and (answer.is_lasting or self._checks - check < MISSED_CHECKS)
         ]
-        self._target = max(named)[2] if named else ""
+        self._target = self._servers[max(named)[2]] if named else ""
 
     def _attempt(self, command: Command) -> None:
         if self._target:

@@ -36,6 +36,8 @@ class Bench:
         for server in self.cluster.servers:
             routes[server] = self._recorder(server)
         self.client: Client = self.cluster.nodes["c1"].process  # type: ignore[assignment]
+        self.client._servers.sort()  # the tests name the servers in the order in which they are tried
+        self.client._target = "n1"
 
     def _recorder(self, server: str) -> Any:
         return lambda message: self.sent.append((self.cluster.now // MS, server, message))
@@ -98,6 +100,28 @@ def test_hint_is_followed_at_once() -> None:
     bench.answer(110, "n1", "not_leader", "n3")
 
     assert bench.attempts() == [(100, "n1"), (110, "n3")]
+
+
+def test_server_that_redirects_to_a_silent_leader_is_not_asked_again_before_the_others() -> None:
+    bench = Bench()
+    bench.answer(410, "n2", "not_leader", "n1")
+    at(bench.cluster, 750)
+
+    assert bench.attempts() == [(100, "n1"), (400, "n2"), (410, "n1"), (710, "n3")]
+
+
+@pytest.mark.parametrize("companion", ["n2", "n3", "n4", "n5"])
+def test_clients_find_the_majority_whoever_is_cut_off_with_the_leader(companion: str) -> None:
+    """Only the commands of the election, which takes less than 1 s of the 25 s, may fail."""
+    faults = [
+        {"at": "3s", "transfer": "leader", "to": "n1"},
+        {"at": "10s", "partition": [["n1", companion], ["others"]], "for": "10s"},
+    ]
+    raft = {"name": "raft", "nodes": 5, "leadership_transfer": True}
+    workload = {"name": "database-primary", "rate": "10/s"}
+    result = run(scenario(faults, duration="25s", protocol=raft, workload=workload))
+
+    assert result.metrics["failed_writes"] < 1 / 25
 
 
 def test_loyal_client_asks_the_same_server_again() -> None:
