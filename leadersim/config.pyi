@@ -500,7 +500,7 @@ class DatabasePrimary(_Workload):
             deadline: A client stops retrying a command this long after it first sent it.
             retry_interval: Delay before a retry when the server refused the request and named no leader.
             arrival: Distribution of the gaps between commands: poisson (exponential) or steady (constant).
-            loyal: Each client stays with one server and does not follow redirects, as in Jepsen.
+            loyal: Each client stays with one server (the first with the first, and so on) and does not follow redirects, as in Jepsen.
             reads: Fraction of the commands that are reads, from 0 to 100%. The others are writes.
             keys: Number of keys. Each command picks one uniformly, so fewer keys cause more conflicts.
             external: Use an external store even if the protocol has a replicated log or replicas. Other protocols always use one.
@@ -560,7 +560,7 @@ class RateLimiter(_Workload):
             deadline: A client stops retrying a command this long after it first sent it.
             retry_interval: Delay before a retry when the server refused the request and named no leader.
             arrival: Distribution of the gaps between commands: poisson (exponential) or steady (constant).
-            loyal: Each client stays with one server and does not follow redirects, as in Jepsen.
+            loyal: Each client stays with one server (the first with the first, and so on) and does not follow redirects, as in Jepsen.
             limit: Maximum number of requests admitted in one window.
             window: Duration of one window.
             work: Time from checking leadership and the counter to forwarding the request. Must be shorter than window.

@@ -387,7 +387,7 @@ class Ring(_Ring):
 
 class Crash(_Crash):
     def __init__(self, crash: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, restart_after: _faultDuration | None = None, process: str | None = None) -> None:
-        r"""Kill the process (SIGKILL). Its machine stays up, and resets its connections. Unsynced writes are lost. `restart_after` restarts the process from its disk.
+        r"""Kill the process (SIGKILL). Its machine stays up, and closes its connections. Unsynced writes are lost. `restart_after` restarts the process from its disk.
 
         Args:
             crash: nodes whose process is killed

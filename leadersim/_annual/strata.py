@@ -222,7 +222,7 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
         is_split = timeline.ends_split
         # `not_recovered` says that no client is served. An outage may also go on for only some of them.
         is_down = timeline.moments[-1].served < 1
-        if not (is_split or is_down):
+        if not (is_split or is_down or metrics["detail.at_end.pending_writes"]):
             break
     # One of several faults may well find its target gone already.
     missed = bool(metrics["detail.missed_faults"]) and len(values["faults"]) == 1 + len(incidents.warm_up)

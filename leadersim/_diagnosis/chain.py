@@ -147,12 +147,15 @@ def _split_brain(facts: Facts, incident: SplitBrain) -> _Incident:
 
 def _stale_write(traffic: Traffic, write: WriteJudged) -> list[ChainStep]:
     fields = {"node": write.node, "term": write.term}
-    sending = [
-        step(message.sent_at_ns, "chain-write-sent", **fields)
-        for message in traffic.received_at(write.resource, write.at_ns)
-        if message.source == write.node and message.fields.get("term") == write.term
-    ]
-    return [*sending[:1], step(write.at_ns, "chain-stale-write", highest=write.highest, **fields)]
+    steps = [step(write.at_ns, "chain-stale-write", highest=write.highest, **fields)]
+    arrived = traffic.last_write(write)
+    if arrived is None:
+        return steps
+    sent_ns = traffic.first_sent_ns(arrived)
+    if sent_ns < arrived.sent_at_ns:
+        delay = (arrived.sent_at_ns - sent_ns) / SECOND
+        steps.insert(0, step(arrived.sent_at_ns, "chain-write-retransmitted", delay=delay, **fields))
+    return [step(sent_ns, "chain-write-sent", **fields), *steps]
 
 
 def _lost_by_primary(lost: AnomalyDetected) -> list[ChainStep]:

@@ -165,6 +165,8 @@ def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
     found = incident.summary.findings
     tolerated = {finding.code for finding in found if finding.severity is Severity.INCONCLUSIVE}
     tolerated |= {finding.code for finding in found if finding.code in (*UNTESTED, "unsafe-settings")}
+    if incident.metrics["detail.at_end.pending_writes"] and explained == "longest_outage":
+        tolerated.add("stale-writes-pending")
     if incident.metrics["not_recovered"]:  # the faults may have ended the cluster for good
         tolerated.add("not-recovered")
     if any(span.start.random for span in incident.metrics.facts.faults):  # some seeds are unlucky

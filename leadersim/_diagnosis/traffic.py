@@ -10,7 +10,8 @@ from typing import TypeVar
 
 from protocols import tcp
 from protocols.api import Refused
-from sim.trace.records import Message, Noted, Record, Saved, Synced, TimerFired
+from sim.trace.records import Message, Noted, Record, Saved, Synced, TimerFired, WriteJudged
+from sim.workloads.resource import StoreWrite
 
 R = TypeVar("R")
 _CLOSINGS = frozenset(kind.__name__ for kind in (tcp.Reset, tcp.Close, Refused))
@@ -85,6 +86,20 @@ class Traffic:
         """Yield the messages that a node had sent by a time, the latest first."""
         sent = self._sent[node]
         return reversed(sent[: bisect_right(sent, until_ns, key=_SENT_AT)])
+
+    def last_write(self, write: WriteJudged) -> Message | None:
+        """Return the message that carried a write. It may have arrived earlier, and waited for the disk."""
+        received = between(self._received[write.resource], 0, write.at_ns)
+        writes = [each for each in received if (each.source, each.type) == (write.node, StoreWrite.__name__)]
+        # Where tokens are unordered, a message has the token and not the number of the term.
+        candidates = [each for each in writes if each.fields["term"] == write.term] or writes
+        return candidates[-1] if candidates else None
+
+    def first_sent_ns(self, message: Message) -> int:
+        """Return when the first copy of a message was sent."""
+        content = message.target, message.type, message.fields
+        sent = self._sent[message.source]
+        return next(each.sent_at_ns for each in sent if (each.target, each.type, each.fields) == content)
 
     def request_of(self, reply: Message) -> Message | None:
         """Return the request that a message answers, or None if it carries no identifier of one."""

@@ -3,89 +3,44 @@
 An application runs in the process of a contender, next to the protocol, so it pauses, crashes and waits for
 the disk together with the protocol. It starts when the node believes that it is the leader, and checks
 `leads()` again before each write. The node can still lose leadership between that check and the write, during
-the work or while the request is in the network.
+the work or while the request is in the network, where TCP may keep it for the length of a partition.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from heapq import heappop, heappush
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from protocols.api import Handler, Host, NodeId, Reply, Request
 from sim.rng.distributions import Constant, Distribution
 from sim.rng.sampling import Draws, Sampler
-from sim.workloads.fencing import Claim
+from sim.workloads.connection_pool import ConnectionPool
+from sim.workloads.fencing import Claim, OwnerQuery, OwnerReply
 from sim.workloads.registry import RESOURCE
-from sim.workloads.resource import Action, StoreRead, StoreReply, StoreWrite
+from sim.workloads.resource import Action, StoreRead, StoreReply, StoreWrite, on_the_way, report_pending_write
+from sim.workloads.timer_queue import TimerQueue
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
     from sim.engine.world import World
 
-T = TypeVar("T")
 OnReply = Callable[[StoreReply], None]
 REQUEST_IDS_PER_INCARNATION = 1_000_000_000
 """The size of the range of request numbers that is reserved for each incarnation of a process."""
 
 
-class TimerQueue(Generic[T]):
-    """Calls `callback(item)` at each item's own deadline, using a single timer for all items.
+class Calls:
+    """Sends requests to the resource, and retries each one until it is answered or its term has ended.
 
-    Items for which `is_needed` returns false are skipped, and the timer is not set for them. Requests that
-    are answered in time therefore do not each cost a timer event.
+    `needs_claim` is whether the resource is fenced by compare-and-set. For `patience_ns`, see
+    `ConnectionPool`.
     """
 
-    __slots__ = ("_callback", "_due", "_host", "_is_needed", "_sequence", "_timer")
-
-    def __init__(
-        self,
-        host: Host,
-        name: str,
-        callback: Callable[[T], None],
-        is_needed: Callable[[T], bool] = lambda item: True,
-    ) -> None:
-        self._host = host
-        self._callback = callback
-        self._is_needed = is_needed
-        self._due: list[tuple[int, int, T]] = []  # a heap, ordered by local time and then by insertion
-        self._sequence = 0
-        self._timer = host.timer(name, self._fire)
-
-    def add(self, after_ns: int, item: T) -> None:
-        """Schedule the callback for `item` after `after_ns` on the local clock."""
-        self._sequence += 1
-        heappush(self._due, (self._host.now() + after_ns, self._sequence, item))
-        if self._due[0][1] == self._sequence:
-            self._timer.set(after_ns)
-
-    def cancel_all(self) -> None:
-        """Cancel all scheduled callbacks."""
-        self._due.clear()
-        self._timer.cancel()
-
-    def _fire(self) -> None:
-        due, now = self._due, self._host.now()
-        while due:
-            at, _, item = due[0]
-            if not self._is_needed(item):
-                heappop(due)
-            elif at > now:
-                self._timer.set(at - now)
-                return
-            else:
-                heappop(due)
-                self._callback(item)
-
-
-class Calls:
-    """Sends requests to the resource, and retries each one until it is answered or its term has ended."""
-
-    def __init__(self, node: Node, retry_ns: int, claim: Claim | None = None) -> None:
+    def __init__(self, node: Node, retry_ns: int, needs_claim: bool = False, patience_ns: int = 0) -> None:
         assert node.host is not None
         self._node = node
-        self._host = node.host
-        self._claim = claim
+        self.pool = ConnectionPool(node, self.on_reply, max(retry_ns, patience_ns))
+        self.claim = Claim(node, lambda: self.pool.send(RESOURCE, OwnerQuery())) if needs_claim else None
         self._number = node.incarnation * REQUEST_IDS_PER_INCARNATION
         self._pending: dict[int, tuple[StoreWrite | StoreRead, OnReply]] = {}
         self._retry_ns = retry_ns
@@ -109,27 +64,31 @@ class Calls:
         self._number += 1
         expected = self._expected_owner(term) if claim is None else claim
         self._node.trace.emit("store_requested_once", self._node.name, self._number)
-        self._host.send(to, StoreWrite(term, self._number, action, expected))
+        self.pool.send(to, StoreWrite(term, self._number, action, expected))
 
     def expect_next(self, within_ns: int) -> None:
         """Declare that the leader counts as stalled if its next request is not sent within this true time."""
         self._node.trace.emit("store_requested", self._node.name, self._number + 1, within_ns)
 
     def _expected_owner(self, term: int) -> int | None:
-        return None if self._claim is None else self._claim.expected(term)
+        return None if self.claim is None else self.claim.expected(term)
 
     def _send(self, request: StoreWrite | StoreRead, then: OnReply) -> None:
         self._node.trace.emit("store_requested", self._node.name, request.number)
         self._pending[request.number] = request, then
         self._retries.add(self._retry_ns, request.number)
-        self._host.send(RESOURCE, request)
+        self.pool.send(RESOURCE, request)
 
-    def on_reply(self, source: NodeId, reply: StoreReply) -> None:
+    def on_reply(self, source: NodeId, reply: StoreReply | OwnerReply) -> None:
         """Pass a reply to the callback of its request. Duplicate replies are ignored."""
+        if isinstance(reply, OwnerReply):
+            assert self.claim is not None
+            self.claim.learn(reply.admitted)
+            return
         if reply.accepted:
             self._node.trace.emit("store_confirmed", self._node.name, reply.number)
-        if self._claim is not None and reply.standing is not None:
-            self._claim.answered(reply.standing.term, reply.accepted, reply.standing.admitted)
+        if self.claim is not None and reply.standing is not None:
+            self.claim.answered(reply.standing.term, reply.accepted, reply.standing.admitted)
         pending = self._pending.pop(reply.number, None)
         if pending is not None:
             _, then = pending
@@ -145,7 +104,7 @@ class Calls:
         request, _ = self._pending[number]
         if self._node.leads() == request.term:
             self._retries.add(self._retry_ns, number)
-            self._host.send(RESOURCE, request)
+            self.pool.send(RESOURCE, request)
         else:
             del self._pending[number]
 
@@ -170,12 +129,9 @@ class Application:
         self.node = node
         self.host: Host = node.host
         needs_claim = fenced and not world.protocol.ordered_terms
-        self.claim = Claim(node, RESOURCE) if needs_claim else None
-        self.calls = Calls(node, retry_ns, self.claim)
-        self.handlers: dict[type, Handler] = {
-            StoreReply: self.calls.on_reply,
-            **({} if self.claim is None else self.claim.handlers),
-        }
+        self.calls = Calls(node, retry_ns, needs_claim, world.scenario.client_timeout_ns)
+        self.claim = self.calls.claim
+        self.handlers: dict[type, Handler] = {}
         durations = Draws(Sampler(work, world.seed.key(f"{node.name} work")))
         self._work_durations = None if work == Constant(0) else durations
         self._work: TimerQueue[Callable[[], None]] = TimerQueue(self.host, "work", lambda then: then())
@@ -215,12 +171,15 @@ class Applications:
         listen("led", self._led)
         listen("followed", self._followed)
         listen("crashed", self._crashed)
+        world.finalizers.append(self._report_pending_writes)
 
     def _started(self, name: str, incarnation: int) -> None:
         if name in self._world.contenders:
             node = self._world.nodes[name]
             self._running[name] = application = self._create(node)
             node.attach(application.handlers)
+            if self._world.group.resources:
+                application.calls.pool.connect()
 
     def _acquiring(self, name: str, token: int) -> None:
         claim = self._running[name].claim
@@ -240,3 +199,17 @@ class Applications:
 
     def _crashed(self, name: str) -> None:
         self._running.pop(name, None)
+
+    def _report_pending_writes(self) -> None:
+        world = self._world
+        for name in world.contenders:
+            node = world.nodes[name]
+            writes = {  # a write that was retried is on several connections
+                (peer, payload.number): payload
+                for peer, payload in on_the_way(world, name)
+                if isinstance(payload, StoreWrite)
+            }
+            for (resource, _), write in writes.items():
+                image: Any = world.nodes[resource].disk.image
+                if image.is_changed_by(name, write):
+                    report_pending_write(world, resource, name, node.term_of(write.term))

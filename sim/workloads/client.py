@@ -18,8 +18,8 @@ from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential
 from sim.rng.sampling import Draws, Sampler
 from sim.trace.records import Operation
-from sim.workloads.application import TimerQueue
 from sim.workloads.registry import ExtraNode, WorkloadSpec, keeps_log
+from sim.workloads.timer_queue import TimerQueue
 
 if TYPE_CHECKING:
     from sim.engine.world import World

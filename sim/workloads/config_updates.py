@@ -127,7 +127,7 @@ class Configured:
 
 
 class ConfigurationImage(ResourceImage):
-    """The disk of the registry, or of a subscriber."""
+    """The disk of a subscriber."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -138,16 +138,32 @@ class ConfigurationImage(ResourceImage):
         self.newest = record
 
 
+class RegistryImage(ConfigurationImage):
+    """The disk of the registry, which also knows the last number that each leader has committed."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.committed: dict[tuple[NodeId, int], int] = {}  # by node and term
+
+    def is_changed_by(self, source: NodeId, write: StoreWrite) -> bool:
+        """Return whether the request is not a retry."""
+        return bool(write.action[0] > self.committed.get((source, write.term), 0))
+
+    def apply_own(self, record: Configured) -> None:
+        """Replace the current configuration."""
+        super().apply_own(record)
+        self.committed[record.node, record.term] = record.number
+
+
 class Registry(Resource):
     """Stores the current configuration, which is the one that was committed last."""
 
-    image: ConfigurationImage
+    image: RegistryImage
 
     def handle_write(self, source: NodeId, write: StoreWrite) -> None:
         """Commit a configuration. A retry changes nothing."""
-        configuration = Configured(write.action[0], source, write.term)
-        if configuration != self.image.newest:
-            self.write(configuration)
+        if self.image.is_changed_by(source, write):
+            self.write(Configured(write.action[0], source, write.term))
 
     def handle_read(self, query: Action) -> tuple[int, NodeId, int]:
         """Return the number, publisher and term of the current configuration."""
@@ -221,15 +237,15 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     checker = ConfigurationChecker(world, parameters)
     Applications(world, lambda node: Publisher(node, world, parameters))
 
-    def extra_node(resource: type[Resource]) -> ExtraNode:
+    def extra_node(resource: type[Resource], disk: ResourceImage) -> ExtraNode:
         def create(host: Host, image: ResourceImage) -> Resource:
             return resource(host, image, parameters.fenced, checker)
 
-        return ExtraNode(create, ConfigurationImage())
+        return ExtraNode(create, disk)
 
     return {
-        RESOURCE: extra_node(Registry),
-        **{name: extra_node(Subscriber) for name in subscribers(parameters)},
+        RESOURCE: extra_node(Registry, RegistryImage()),
+        **{name: extra_node(Subscriber, ConfigurationImage()) for name in subscribers(parameters)},
     }
 
 

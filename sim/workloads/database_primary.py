@@ -204,6 +204,10 @@ class StoreImage(ResourceImage):
         """Return the version and value of a key. A key that was never written has version 0."""
         return self.rows.get(key, (0, None))
 
+    def is_changed_by(self, source: NodeId, write: StoreWrite) -> bool:
+        """Return whether the request is not a retry."""
+        return (source, write.number) not in self.requests
+
     def apply_own(self, record: Put) -> None:
         """Apply a write, and increment the version of its key."""
         self.rows[record.key] = (self.row(record.key)[0] + 1, record.value)
@@ -220,7 +224,7 @@ class Store(Resource):
         """Overwrite a row. Return its previous version, or None if the request is a retry."""
         key, value, _, update = write.action
         request = source, write.number
-        if request in self.image.requests:
+        if not self.image.is_changed_by(source, write):
             return None
         version = self.image.row(key)[0]
         self.write(Put(key, value, update, request))

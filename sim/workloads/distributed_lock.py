@@ -153,12 +153,17 @@ class SectionImage(ResourceImage):
     def __init__(self) -> None:
         super().__init__()
         self.version = 0
-        self.left: dict[NodeId, int] = {}  # the last visit that each node ended
+        self.left: set[tuple[NodeId, int]] = set()  # the visits that have written, in any order
+
+    def is_changed_by(self, source: NodeId, write: StoreWrite) -> bool:
+        """Return whether the request ends a visit, and is not a retry. Entering only reads."""
+        kind, visit = write.action[:2]
+        return kind == "leave" and (source, visit) not in self.left
 
     def apply_own(self, record: Written) -> None:
         """Apply a write, which also ends its visit."""
         self.version = record.version
-        self.left[record.node] = record.visit
+        self.left.add((record.node, record.visit))
 
 
 class Section(Resource):
@@ -170,7 +175,7 @@ class Section(Resource):
         """Enter, or write and leave. Return the previous version, or None if the visit has already ended."""
         kind, visit = write.action[:2]
         before = self.image.version
-        if visit <= self.image.left.get(source, -1):
+        if (source, visit) in self.image.left:
             return None
         if kind == "leave":
             self.write(Written(before + 1, source, visit))
@@ -190,7 +195,6 @@ class SectionChecker(AnomalyChecker):
         self._poll_ns = longest_poll_ns(world.parameters)
         self._was_released = False
         world.trace.listen("followed", self._followed)
-        world.trace.listen("crashed", self._crashed)
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
         """Check an entry, or a write that replaced version `result` and ended a visit."""
@@ -222,14 +226,13 @@ class SectionChecker(AnomalyChecker):
 
     def leave(self, node: NodeId, visit: int) -> None:
         """Record that a visit has ended, even if its request to enter has not arrived yet."""
-        self._last_ended[node] = visit
-        self._inside.pop(node, None)
-
-    def _crashed(self, node: NodeId) -> None:
-        if node in self._last_ended or node in self._inside:
-            self.leave(node, (self.world.nodes[node].incarnation + 1) * VISITS_PER_INCARNATION - 1)
+        self._last_ended[node] = max(visit, self._last_ended.get(node, -1))
+        if node in self._inside and self._inside[node][1] <= visit:  # a late write ends no later visit
+            del self._inside[node]
 
     def _followed(self, node: NodeId, reason: str) -> None:
+        if reason == "crashed":  # its request to enter may still arrive
+            self.leave(node, (self.world.nodes[node].incarnation + 1) * VISITS_PER_INCARNATION - 1)
         if node == self._holder:
             self._free_since = self.world.now
             self._was_released = reason in RELEASED

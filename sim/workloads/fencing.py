@@ -18,10 +18,10 @@ share a token, and that the resource is a single machine with durable state.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from protocols.api import Handler, NodeId, message, record
+from protocols.api import message, record
 from sim.errors import UserError
 
 if TYPE_CHECKING:
@@ -132,16 +132,15 @@ class Claim:
     if the resource rejects its request.
     """
 
-    def __init__(self, node: Node, resource: NodeId) -> None:
+    def __init__(self, node: Node, ask: Callable[[], None]) -> None:
         assert node.host is not None
         self._node = node
         self._host = node.host
-        self._resource = resource
+        self._ask = ask  # sends an `OwnerQuery`
         self._known: Admitted | None = None
         self._attempt: tuple[int, int | None] | None = None  # (token, expected predecessor)
         self._poll_timer = self._host.timer("ask for the owner", self._on_poll)
         self._poll_timer.set(0)
-        self.handlers: Mapping[type, Handler] = {OwnerReply: self._on_reply}
 
     def begin(self, token: int) -> None:
         """Fix the expected predecessor, because the protocol starts to acquire the lock under `token`."""
@@ -161,22 +160,19 @@ class Claim:
 
     def answered(self, term: int, accepted: bool, admitted: Admitted) -> None:
         """Learn the owner from a reply, and resign if the resource rejected the current leadership."""
-        self._learn(admitted)
+        self.learn(admitted)
         if not accepted and self._node.leads() == term:
             resign(self._node)
 
-    def _learn(self, admitted: Admitted) -> None:
-        # Replies can arrive out of order.
+    def learn(self, admitted: Admitted) -> None:
+        """Note the owner that a reply names, unless a later reply has overtaken it."""
         if self._known is None or admitted.generation > self._known.generation:
             self._known = admitted
 
     def _on_poll(self) -> None:
         self._poll_timer.set(OWNER_POLL_NS)
         if self._node.leads() is None:
-            self._host.send(self._resource, OwnerQuery())
-
-    def _on_reply(self, source: NodeId, reply: OwnerReply) -> None:
-        self._learn(reply.admitted)
+            self._ask()
 
 
 def resign(node: Node) -> None:

@@ -121,6 +121,10 @@ class ExecutorImage(ResourceImage):
         self.ran: dict[int, tuple[tuple[NodeId, int], ...]] = {}
         self.last = 0
 
+    def is_changed_by(self, source: NodeId, write: StoreWrite) -> bool:
+        """Return whether the request is not a retry."""
+        return (source, write.term) not in self.ran.get(write.action[0], ())
+
     def apply_own(self, record: JobStarted) -> None:
         """Record the start of a job."""
         self.ran[record.job] = (*self.ran.get(record.job, ()), (record.node, record.term))
@@ -135,7 +139,7 @@ class Executor(Resource):
     def handle_write(self, source: NodeId, write: StoreWrite) -> bool:
         """Start a job. Return False if the request is a retry."""
         job = write.action[0]
-        if (source, write.term) in self.image.ran.get(job, ()):
+        if not self.image.is_changed_by(source, write):
             return False
         self.write(JobStarted(job, source, write.term))
         return True

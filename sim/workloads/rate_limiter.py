@@ -126,6 +126,10 @@ class BackendImage(ResourceImage):
         self.served: dict[tuple[int, tuple[NodeId, int]], None] = {}
         self.counts: Counter[int] = Counter()
 
+    def is_changed_by(self, source: NodeId, write: StoreWrite) -> bool:
+        """Return whether the request is not a retry."""
+        return (write.action[0], (source, write.number)) not in self.served
+
     def apply_own(self, record: Spent) -> None:
         """Record a served request."""
         self.served[record.window, record.request] = None
@@ -140,7 +144,7 @@ class Backend(Resource):
     def handle_write(self, source: NodeId, write: StoreWrite) -> bool:
         """Serve a request. Return False if it is a retry."""
         window, request = write.action[0], (source, write.number)
-        if (window, request) in self.image.served:
+        if not self.image.is_changed_by(source, write):
             return False
         self.write(Spent(window, request))
         return True

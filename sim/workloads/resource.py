@@ -10,11 +10,12 @@ in between loses both the write and the admission of its leader.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from copy import copy
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from protocols.api import Handler, Host, NodeId, message, record
+from protocols.tcp import Connection, Connections
 from sim.trace.records import AnomalyDetected, AnomalyTotal, Led, WriteJudged, WritePending
 from sim.workloads.fencing import NONE_ADMITTED, Admitted, OwnerQuery, OwnerReply, fence_for
 
@@ -69,6 +70,7 @@ class Durable:
     accepted: bool
     result: Any
     standing: Standing | None = None
+    changes_data: bool = True
 
     label = "write durable"
 
@@ -106,6 +108,10 @@ class ResourceImage:
 
         Replace the values in containers instead of mutating them, because `copy` copies only one level.
         """
+
+    def is_changed_by(self, source: NodeId, write: StoreWrite) -> bool:
+        """Return whether a write would change the data. If not, as for a retry, it cannot be stale."""
+        return True
 
     def copy(self) -> Self:
         """Return an independent copy."""
@@ -178,6 +184,16 @@ class AnomalyChecker:
                 self.world.trace.add_event(AnomalyTotal(self.world.now, name, totals[name]))
 
 
+def on_the_way(world: World, node: NodeId) -> Iterator[tuple[NodeId, Any]]:
+    """Yield the target and payload of each message that a machine's TCP may yet deliver, even for orphans."""
+    for end in world.nodes[node].tcp.connections.values():
+        other_end = world.nodes[end.peer].tcp.connections.get((node, end.id, not end.opener))
+        if other_end is not None:
+            yield from ((end.peer, payload) for payload in end.not_received_by(other_end))
+        elif not end.opened:
+            yield from ((end.peer, payload) for payload in end.unacknowledged)
+
+
 def report_pending_write(world: World, resource: NodeId, node: NodeId, term: int) -> None:
     """At the end of a run, record a write that is still on its way, if it would arrive as a stale write."""
     start, *events = world.trace.events
@@ -199,12 +215,9 @@ class Resource:
         self.fence = fence_for(fenced, ordered or self.ordered)
         # The highest term that has written or read. After a restart, it is recovered from the disk.
         self._highest_term = image.admitted.token if ordered else -1
-        self.handlers: Mapping[type, Handler] = {
-            StoreWrite: self.on_request,
-            StoreRead: self.on_request,
-            Durable: self.on_durable,
-            OwnerQuery: self.on_owner_query,
-        }
+        self.handlers: Mapping[type, Handler] = {Durable: self.on_durable}
+        self._connections = Connections(host, self.receive, lambda connection: None)
+        self._askers: dict[tuple[NodeId, int], list[Connection]] = {}  # by sender and number of the request
 
     def start(self) -> None:
         """Do nothing: a resource only reacts to requests."""
@@ -224,21 +237,26 @@ class Resource:
         """Return whether the request passes the fencing check."""
         return self.fence.passes(self.image.admitted, request.term, request.claim)
 
+    def receive(self, connection: Connection, request: StoreWrite | StoreRead | OwnerQuery) -> None:
+        """Handle a request, even if its sender has gone. Like any message, the reply waits for the disk."""
+        if isinstance(request, OwnerQuery):
+            connection.send(OwnerReply(self.image.admitted))
+        else:
+            self._askers.setdefault((connection.peer, request.number), []).append(connection)
+            self.on_request(connection.peer, request)
+
     def on_request(self, source: NodeId, request: StoreWrite | StoreRead) -> None:
         """Accept or reject a request. `on_durable` completes it once its changes are on disk."""
-        accepted, result = self.passes(request), None
+        accepted, result, changes_data = self.passes(request), None, False
         if accepted:
             self._admit(request)
             if isinstance(request, StoreWrite):
+                changes_data = self.image.is_changed_by(source, request)
                 result = self.handle_write(source, request)
             else:
                 result = self.handle_read(request.question)
         standing = Standing(request.term, self.image.admitted) if self.fence.reports_owner else None
-        self.host.send(self.host.id, Durable(source, request, accepted, result, standing))
-
-    def on_owner_query(self, source: NodeId, query: OwnerQuery) -> None:
-        """Reply with the last admitted leader. Like any message, the reply waits for the disk."""
-        self.host.send(source, OwnerReply(self.image.admitted))
+        self.host.send(self.host.id, Durable(source, request, accepted, result, standing, changes_data))
 
     def _admit(self, request: StoreWrite | StoreRead) -> None:
         admitted, token = self.image.admitted, self.fence.token(request.term, request.claim)
@@ -249,11 +267,17 @@ class Resource:
         """Report a durable request to the checker, and reply. Requests complete in order of arrival."""
         request = durable.request
         if isinstance(request, StoreWrite):
-            self._record_write(durable.source, request, durable.accepted, durable.result)
+            term = self.checker.world.nodes[durable.source].term_of(request.term)
+            if durable.accepted and term < self._highest_term and not durable.changes_data:  # late, not stale
+                self.checker.on_write(self.host.id, durable.source, term, request.action, durable.result)
+            else:
+                self._record_write(durable.source, request, durable.accepted, durable.result)
         elif durable.accepted:
             self._record_read(durable.source, request)
         reply = StoreReply(request.number, durable.accepted, durable.result, durable.standing)
-        self.host.send(durable.source, reply)
+        # The first answer also serves the retries that have arrived meanwhile.
+        for connection in self._askers.pop((durable.source, request.number), ()):
+            connection.send(reply)
 
     def _record_read(self, node: NodeId, read: StoreRead) -> None:
         """Record a read. The leader will act on it, so any later write from an older term is stale."""

@@ -18,6 +18,7 @@ from sim.trace.records import Violated
 from sim.workloads.fencing import ByOwner, OwnerQuery, OwnerReply
 from sim.workloads.resource import Resource, StoreReply, StoreWrite
 from tests.support.faults import at, of, world
+from tests.support.workload_bench import deliver
 
 Step = tuple[str, int, int]  # what, who, milliseconds until the next
 WHAT = ("ask", "ask", "begin", "begin", "lead", "lead", "act", "act", "act", "again", "forget", "crash")
@@ -43,7 +44,7 @@ class Contender:
     def _hear(self, reply: OwnerReply | StoreReply) -> None:
         if isinstance(reply, OwnerReply):
             self.known = reply.admitted.token
-        else:
+        elif isinstance(reply, StoreReply):
             assert reply.standing is not None
             self.known = reply.standing.admitted.token
             self.accepted[reply.number] = reply.accepted
@@ -87,8 +88,9 @@ class Contender:
         self.attempt = self.leads = self.known = None
 
     def _send(self, message: Any) -> None:
-        handler = self.cluster.nodes["r1"].handlers[type(message)]
-        handler(self.name, message)
+        host = self.cluster.nodes["r1"].host  # it holds a reply back until the disk has caught up
+        assert host is not None
+        deliver(self.cluster, self.name, message, reply=lambda reply: host.send(self.name, reply))
 
 
 def hash_of(name: str, number: int) -> int:

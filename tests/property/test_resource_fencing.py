@@ -16,6 +16,7 @@ from sim.trace.records import Violated
 from sim.workloads.fencing import Admitted
 from sim.workloads.resource import Durable, Resource, StoreRead, StoreWrite
 from tests.support.faults import at, of, world
+from tests.support.workload_bench import deliver
 
 Step = tuple[str, int, int]  # what, term, milliseconds until the next
 STEPS = st.lists(
@@ -44,7 +45,7 @@ def history(steps: list[Step], fenced: bool, fsync: str) -> tuple[list[tuple[int
             node.start()
         else:
             kind = StoreWrite if what == "write" else StoreRead
-            node.handlers[kind]("n1", kind(term, number))
+            deliver(cluster, "n1", kind(term, number))
         time += gap
     at(cluster, time + 1000)
     return judged, of(cluster, Violated)

@@ -5,6 +5,8 @@ All contenders are down, so that the test says what the resource sees, and under
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from types import SimpleNamespace
 from typing import Any
 
 from protocols.api import MS
@@ -12,6 +14,15 @@ from sim.cluster.cluster import Cluster
 from sim.trace.records import AnomalyDetected, AnomalyTotal
 from sim.workloads.resource import StoreRead, StoreReply, StoreWrite
 from tests.support.faults import at, of, world
+
+
+def deliver(
+    cluster: Cluster, source: str, request: Any, to: str = "r1", reply: Callable[[Any], None] = lambda _: None
+) -> None:
+    """Hand a request to a resource as if it had arrived on a connection, and pass its answer to `reply`."""
+    resource: Any = cluster.nodes[to].process
+    if resource is not None:
+        resource.receive(SimpleNamespace(peer=source, send=reply), request)
 
 
 class Bench:
@@ -31,9 +42,6 @@ class Bench:
         self.judged: list[tuple[int, bool]] = []
         self._number = 0
         self.cluster.trace.listen("store_write", lambda r, node, *judged: self.judged.append(judged[:2]))
-        for resource in self.cluster.nodes.keys() - self.cluster.contenders:
-            for node in self.cluster.contenders:
-                self.cluster.network.routes[resource][node] = self._answered
 
     def _answered(self, reply: StoreReply) -> None:
         self.answers[reply.number] = reply
@@ -63,7 +71,7 @@ class Bench:
         self._number += 1
         number = number or self._number
         at(self.cluster, time_ms)
-        self.cluster.nodes[to].handlers[kind](node, kind(term, number, body))
+        deliver(self.cluster, node, kind(term, number, body), to, self._answered)
         at(self.cluster, time_ms + 0.5)
         return number
 

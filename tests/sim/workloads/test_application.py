@@ -16,8 +16,9 @@ from sim.engine.node import Node
 from sim.rng.distributions import Uniform
 from sim.run import build
 from sim.trace.records import Led
-from sim.workloads.application import Application, Applications, Calls, TimerQueue
+from sim.workloads.application import Application, Applications, Calls
 from sim.workloads.resource import StoreRead, StoreReply, StoreWrite
+from sim.workloads.timer_queue import TimerQueue
 from tests.support.faults import at, of, scenario, world
 
 
@@ -131,12 +132,14 @@ def test_dropped_work_is_not_done() -> None:
 class Caller:
     """Calls of n1 to a resource that the test answers for; n1 leads in term 7 unless the test says no."""
 
-    def __init__(self) -> None:
+    def __init__(self, incarnation: int = 0) -> None:
         self.cluster = at(world(), 100)
         self.node = self.cluster.nodes["n1"]
         self.sent: list[tuple[int, Any]] = []
-        self.cluster.network.routes["n1"]["r1"] = lambda m: self.sent.append((self.cluster.now // MS, m))
+        self.node.incarnation = incarnation
         self.calls = Calls(self.node, 300 * MS)
+        pool: Any = self.calls.pool
+        pool.send = lambda to, request: self.sent.append((self.cluster.now // MS, request))
         self.node.leading_term = self.node.token = 7
         self.replies: list[StoreReply] = []
 
@@ -181,9 +184,7 @@ def test_numbers_of_requests_differ_between_incarnations() -> None:
     """An answer to a dead process must not be taken by its successor."""
     numbers = []
     for incarnation in (0, 1):
-        caller = Caller()
-        caller.node.incarnation = incarnation
-        caller.calls = Calls(caller.node, 300 * MS)
+        caller = Caller(incarnation)
         caller.calls.write_once(7, ())
         numbers.append(caller.sent[0][1].number)
 
@@ -201,14 +202,14 @@ def test_resource_sees_the_token_and_records_the_term() -> None:
     seen: list[int] = []
     cluster.trace.listen("store_write", lambda resource, node, term, *rest: seen.append(term))
     tokens: list[int] = []
-    handlers = cluster.nodes["r1"].handlers
-    inner = handlers[StoreWrite]
+    resource: Any = cluster.nodes["r1"].process
+    inner = resource.on_request
 
     def spy(source: str, effect: StoreWrite) -> None:
         tokens.append(effect.term)
         inner(source, effect)
 
-    handlers[StoreWrite] = spy
+    resource.on_request = spy
     at(cluster, 2000)
 
     assert set(seen) == {1}

@@ -15,9 +15,10 @@ from sim.errors import UserError
 from sim.run import simulate
 from sim.trace.records import Followed, Led, WriteJudged
 from sim.workloads.application import Application
-from sim.workloads.fencing import Admitted, Claim, OwnerQuery, OwnerReply
+from sim.workloads.fencing import Admitted, Claim
 from sim.workloads.resource import StoreWrite
 from tests.support.faults import at, of, scenario, world
+from tests.support.workload_bench import deliver
 
 FENCED = {"name": "external-store", "rate": "10/s", "fenced": True}
 REDLOCK = {"name": "redlock", "nodes": 2, "ttl": "2s"}
@@ -30,22 +31,17 @@ class Desk:
         self.cluster: Cluster = at(world(protocol=REDLOCK, workload={**FENCED, "fenced": False}), 1)
         self.node = self.cluster.nodes["n1"]
         self.asked: list[int] = []
-        self.cluster.network.routes["n1"]["r1"] = self._sent
         self.leads: int | None = None
         self.resigned = 0
         self.node.process = SimpleNamespace(leads=lambda: self.leads, resign=self._resign)
-        self.claim = Claim(self.node, "r1")
-
-    def _sent(self, message: Any) -> None:
-        if type(message) is OwnerQuery:
-            self.asked.append(self.cluster.now // MS)
+        self.claim = Claim(self.node, lambda: self.asked.append(self.cluster.now // MS))
 
     def _resign(self) -> None:
         self.resigned += 1
 
     def hear(self, token: int, generation: int) -> None:
         """Let an answer to a question arrive."""
-        self.claim.handlers[OwnerReply]("r1", OwnerReply(Admitted(token, generation)))
+        self.claim.learn(Admitted(token, generation))
 
 
 def test_a_non_leader_polls_for_the_owner() -> None:
@@ -144,7 +140,7 @@ def test_subscribers_are_fenced_by_the_generation_of_the_registry() -> None:
     subscriber: Any = cluster.nodes["c1"].disk.image
     assert (registry.admitted.generation, subscriber.admitted.token) == (2, 2)
 
-    cluster.nodes["c1"].handlers[StoreWrite](old.node, StoreWrite(1, 99, (1, old.node, 1), claim=1))
+    deliver(cluster, old.node, StoreWrite(1, 99, (1, old.node, 1), claim=1), "c1")
     refused = of(at(cluster, 6501), WriteJudged)[-1]
     assert (refused.resource, refused.node, refused.accepted) == ("c1", old.node, False)
     assert new.node != old.node
