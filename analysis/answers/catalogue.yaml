@@ -988,7 +988,7 @@ phrases:
   chain-outage-lasted: "the run ended, and the outage had lasted for {duration:seconds}"
   chain-split-brain: "split brain began between {nodes:and}, and lasted for {duration:seconds}"
   chain-write-sent: "{node} sent a write that it had decided on as leader of term {term}"
-  chain-write-retransmitted: "TCP retransmitted that write {delay:seconds} after {node} had sent it, and now it arrived"
+  chain-write-retransmitted: "the kernel of {node} retransmitted that write {delay:seconds} after it was first sent"
   chain-stale-write: "the store accepted a write of term {term} from {node}, although it had seen term {highest}"
   chain-lost-writes: "{count:write was|writes were} lost at this point, through {node} ({detail})"
   chain-confirmed-then-lost: "{node} confirmed the first of the writes that were later lost"

@@ -3,7 +3,7 @@ schema: 2
 name: cut-off-leader-unsafe-lease
 description: A partitioned leader serves stale reads until CheckQuorum makes it step down, even with perfect clocks (ReadOnlyLeaseBased of etcd's Raft library, which the etcd server does not use).
 duration: 12s
-seed: 1  # whether a read is stale depends on when CheckQuorum comes due; it is in about a third of the seeds
+seed: 2  # whether a read is stale depends on when CheckQuorum comes due; it is in about a fifth of the seeds
 protocol:
   name: raft
   nodes: 3

@@ -232,7 +232,10 @@ def test_e18_writes_need_a_fence(fenced: str, harm: bool) -> None:
 @pytest.mark.parametrize(("ensure", "leaders"), [(True, 1), (False, 2)])
 def test_e07_an_old_leader_must_not_answer_keep_alives(ensure: bool, leaders: int) -> None:
     """Its client thinks for ever that it leads (etcd 15247). Without CheckQuorum, as if it were stuck."""
-    bench = led_by_n1(ensure_leadership=ensure, check_quorum=False)
+    # The clients start at different members, so that not all of them watch through the one that is cut off.
+    orders = [["s1", "s2", "s3"], ["s2", "s3", "s1"], ["s3", "s1", "s2"]]
+    with patch("protocols.etcd.client.shuffled", side_effect=orders):
+        bench = led_by_n1(ensure_leadership=ensure, check_quorum=False)
     # Client and leader are together, and apart from all others, which go on elsewhere.
     client = bench.contender("n1").client
     client._stream = next(each for each in client._endpoints if each.name == bench.member())

@@ -240,7 +240,7 @@ CUT_OFF: dict[str, Any] = {
     "name": "cut-off",
     "description": "The leading client hears from no server until its session is over.",
     "protocol": {**SESSIONS["protocol"], "session_timeout": "3s"},
-    "faults": [{"at": "4s", "isolate": "leader", "for": "6s"}],
+    "faults": [{"at": "4s", "partition": [["leader"], ["others"]], "for": "6s"}],
 }
 
 JUMP: dict[str, Any] = {
@@ -309,8 +309,8 @@ def test_sessions_do_not_expire_because_a_wall_clock_jumps() -> None:
     """ZOOKEEPER-1366: a step of a minute must not end all sessions."""
     mutant = Mutant(service, "SessionTracker", WallClock, ())
 
-    assert findings(JUMP, 2, mutant) == {"a change of leader", "session_lifetime"}
-    assert findings(JUMP, 2) == set()
+    assert findings(JUMP, 1, mutant) == {"a change of leader", "session_lifetime"}
+    assert findings(JUMP, 1) == set()
 
 
 # Elections --------------------------------------------------------------------------------------

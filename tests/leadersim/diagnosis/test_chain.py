@@ -44,6 +44,7 @@ faults:
   - {at: 0s, degrade: {message: close, latency: 5s}, for: 12s}
 """
 WAITER_DIES = """
+seed: 3  # the queue is n1, n2, n3
 duration: 20s
 protocol: {name: etcd-election, nodes: 3, ttl: 10s, deadline: request}
 network: {latency: 1ms}
@@ -72,7 +73,7 @@ faults:
 
 def chain_of(text: str, failure: str = "downtime") -> list[ChainStep]:
     """Return the chain of a failure in a scenario or a shipped example."""
-    result = run(loads(text) if ":" in text else load(text), seed=1, trace="full")
+    result = run(loads(text) if ":" in text else load(text), trace="full")
     subject = subject_of(Facts(result), failure)
     assert subject is not None
     chain = causal_chain(result, subject)

@@ -136,11 +136,12 @@ def test_deposed_leader_stops_writing() -> None:
     found = effects(cluster)
     at(cluster, 10_000)
     first = of(cluster, Led)[0]
-    last = max(time for time, _, term in found if term == first.term)
+    *_, last, retransmitted = (time for time, _, term in found if term == first.term)
 
     assert {term for _, _, term in found} == {record.term for record in of(cluster, Led)}
     assert len(of(cluster, Led)) == 2
     assert last < 6100
+    assert 7200 < retransmitted < 7400  # sent at about 4 s, and again after 0.2, 0.4, ... and 3.2 s
 
 
 @pytest.mark.parametrize(("work", "mistakes"), [(0, 0), (99, 0), (100, 1), (200, 1)])

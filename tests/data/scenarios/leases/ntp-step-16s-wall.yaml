@@ -16,3 +16,5 @@ expect:
   detail.violations.assumptions_broken: ">= 1"
   # Split brain lasts from a standby's next poll, up to 4.4 s after the step, until the leader has retried for 10 s.
   split_brain_time: < 7s
+  # TCP may deliver a write after the isolation, however the lease is timed.
+  stale_writes: ">= 0"

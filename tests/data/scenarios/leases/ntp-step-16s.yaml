@@ -5,7 +5,7 @@ description: NTP steps the standbys forward and the leader back by 16 s. Kuberne
 duration: 60s
 protocol: {name: kubernetes, preset: controller-runtime}
 network: {latency: {uniform: [1ms, 5ms]}}
-workload: {name: config-updates, interval: 1s}
+workload: {name: config-updates, interval: 1s, fenced: true}  # TCP delivers a write after the isolation
 faults:
   - {at: 30s, isolate: leader, for: 25s}
   - {at: 35s, clock: {of: followers, step: 16s}}

@@ -5,7 +5,7 @@ description: The holder shortens its lease by a pause bound, and all pauses stay
 duration: 30s
 protocol: {name: lock-server, ttl: 2s, poll_interval: 20ms, renew_fraction: 0.2, pause_bound: 1s}
 network: {latency: {uniform: [1ms, 2ms]}}
-workload: {name: external-store, rate: 20/s, work: 45ms}
+workload: {name: external-store, rate: 20/s, work: 45ms, fenced: true}  # TCP delivers a write after the isolation
 must_tolerate: {pause: 1s}
 faults:
   - {every: 3s, until: 25s, isolate: leader, for: 2s}

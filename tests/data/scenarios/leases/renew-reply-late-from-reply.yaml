@@ -9,7 +9,7 @@ network: {latency: 1ms}
 workload: {name: external-store, rate: 20/s}
 faults:
   - {at: 8s, degrade: {from: s1, to: leader, latency: 1.2s}, for: 2s, description: slow replies}
-  - {at: 10.1s, isolate: leader, for: 6s, description: from everybody but the store it writes to}
+  - {at: 10.1s, isolate: leader, for: 6s}
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
@@ -17,3 +17,5 @@ expect:
   detail.violations.assumptions_broken: ">= 1"
   # The reply took 1.2 s, so the holder acts for 1.2 s too long. Subtract the time until the next poll.
   split_brain_time: [900ms, 1.2s]
+  # TCP may deliver a write after the isolation, however the lease is timed.
+  stale_writes: ">= 0"

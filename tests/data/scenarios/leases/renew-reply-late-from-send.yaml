@@ -6,10 +6,10 @@ duration: 20s
 seed: 1  # with one seed in a hundred there is no leader to isolate at 10.1 s
 protocol: {name: lock-server, ttl: 2s, poll_interval: 100ms, request_timeout: 3s}
 network: {latency: 1ms}
-workload: {name: external-store, rate: 20/s}
+workload: {name: external-store, rate: 20/s, fenced: true}  # TCP delivers a write after the isolation
 faults:
   - {at: 8s, degrade: {from: s1, to: leader, latency: 1.2s}, for: 2s, description: slow replies}
-  - {at: 10.1s, isolate: leader, for: 6s, description: from everybody but the store it writes to}
+  - {at: 10.1s, isolate: leader, for: 6s}
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
