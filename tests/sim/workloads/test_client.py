@@ -113,7 +113,7 @@ def test_server_that_redirects_to_a_silent_leader_is_not_asked_again_before_the_
 @pytest.mark.parametrize("companion", ["n2", "n3", "n4", "n5"])
 def test_clients_find_the_majority_whoever_is_cut_off_with_the_leader(companion: str) -> None:
     """Only the commands of the election, which takes less than 1 s of the 25 s, may fail."""
-    faults = [
+    faults: list[dict[str, Any]] = [
         {"at": "3s", "transfer": "leader", "to": "n1"},
         {"at": "10s", "partition": [["n1", companion], ["others"]], "for": "10s"},
     ]
@@ -121,7 +121,7 @@ def test_clients_find_the_majority_whoever_is_cut_off_with_the_leader(companion:
     workload = {"name": "database-primary", "rate": "10/s"}
     result = run(scenario(faults, duration="25s", protocol=raft, workload=workload))
 
-    assert result.metrics["failed_writes"] < 1 / 25
+    assert result.metrics["failed_writes"] == pytest.approx(0, abs=1 / 25)
 
 
 def test_loyal_client_asks_the_same_server_again() -> None:

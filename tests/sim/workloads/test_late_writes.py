@@ -44,7 +44,7 @@ def test_write_arrives_after_the_partition_and_a_run_that_ends_before_has_a_warn
     short, long = isolated(name, "15s"), isolated(name)
 
     assert short.metrics["stale_writes"] == long.metrics["split_brain_time"] == 0
-    assert short.metrics["detail.at_end.pending_writes"] == long.metrics["stale_writes"] > 0
+    assert short.metrics["detail.at_end.pending_writes"] == (long.metrics["stale_writes"] or 0) > 0
     assert "stale-writes-pending" in codes(short) - codes(long)
     assert short.summary.objection is not None
     assert "stale-write" in long.verdict.reasons
@@ -56,7 +56,7 @@ def test_fenced_store_rejects_the_late_write_and_needs_no_warning(name: str) -> 
 
     assert "stale-writes-pending" not in codes(short)
     assert long.verdict.status == "pass"
-    assert long.metrics["detail.writes.refused"] > 0
+    assert (long.metrics["detail.writes.refused"] or 0) > 0
 
 
 @pytest.mark.parametrize(("end", "stale"), [("crash", 1), ("power_off", 0)])
@@ -86,7 +86,7 @@ def test_late_writes_are_few_even_after_the_pool_has_grown() -> None:
     slow_store = {"at": "3s", "pause": "r1", "for": "1s"}
     result = isolated(workload={"name": "external-store", "rate": "100/s"}, faults=[slow_store, ISOLATION])
 
-    assert 1 <= result.metrics["stale_writes"] <= MAX_IDLE + 1  # one may be in use
+    assert 1 <= (result.metrics["stale_writes"] or 0) <= MAX_IDLE + 1  # one may be in use
 
 
 def test_leader_that_survives_a_partition_does_not_wait_for_the_back_off() -> None:
@@ -103,7 +103,7 @@ def test_timeouts_allow_for_a_slow_network() -> None:
         duration="40s", faults=[], protocol={"name": "raft", "nodes": 1}, network={"latency": "3s"}
     )
 
-    assert result.metrics["detail.writes.accepted"] >= 10 * (40 - 1 - 9)
+    assert (result.metrics["detail.writes.accepted"] or 0) >= 10 * (40 - 1 - 9)
 
 
 def test_stale_writes_can_be_allowed_without_being_required() -> None:
