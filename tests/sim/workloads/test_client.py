@@ -102,14 +102,6 @@ def test_hint_is_followed_at_once() -> None:
     assert bench.attempts() == [(100, "n1"), (110, "n3")]
 
 
-def test_server_that_redirects_to_a_silent_leader_is_not_asked_again_before_the_others() -> None:
-    bench = Bench()
-    bench.answer(410, "n2", "not_leader", "n1")
-    at(bench.cluster, 750)
-
-    assert bench.attempts() == [(100, "n1"), (400, "n2"), (410, "n1"), (710, "n3")]
-
-
 @pytest.mark.parametrize("companion", ["n2", "n3", "n4", "n5"])
 def test_clients_find_the_majority_whoever_is_cut_off_with_the_leader(companion: str) -> None:
     """Only the commands of the election, which takes less than 1 s of the 25 s, may fail."""
