@@ -4,7 +4,7 @@ description: etcd disk stall, then a switch reboot and a GC pause overlap; two b
 duration: 6min
 protocol: {name: etcd-election, nodes: 3, servers: 3, ttl: 15s}
 network: {latency: {uniform: [1ms, 3ms]}}
-workload: {name: job-scheduler, interval: 2s, work: 1500ms}
+workload: {name: job-scheduler, interval: 2s, work: 1500ms, fenced: true}
 faults:
   - {at: 1min, disk: {of: service leader, stall: true}, for: 40s, description: EBS volume stalls}
   - {at: 80s, degrade: {loss: 20%}, for: 2min, description: top-of-rack switch drops packets}
