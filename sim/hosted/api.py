@@ -220,23 +220,28 @@ class _Placement:
         return next(iter(kinds))() if kinds else NoStorage()
 
 
-def leading(is_leader: Callable[[], Any]) -> None:
-    """Register the function that reports whether this copy of the service is the leader.
+def leading(
+    is_leader: Callable[[], Any] | None = None,
+    *,
+    until: Callable[[], Any] | None = None,
+    token: Callable[[], Any] | None = None,
+) -> None:
+    """Register the functions that report whether this copy of the service is the leader.
 
-    Call it from the `main` of a `service`. The simulator calls `is_leader` whenever the program has run, and
-    when a deadline that it returned passes.
+    Call it from the `main` of a `service`. A later call replaces an earlier one. The functions take no
+    arguments and must not block. The simulator calls them whenever the program has run, and when the deadline
+    passes. The copy does not lead while any of them returns a false value, such as None or 0.
 
     Args:
-        is_leader: A function without arguments that must not block. It returns one of these:
-
-            - A false value: this copy is not the leader.
-            - An int: it is the leader, and this is its fencing token.
-            - A float from `time.monotonic()` or `time.time()`, in seconds, or a datetime (UTC if naive): it
-              is the leader until the node's clock reaches this deadline.
-            - Any other true value: it is the leader.
+        is_leader: Returns a truth value, such as True or the 1 of a Lua script.
+        until: Returns the deadline at which the leadership ends on the node's clock: seconds as
+            `time.monotonic()` or `time.time()` counts them, or a datetime (UTC if naive).
+        token: Returns the fencing token, a positive int that is higher for each new leader.
 
     Raises:
-        UserError: The caller is not a service in a simulation.
+        UserError: The caller is not a service in a simulation. The run also ends with this error if a
+            function raises or returns the wrong kind of value, such as a float or datetime from `is_leader`.
+        TypeError: No function is given.
 
     Example:
         Lead only until the lease expires on the local clock:
@@ -246,14 +251,16 @@ def leading(is_leader: Callable[[], Any]) -> None:
         >>> def main():
         ...     from redis import Redis
         ...     lock, deadline = Redis("redis").lock("leader", timeout=10, blocking=False), None
-        ...     leading(lambda: deadline)
+        ...     leading(until=lambda: deadline)
         ...     while True:
         ...         sent_at = time.monotonic()
         ...         held = lock.reacquire() if deadline else lock.acquire()
         ...         deadline = sent_at + 10 if held else None
         ...         time.sleep(3)
     """
-    _program().service.is_leader = is_leader
+    if is_leader is None and until is None and token is None:
+        raise TypeError("leading() needs at least one of `is_leader`, `until` and `token`")
+    _program().service.declare(is_leader, until, token)
 
 
 def node() -> str:

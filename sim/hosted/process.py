@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import atexit
-import datetime
 import inspect
 import logging
 import os
 import signal
 import sys
 import threading
-import time  # noqa: TID251  only for the time zone
 import traceback
 import weakref
 from collections.abc import Awaitable, Callable, Iterator
@@ -22,10 +20,11 @@ from typing import TYPE_CHECKING, Any
 from protocols.api import MS, SECOND, Handler, Stop
 from sim.errors import NotSimulated, UserError
 from sim.hosted import isolation, signals, stdlib_patches, threads, uncaught, waiting
+from sim.hosted.conditions import Conditions
 from sim.hosted.files import Files, FileSystem
 from sim.hosted.network import Addresses, NetworkStack
 from sim.hosted.scheduler import Program, SteadyTimer, program
-from sim.hosted.stdlib_patches import UPTIME_NS, WALL_OFFSET_NS, own, running
+from sim.hosted.stdlib_patches import WALL_OFFSET_NS, own, running
 from sim.hosted.writes import count_calls
 from sim.trace.records import GAVE_UP, ProcessWaiting
 from sim.workloads.application import Calls
@@ -78,12 +77,12 @@ class Service:
                 files.provide(f"{SERVICE_ACCOUNT}/{name}", text, program.wall())
         self._namespace = isolation.Namespace(environment)
         program.enter, program.leave = self._namespace.activate, self._after_turn
-        self.is_leader: Callable[[], Any] = lambda: None
+        self._conditions: Conditions | None = None
         self.term: int | None = None
         self._last_term = 0
         self._calls = Calls(node, retry_ns=0) if writes else None
         self._started = self._gone = False
-        self._is_overdue = False  # whether `is_leader` last returned a deadline in the past
+        self._is_overdue = False  # whether `until` last returned a deadline in the past
         # A deadline also passes while the process is paused: its code would see that when it resumes.
         self._expiry = SteadyTimer(node, "leads until", self._recheck, in_kernel=False)
         listeners = node.trace.of_node(host.id)
@@ -215,47 +214,30 @@ class Service:
         with self._inside():
             return self._current_term()
 
+    def declare(self, *functions: Callable[[], Any] | None) -> None:
+        """Implement `leading`."""
+        self._conditions = Conditions(*functions)
+
     def _current_term(self) -> int | None:
-        """Call `is_leader`, and return the term that the program leads, or None."""
-        readings, self.program.may_block = self.program.clock_readings, False
-        try:
-            value = self.is_leader()
-        except NotSimulated:
-            raise
-        except Exception as error:
-            raise UserError(
-                f"the function passed to `leading` raised {type(error).__name__}: {error}"
-            ) from error
-        finally:
-            self.program.may_block = True
-        self._is_overdue = False
-        if not value:
+        """Return the term that the program leads, or None, and have it asked again when that may change."""
+        readings, self._is_overdue = self.program.clock_readings, False
+        belief = self._conditions.evaluate() if self._conditions else None
+        if belief is None:
             return None
-        polled = self.program.clock_readings != readings
-        remaining_ns = None if value is True else self._remaining_ns(value)
-        if remaining_ns is not None and remaining_ns <= 0:
+        if belief.remaining_ns is not None and belief.remaining_ns <= 0:
             self._is_overdue = True
             return None
-        if polled or remaining_ns is not None:
-            self._expiry.set(min(remaining_ns or POLL_NS, POLL_NS) if polled else remaining_ns or 0)
-        if type(value) is int:
-            return value
+        if self.program.clock_readings != readings:
+            self._expiry.set(min(belief.remaining_ns or POLL_NS, POLL_NS))
+        elif belief.remaining_ns is not None:
+            self._expiry.set(belief.remaining_ns)
+        if belief.token is not None:
+            return belief.token
         if Service.fenced:
-            reason = "the function passed to `leading` must return fencing tokens (ints)"
-            raise UserError(f"workload.fenced: {reason}; this service has none")
+            raise UserError(
+                "workload.fenced: this service has no fencing tokens; name them with `leading(token=...)`"
+            )
         return self.term or Service.leaderships + 1
-
-    def _remaining_ns(self, value: Any) -> int | None:
-        """Return the time until `value` if it is a deadline, and None otherwise."""
-        if isinstance(value, datetime.datetime):
-            if value.tzinfo is None and (time.timezone or time.altzone):
-                raise UserError("`leading`: a naive datetime is ambiguous outside UTC; return an aware one")
-            value = value.replace(tzinfo=value.tzinfo or datetime.UTC).timestamp()
-        if type(value) is not float:
-            return None
-        at_ns, program = round(value * SECOND), self.program
-        # Wall clocks read about 1.7e9 seconds, whereas monotonic clocks start at one day.
-        return at_ns - (program.wall_ns() + WALL_OFFSET_NS if value > 1e9 else program.now + UPTIME_NS)
 
     def _after_turn(self) -> None:
         if files := self.program.state.get(Files):

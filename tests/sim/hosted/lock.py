@@ -30,7 +30,10 @@ def thread(lease: float = 5.0, checked: bool = False) -> None:
     """Use the synchronous client. With `checked`, lead only until the lease ends on the local clock."""
     lock = Redis(host="redis").lock("leader", timeout=lease, blocking=False)
     until: list[Any] = [False]
-    leading(lambda: until[0])
+    if checked:
+        leading(until=lambda: until[0])
+    else:
+        leading(lambda: until[0])
     while True:
         asked = time.monotonic()
         try:

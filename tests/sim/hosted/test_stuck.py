@@ -47,7 +47,7 @@ async def main(leads: bool = False) -> None:
 
 def take_turns(renews: bool = True) -> None:
     until = 0.0
-    leading(lambda: until)
+    leading(until=lambda: until)
     while True:
         until = time.monotonic() + (6 if renews else 4)
         time.sleep(5)

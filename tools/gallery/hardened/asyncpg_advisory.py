@@ -11,7 +11,7 @@ from leadersim import leading, servers, service
 async def main() -> None:
     """Send a statement every 3 s, and lead no longer than the session lasts without one."""
     until, settings = 0.0, {"idle_session_timeout": "10s"}
-    leading(lambda: until)
+    leading(until=lambda: until)
     connection = await asyncpg.connect("postgresql://app@postgres", server_settings=settings)
     while True:
         asked = time.monotonic()

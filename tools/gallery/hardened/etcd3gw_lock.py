@@ -10,7 +10,7 @@ from leadersim import leading, servers, service
 def main() -> None:
     """Refresh the lock every 3 s, and lead no longer than it lasts."""
     lock, until = etcd3gw.client("etcd", timeout=2).lock("leader", ttl=10), 0.0
-    leading(lambda: until)
+    leading(until=lambda: until)
     while True:
         asked = time.monotonic()
         until = asked + 10 if (lock.refresh() > 0 if until else lock.acquire()) else 0.0

@@ -20,7 +20,7 @@ async def main() -> None:
             mine = election.observed_record and election.observed_record.holder_identity == lock.identity
             return election.observed_time_milliseconds / 1000 + 15 if mine else 0.0
 
-        leading(until)
+        leading(until=until)
         await election.run()
 
 

@@ -13,7 +13,7 @@ SERVERS = [f"redis{number}" for number in range(1, 6)]
 def main() -> None:
     """Extend the lock every 3 s, and lead for as long as it says that it is locked; then the program ends."""
     lock, until = Redlock(key="leader", masters=set(map(Redis, SERVERS)), num_extensions=1_000_000), 0.0
-    leading(lambda: until)
+    leading(until=lambda: until)
     while not lock.acquire(blocking=False):
         time.sleep(1)
     while True:

@@ -10,7 +10,7 @@ from leadersim import leading, servers, service
 def main() -> None:
     """Send a statement every 3 s, and lead no longer than the session lasts without one."""
     until, settings = 0.0, "-c idle_session_timeout=10s"
-    leading(lambda: until)
+    leading(until=lambda: until)
     with psycopg.connect("host=postgres", options=settings, autocommit=True) as connection:
         while True:
             asked = time.monotonic()

@@ -11,7 +11,7 @@ from leadersim import leading, servers, service
 async def main(timeout: float = 10.0) -> None:
     """Renew the lock every 3 s, and lead no longer than it lasts."""
     lock, until = Redis(host="redis").lock("leader", timeout=timeout, blocking=False), 0.0
-    leading(lambda: until)
+    leading(until=lambda: until)
     while True:
         asked = time.monotonic()
         until = asked + timeout if await (lock.reacquire() if until else lock.acquire()) else 0.0

@@ -10,7 +10,7 @@ from leadersim import leading, servers, service
 def main() -> None:
     """Send a statement every 3 s, and lead no longer than the transaction lasts without one."""
     until = 0.0
-    leading(lambda: until)
+    leading(until=lambda: until)
     with create_engine("postgresql+psycopg2://app@postgres").begin() as connection:
         connection.execute(text("SET LOCAL idle_in_transaction_session_timeout = '10s'"))
         while True:

@@ -12,7 +12,7 @@ def main() -> None:
     coordinator = coordination.get_coordinator("etcd3+http://etcd?timeout=2&lock_timeout=10", node().encode())
     coordinator.start()
     lock, until = coordinator.get_lock(b"leader"), 0.0
-    leading(lambda: until)
+    leading(until=lambda: until)
     while True:
         asked = time.monotonic()
         held = lock.heartbeat() if until else lock.acquire(blocking=False)

@@ -10,7 +10,7 @@ from leadersim import leading, servers, service
 
 def main():
     redis, me, until = Redis("redis"), os.environ["HOSTNAME"].encode(), 0.0
-    leading(lambda: until)
+    leading(until=lambda: until)
     take = redis.register_script(
         "local h = redis.call('get', 'l') if h and h ~= ARGV[1] then return 0 end redis.call('set', 'l', ARGV[1], 'ex', 10) return 1"
     )

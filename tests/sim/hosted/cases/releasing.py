@@ -11,7 +11,7 @@ from leadersim import leading, servers, service
 def main():
     lock, until, stopping = Redis("redis").lock("leader", timeout=20), 0.0, []
     signal.signal(signal.SIGTERM, lambda *_: stopping.append(1))
-    leading(lambda: until)
+    leading(until=lambda: until)
     while not stopping:
         asked = time.monotonic()
         got = lock.reacquire() if until else lock.acquire(blocking=False)

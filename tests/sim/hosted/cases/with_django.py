@@ -14,7 +14,7 @@ def main():
     from django.core.cache import cache
 
     until = 0.0
-    leading(lambda: until)
+    leading(until=lambda: until)
     while True:
         with cache.lock("job", timeout=10) as lock:
             while True:

@@ -34,7 +34,7 @@ app = FastAPI(lifespan=lifespan)
 
 
 def main():
-    leading(lambda: state["until"])
+    leading(until=lambda: state["until"])
     uvicorn.run(app, host="127.0.0.1", port=8000)
 
 

@@ -10,7 +10,7 @@ from leadersim import leading, servers, service
 
 def main():
     lock, until = Redis("redis").lock("leader", timeout=10), 0.0
-    leading(lambda: until)
+    leading(until=lambda: until)
     while True:
         asked = time.monotonic()
         got = lock.reacquire() if until else lock.acquire(blocking=False)

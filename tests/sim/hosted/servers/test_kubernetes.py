@@ -25,7 +25,7 @@ def ask(method: str, path: str, body: Any = None) -> Any:
 def main() -> None:
     """Take the Lease if it is free or has not changed for 15 s, and lead for 10 s after each renewal."""
     until, seen = 0.0, ("", 0.0)
-    leading(lambda: until)
+    leading(until=lambda: until)
     ask("POST", "", {"metadata": {"name": "l"}, "spec": {"holderIdentity": ""}})
     while True:
         asked, lease = time.monotonic(), ask("GET", "/l")
