@@ -256,8 +256,8 @@ class Result(Run):
             blocks += of_one_run(self.metrics, self.summary)
         steps = list(answer.steps)
         if self.metrics["stale_writes"] and not started(self.records).fenced:
-            is_hosted = self.scenario is not None and self.scenario.protocol.spec.is_hosted
-            steps.insert(0, Step("fix", say("until-when" if is_hosted else "fence-it")))
+            is_service = self.scenario is not None and self.scenario.protocol.spec.is_service
+            steps.insert(0, Step("fix", say("fence-the-service" if is_service else "fence-it")))
         steps += year_steps(self.summary, self.scenario)
         return replace(answer, blocks=blocks, steps=steps)
 

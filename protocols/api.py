@@ -813,6 +813,11 @@ class ProtocolSpec:
         """Whether the protocol is a real program, whose code, timers and messages only its runs can see."""
         return self.hosting is not None
 
+    @property
+    def is_service(self) -> bool:
+        """Whether `leadersim.service` made it from a user's program, unlike a hosted database."""
+        return self.is_hosted and not self.replication
+
     def assumed(self, parameters: Any) -> Assumptions:
         """Return the protocol's assumptions for an instance of its parameters dataclass.
 

@@ -764,6 +764,8 @@ phrases:
 
   none-stale-or-lost: none stale or lost
   none-stale: none stale
+  stale-unknown: stale ones cannot be told apart, since two leaders had the same token
+  stale-unknown-cell: unknown
   none-lost: none lost
   stale-and-lost: "{stale:,} stale, {lost:,} lost"
   some-stale: "{stale:,} stale"
@@ -857,7 +859,9 @@ phrases:
   not-finished: Only {count:,} of {planned:,} planned runs have finished.
   more-seeds: This is one run, and others may differ. To see them, add --seeds 100.
   fence-it: "Let the store check fencing tokens: --set workload.fenced=true"
-  until-when: Let `leading` return until when it leads, or a token that the store can check.
+  fence-the-service: >-
+    No clock check stops a write that is already on its way. Let the store check a fencing token, name it with
+    `leading(token=...)`, and add --set workload.fenced=true.
   program-waits: "Where the program waits at the end of the run with seed {seed}:"
 
   # Events -----------------------------------------------------------------------------------------------

@@ -179,7 +179,8 @@ def _stale_writes(facts: Facts) -> Iterator[Event]:
     by_leader: dict[tuple[str, int], list[WriteJudged]] = {}
     for write in facts.stale_writes:
         by_leader.setdefault((write.node, write.term), []).append(write)
-    places = {(record.node, record.term): record.made_at for record in reversed(facts.of(AnomalyDetected))}
+    located = [record for record in facts.of(AnomalyDetected) if record.made_at]
+    places = {(record.node, record.term): record.made_at for record in reversed(located)}
     for (node, term), writes in by_leader.items():
         effects = [say("event-stale-writes", count=len(writes))]
         if place := places.get((node, term)):

@@ -158,7 +158,9 @@ def _downtime(run: Row, runs: Runs) -> Iterator[str]:
 
 def _writes(run: Row) -> Iterator[str]:
     stale, lost = run["stale_writes"], run["lost_writes"]
-    if stale is not None and lost is not None:
+    if stale == 0 and not lost and run["same_term"]:
+        yield say("stale-unknown")
+    elif stale is not None and lost is not None:
         yield say("stale-and-lost" if stale or lost else "none-stale-or-lost", stale=stale, lost=lost)
     elif stale is not None:
         yield say("some-stale" if stale else "none-stale", stale=stale)
@@ -200,9 +202,10 @@ def _of_many_runs(runs: Runs) -> list[Block]:
         lines.append((say("changes-label"), runs.distribution("leader_changes")))
     lines += _by_cause([row for row in runs.by_fault if not row.metric])
     lines += [(row.label, row) for row in runs.client_distributions]
-    lines += [
-        (f"{kind} writes", say("none")) for kind in ("stale", "lost") if runs.runs_with(f"{kind}_writes") == 0
-    ]
+    if runs.runs_with("stale_writes") == 0:
+        lines.append(("stale writes", say("stale-unknown-cell" if runs.runs_with("same_term") else "none")))
+    if runs.runs_with("lost_writes") == 0:
+        lines.append(("lost writes", say("none")))
 
     counts = [row.runs for _, row in lines if isinstance(row, Distribution)]
     shown = [name for name, (_, needed) in PERCENTILES.items() if max(counts, default=0) >= needed]

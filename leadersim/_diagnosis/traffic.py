@@ -90,6 +90,10 @@ class Traffic:
     def last_write(self, write: WriteJudged) -> Message | None:
         """Return the message that carried a write. It may have arrived earlier, and waited for the disk."""
         received = between(self._received[write.resource], 0, write.at_ns)
+        for each in reversed(received):  # the request of a hosted program
+            origin = each.fields.get("origin")
+            if each.source == write.node and isinstance(origin, dict) and origin.get("term") == write.term:
+                return each
         writes = [each for each in received if (each.source, each.type) == (write.node, StoreWrite.__name__)]
         # Where tokens are unordered, a message has the token and not the number of the term.
         candidates = [each for each in writes if each.fields["term"] == write.term] or writes

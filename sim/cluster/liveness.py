@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from protocols.api import RELEASED
 from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults.network import around
@@ -198,7 +199,8 @@ class LivenessPhase:
 
         def stopped(node: str, reason: str) -> None:
             nonlocal until_ns
-            if node == leader and reason == GAVE_UP:  # such as a lock that is released after each job
+            is_on_purpose = world.protocol.is_hosted and reason in (GAVE_UP, *RELEASED)
+            if node == leader and is_on_purpose:  # such as a lock that is released after each job
                 until_ns = 0
             if world.now < until_ns and node == leader:
                 world.report("stability", (node,), f"{node} stopped leading without any fault: {reason}")

@@ -3,7 +3,8 @@
 `api` turns a service into a protocol.
 `fork_server` runs each simulation in a fresh process. In it, `process` adapts a program to the protocol
 interface, `scheduler` runs its threads, `isolation` keeps it apart from the others, `uncaught` records its
-exceptions, `writes` counts its writes, and `waiting` finds where it is stuck. `stdlib_patches`, `threads`,
+exceptions, `conditions` asks whether it leads, `writes` and `origins` follow its leader-only calls and
+requests, and `waiting` finds where it is stuck. `stdlib_patches`, `threads`,
 `signals`, `sockets` (on `network`), `tls` and `files` replace parts of the standard library.
 
 The rule for all of them is to behave as CPython on Linux does, or to refuse the call. The tests compare

@@ -16,8 +16,8 @@ from protocols.api import SECOND, Group, Process, ProtocolSpec, Role, parameter
 from sim.errors import NotSimulated, UserError
 from sim.hosted import fork_server
 from sim.hosted.servers import Ensemble
-from sim.workloads.hosted_writes import OWN_WRITES
-from sim.workloads.registry import NoStorage
+from sim.workloads.hosted_writes import own_writes
+from sim.workloads.registry import NoStorage, WorkloadSpec
 
 if TYPE_CHECKING:
     from sim.hosted.process import Main
@@ -88,9 +88,9 @@ def service(
             `nodes` (default 3) is the number of copies.
         servers: The servers that the service connects to, by host name. A value is a member of
             `leadersim.servers` or another module-level function. Each server runs on nodes of its own.
-        writes: The actions that only a leader may perform, which are checked for stale writes. An item is
-            either `module:function` or `module:Class.method`, and then each call counts as a write, or the
-            host name of a server, and then each TCP send to it does.
+        writes: What only a leader may do. For the host name of a server, each request that changes its data
+            is checked for being stale. For `module:function` or `module:Class.method`, calls on two nodes
+            must not overlap, and each stands for one write to a store. Functions need no `leading`.
         isolate: Packages that each copy must import afresh although they are shared by default. Only
             packages with extension modules, redis, kazoo, kubernetes and what these import are shared. List
             one if the service keeps its own state in that package's globals, or patches it.
@@ -100,7 +100,7 @@ def service(
 
     Raises:
         UserError: The platform is not Linux, greenlet is not installed, `main` or a server cannot be imported
-            by name, or an argument of `main` has no supported default.
+            by name, an argument of `main` has no supported default, or `writes` names an unknown server.
         NotSimulated: gevent or eventlet has patched the standard library.
 
     Example:
@@ -131,7 +131,7 @@ def service(
             )
             raise UserError(f"{function.__qualname__}: {reason}")
     _refuse_monkey_patching(main)
-    placement = _Placement(dict(servers or {}))
+    placement, listed = _Placement(dict(servers or {})), tuple(writes)
     if fork_server.inside:
         from sim.hosted import isolation
 
@@ -152,7 +152,7 @@ def service(
         names = Addresses(tuple(dict.fromkeys((*group.contenders, *group.servers))), server_nodes)
         if program is not main:
             return Service(host, names, program, {}, (), is_server=True)
-        return Service(host, names, main, _arguments(main, parameters), tuple(writes), placement.api_server)
+        return Service(host, names, main, _arguments(main, parameters), listed, placement.api_server)
 
     roles = [Role("contender", "n", lambda parameters: parameters.nodes, create, NoStorage)]
     if servers:
@@ -168,7 +168,7 @@ def service(
         guarantees=("uncaught_exception",),
         times_ns=(SECOND // 10, 10 * SECOND),
         restart="kubelet",
-        workload=OWN_WRITES if writes else None,
+        workload=placement.workload(listed) if listed else None,
         hosting=fork_server.run_service,
     )
 
@@ -211,6 +211,15 @@ class _Placement:
             name: tuple(islice(remaining, server.nodes if isinstance(server, Ensemble) else 1))
             for name, server in self.programs.items()
         }
+
+    def workload(self, writes: tuple[str, ...]) -> WorkloadSpec:
+        """Return the workload that checks the functions and servers in `writes`."""
+        nodes = self.of(tuple(f"s{number}" for number in range(1, self.count + 1)))
+        hosts = [name for name in writes if ":" not in name]
+        for name in hosts:
+            if name not in nodes:
+                raise UserError(f"writes: {name!r} is neither `module:function` nor a key of `servers`")
+        return own_writes(len(hosts) < len(writes), tuple(node for name in hosts for node in nodes[name]))
 
     def storage(self) -> Any:
         """Return a disk image that works for every server: only an `Ensemble` saves records."""

@@ -14,7 +14,9 @@ from protocols.api import MS, SECOND, Handler, NodeId, message
 from protocols.tcp import SEND_BUFFER, Connection, Connections, Timeouts
 from sim.hosted import stdlib_patches
 from sim.hosted.describe import describe
+from sim.hosted.origins import Origins
 from sim.hosted.scheduler import Program
+from sim.workloads.hosted_writes import Origin
 
 if TYPE_CHECKING:
     from sim.engine.node import NodeHost
@@ -41,11 +43,13 @@ class Data:
     """The bytes of one write.
 
     In a full trace, `line` is the source line that wrote them, and `text` is their description.
+    What is sent to a server in `writes` has an `origin`.
     """
 
     data: bytes
     line: str = ""
     text: str = ""
+    origin: Origin | None = None
 
     @property
     def label(self) -> str:
@@ -107,6 +111,7 @@ class Endpoint:
         self.options = dict(DEFAULT_OPTIONS)
         self.connection: Connection | None = None
         self.inbox = bytearray()
+        self.origins = Origins()
         self.datagrams: deque[tuple[bytes, Any]] = deque()
         self.backlog: deque[Endpoint] = deque()
         self.other: Endpoint | None = None  # the other end of a socket pair or pipe
@@ -160,11 +165,13 @@ class Endpoint:
         elif connection is not None:
             if stack.digest is not None:
                 stack.digest.add((zlib.crc32(data),))
+            origin = stack.on_send(connection.peer)
             if stack.traced:
-                connection.write(Data(data, stdlib_patches.caller(), describe(data, self._statements)))
+                connection.write(
+                    Data(data, stdlib_patches.caller(), describe(data, self._statements), origin)
+                )
             else:
-                connection.write(Data(data))
-            stack.on_send(connection.peer)
+                connection.write(Data(data, origin=origin))
 
     def shut_down(self) -> None:
         """End the outgoing stream."""
@@ -214,7 +221,7 @@ class NetworkStack:
         self.host, self.owner, self.names = host, owner, names
         self.files: dict[int, Endpoint] = {}
         self.ports: dict[tuple[int, int], Endpoint] = {}  # bound sockets, by type and port
-        self.on_send: Callable[[str], None] = lambda node: None  # called for each TCP write
+        self.on_send: Callable[[str], Origin | None] = lambda node: None  # called for each TCP write
         self.digest, self.traced = host._node.trace.digest, host._node.trace.level == "full"
         self.connections = _SocketConnections(self)
         self.handlers: dict[type, Handler] = {Datagram: self._on_datagram}
@@ -286,6 +293,8 @@ class _SocketConnections(Connections):
 
     def _buffer(self, connection: Connection, packet: Data) -> None:
         connection.owner.inbox += packet.data
+        if packet.origin is not None:
+            connection.owner.origins.arrived(packet.origin, packet.data)
         stdlib_patches.last_sender = packet.line
 
     def _set_error(self, connection: Connection) -> None:

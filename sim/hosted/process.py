@@ -17,10 +17,10 @@ from contextlib import contextmanager, suppress
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import MS, SECOND, Handler, Stop
+from protocols.api import MS, RELEASED, SECOND, Handler, Stop
 from sim.errors import NotSimulated, UserError
 from sim.hosted import isolation, signals, stdlib_patches, threads, uncaught, waiting
-from sim.hosted.conditions import Conditions
+from sim.hosted.conditions import Belief, Conditions
 from sim.hosted.files import Files, FileSystem
 from sim.hosted.network import Addresses, NetworkStack
 from sim.hosted.scheduler import Program, SteadyTimer, program
@@ -28,7 +28,8 @@ from sim.hosted.stdlib_patches import WALL_OFFSET_NS, own, running
 from sim.hosted.writes import count_calls
 from sim.trace.records import GAVE_UP, ProcessWaiting
 from sim.workloads.application import Calls
-from sim.workloads.resource import StoreReply
+from sim.workloads.hosted_writes import NEVER_LED, Origin, WriteChecker
+from sim.workloads.registry import RESOURCE
 
 if TYPE_CHECKING:
     from sim.engine.node import NodeHost
@@ -48,6 +49,8 @@ class Service:
     instances: list[Service] = []  # noqa: RUF012  keeps finalizers of killed programs from running
     fenced = False
     """Whether the external store of this run checks fencing tokens."""
+    uses_leading = False
+    """Whether any copy has called `leading`. Until then, the calls of listed functions show who leads."""
 
     def __init__(
         self,
@@ -79,8 +82,12 @@ class Service:
         program.enter, program.leave = self._namespace.activate, self._after_turn
         self._conditions: Conditions | None = None
         self.term: int | None = None
-        self._last_term = 0
-        self._calls = Calls(node, retry_ns=0) if writes else None
+        self._last_term = NEVER_LED
+        self._work = 0  # the number of calls of listed functions that are in progress
+        self._has_other_peers = False  # whether it has sent anything to a host that is not listed
+        self._calls: Calls | None = None
+        if any(":" in name for name in writes):
+            self._calls = Calls(node, 0, patience_ns=WriteChecker.current.world.scenario.client_timeout_ns)
         self._started = self._gone = False
         self._is_overdue = False  # whether `until` last returned a deadline in the past
         # A deadline also passes while the process is paused: its code would see that when it resumes.
@@ -91,16 +98,16 @@ class Service:
         if not is_server:
             node.trace.listen("run_ending", self._record_waiting)
         node.trace.listen("run_ending", self._end)
-        stores = [store for name in writes if ":" not in name for store in names.find(name, host.id)]
-        if stores:
-            stack.on_send = lambda peer: self.write() if peer in stores else None
+        hosts = [name for name in writes if ":" not in name]
+        self._stores = {peer: name for name in hosts for peer in names.find(name, host.id)}
+        if hosts:
+            stack.on_send = self._on_send
 
     @property
     def handlers(self) -> dict[type, Handler]:
         """The handlers of messages. `Stop` is among them only if SIGTERM does not simply kill the process."""
         survives = not self._started or signals.is_handled(self.program, signal.SIGTERM)
-        replies = {StoreReply: self._calls.on_reply} if self._calls else {}
-        return {**self.program.stack.handlers, **replies, **({Stop: self._on_stop} if survives else {})}
+        return {**self.program.stack.handlers, **({Stop: self._on_stop} if survives else {})}
 
     @contextmanager
     def _inside(self) -> Iterator[None]:
@@ -119,6 +126,8 @@ class Service:
     def start(self) -> None:
         """Start the main thread."""
         self._started = True
+        if self._calls is not None:
+            self._calls.pool.connect()
         self.program.turn(lambda: self.program.start(threading.Thread(name="MainThread"), self._run))
 
     def _run(self) -> None:
@@ -217,11 +226,22 @@ class Service:
     def declare(self, *functions: Callable[[], Any] | None) -> None:
         """Implement `leading`."""
         self._conditions = Conditions(*functions)
+        Service.uses_leading = True
+
+    def _belief(self) -> Belief | None:
+        """Ask the program. Without `leading`, it leads during a call, and then until another copy calls."""
+        if self._conditions is not None:
+            return self._conditions.evaluate()
+        if Service.uses_leading:
+            return None
+        if self._work or (self.term is not None and self.rival() is None):
+            return Belief()
+        return None
 
     def _current_term(self) -> int | None:
         """Return the term that the program leads, or None, and have it asked again when that may change."""
         readings, self._is_overdue = self.program.clock_readings, False
-        belief = self._conditions.evaluate() if self._conditions else None
+        belief = self._belief()
         if belief is None:
             return None
         if belief.remaining_ns is not None and belief.remaining_ns <= 0:
@@ -256,9 +276,11 @@ class Service:
         if term == self.term:
             return
         if self.term is not None:
-            self.host.follow("its deadline passed" if self._is_overdue else GAVE_UP)
+            reason = GAVE_UP if Service.uses_leading else RELEASED[0]
+            self.host.follow("its deadline passed" if self._is_overdue else reason)
         self.term = term
         if term is not None:
+            self._refuse_election_at_store()
             for other in Service.instances:  # a clock may have passed its deadline unnoticed
                 if other is not self and other.term is not None:
                     other._recheck()
@@ -268,11 +290,53 @@ class Service:
 
     # Writes -------------------------------------------------------------------------------------
 
-    def write(self) -> None:
-        """Send a write to the external resource, under the last term that the program led."""
-        self._update_leadership()
+    def _origin(self, store: str) -> Origin:
+        try:
+            self._update_leadership()
+        except UserError as error:  # the program must not get to catch it
+            stdlib_patches.refusals.append(str(error))
+            self.program.end()
+        return Origin(store, self.host.id, self._last_term, stdlib_patches.caller(), self._node.now)
+
+    def _on_send(self, peer: str) -> Origin | None:
+        if peer not in self._stores:
+            self._has_other_peers = True
+            return None
+        origin = self._origin(self._stores[peer])
+        WriteChecker.current.sent(origin)
+        return origin
+
+    def _refuse_election_at_store(self) -> None:
+        """Refuse a leadership that was won by writing to a listed server, which only leaders may do."""
+        if not self._stores or self._has_other_peers:
+            return
+        if origin := WriteChecker.current.before_leading.get(self.host.id):
+            raise UserError(
+                f"writes: the election itself writes to {origin.store!r} (at {origin.line}), so its requests "
+                "would count as stale; give the election and the data a server each, and list the latter"
+            )
+
+    def rival(self) -> str | None:
+        """Return another node on which a listed function is running, if there is one."""
+        working = (each for each in Service.instances if each._work and not each.program.exited)
+        return next((each.host.id for each in working if each is not self), None)
+
+    def begin_work(self) -> Origin:
+        """Note that a listed function begins to run."""
+        if not (Service.uses_leading or self._work) and self.term not in (None, Service.leaderships):
+            self.host.follow(RELEASED[0])  # another copy came and went during the last call
+            self.term = None
+        self._work += 1
+        return self._origin(RESOURCE)
+
+    def write(self, origin: Origin) -> None:
+        """Send the request that stands for a call of a listed function."""
         assert self._calls is not None
-        self._calls.write_once(self._last_term, (stdlib_patches.caller(),))
+        self._calls.write_once(origin.term, (origin,))
+
+    def end_work(self) -> None:
+        """Note the end of what `begin_work` announced."""
+        self._work -= 1
 
 
 def _finalizers() -> list[Any]:

@@ -289,6 +289,8 @@ class Socket(socket.socket):
             self._wait(lambda: len(end.inbox) >= needed or end.eof or end.read_shut, flags, _RECEIVE_TIMEOUT)
         if not end.inbox and end.error != errno.EPIPE:  # after FIN, a reset concerns only writes
             self._raise_pending_error()
+        if not flags & _PEEK:
+            size = end.origins.read(size)
         data = bytes(end.inbox[:size])
         if not flags & _PEEK:
             del end.inbox[:size]

@@ -1,4 +1,4 @@
-"""Counts the calls of the functions that a service lists in `writes`.
+"""Reports when the calls of the functions that a service lists in `writes` begin and end.
 
 The code of the function is replaced, and not the attribute of its module, because decorators, registries and
 task queues keep references of their own.
@@ -6,13 +6,15 @@ task queues keep references of their own.
 
 from __future__ import annotations
 
+import asyncio
 import builtins
+import concurrent.futures
 import functools
 import gc
 import importlib.util
 import inspect
 import sys
-from collections.abc import Callable
+from collections.abc import Coroutine, Generator
 from importlib.machinery import PathFinder
 from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any
@@ -20,6 +22,7 @@ from weakref import WeakKeyDictionary
 
 from sim.hosted import isolation, stdlib_patches
 from sim.hosted.scheduler import Program, program
+from sim.workloads.hosted_writes import WriteChecker
 
 SEARCH_DEPTH = 8
 """How many references may lead from what a decorator returned to the function that it decorated."""
@@ -80,7 +83,7 @@ def _instrument(path: str, module: ModuleType) -> None:
         return _reject(f"the calls of {path} cannot be counted; list a Python function that does the write")
     if function not in _counted:
         _counted[function] = []
-        _call_first(function, functools.partial(_count, _counted[function]))
+        _intercept(function, _counted[function])
     _counted[function].append((path, receiver))
 
 
@@ -104,27 +107,75 @@ def _is_namespace(value: Any) -> bool:
     return is_globals or issubclass(type(value), ModuleType | type)
 
 
-def _count(items: list[tuple[str, Any]], arguments: tuple[Any, ...]) -> None:
+def _listed_as(items: list[tuple[str, Any]], arguments: tuple[Any, ...]) -> str | None:
+    """Return the item of the running service's `writes` that a call with these arguments matches, if any."""
     if not isinstance(program(), Program):
-        return
+        return None
     first: Any = arguments[0] if arguments else None
     classes = first.__mro__ if issubclass(type(first), type) else type(first).__mro__
-    if any(
-        path in program().service.writes and any(receiver is each for each in (None, first, *classes))
-        for path, receiver in items
-    ):
-        program().service.write()
+    for path, receiver in items:
+        if path in program().service.writes and any(receiver is each for each in (None, first, *classes)):
+            return path
+    return None
 
 
-def _call_first(function: FunctionType, hook: Callable[[tuple[Any, ...]], None]) -> None:
-    """Change a function in place, so that it passes its positional arguments to `hook` before it runs."""
+class _Call:
+    """One call of a listed function. As a context manager, it marks a time in which its work is running."""
+
+    def __init__(self, path: str) -> None:
+        self._path, self._service = path, program().service
+        self._has_begun = self._has_overlapped = False
+
+    def __enter__(self) -> None:
+        rival = self._service.rival()
+        if rival and not self._has_overlapped:
+            self._has_overlapped = True
+            WriteChecker.current.overlapped(program().id, self._path, rival)
+        origin = self._service.begin_work()
+        if not self._has_begun:
+            self._has_begun = True
+            self._service.write(origin)
+
+    def __exit__(self, *_: object) -> None:
+        self._service.end_work()
+
+    def follow(self, result: Any) -> Any:
+        """Return what the function returned, and extend the call over the work that this has yet to do."""
+        if inspect.iscoroutine(result):
+            return self._await(result)
+        if inspect.isgenerator(result):
+            return self._iterate(result)
+        if isinstance(result, asyncio.Future | concurrent.futures.Future):
+            self.__enter__()
+            result.add_done_callback(self.__exit__)
+        elif inspect.isawaitable(result) or inspect.isasyncgen(result):
+            _reject(
+                f"the end of the {type(result).__name__} that {self._path} returns cannot be seen; "
+                "list the coroutine function that uses it"
+            )
+        return result
+
+    async def _await(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+        with self:
+            return await coroutine
+
+    def _iterate(self, generator: Generator[Any, Any, Any]) -> Generator[Any, Any, Any]:
+        with self:
+            return (yield from generator)
+
+
+def _intercept(function: FunctionType, items: list[tuple[str, Any]]) -> None:
+    """Change a function in place, so that it reports the calls that match one of `items`."""
     code = function.__code__
     real = FunctionType(code, function.__globals__, None, function.__defaults__, function.__closure__)
     real.__kwdefaults__, real.__qualname__ = function.__kwdefaults__, function.__qualname__
 
     def call(*args: Any, **kwargs: Any) -> Any:
-        hook(args)
-        return real(*args, **kwargs)
+        if (path := _listed_as(items, args)) is None:
+            return real(*args, **kwargs)
+        work = _Call(path)
+        with work:
+            return work.follow(real(*args, **kwargs))
 
     if code.co_flags & inspect.CO_COROUTINE:
         prefix, keyword = "async ", "await"

@@ -53,13 +53,17 @@ CHECKED_ELSEWHERE = {
     "unfinished_change": "No membership change is still in progress long after all faults are healed.",
     "step_down": "An isolated leader steps down (`liveness: isolate`), if the protocol guarantees that.",
     "stability": "The leader does not change while the cluster is quiescent (`liveness: steady`).",
+    "exclusive_work": "The functions in a service's `writes` run on one node at a time, or are fenced.",
+    "leader_writes": "Once a service's leader has written, no process writes that has never been leader.",
     "linearizability": (
         "The client history is linearizable: each operation appears to take effect at one instant between "
         "its call and its return (Herlihy and Wing, 1990). `fuzz` checks it where it is guaranteed. A run "
         "checks it only with `expect: {detail.violations.linearizability: 0}`."
     ),
 }
-"""The properties that `sim.cluster.liveness` and `analysis.linearizability` check."""
+"""The properties that `sim.cluster.liveness`, `hosted_writes` and `analysis.linearizability` check."""
+OF_OWN_WRITES = ("exclusive_work", "leader_writes")
+"""The properties that are checked only for a service with `writes`."""
 OF_LIVENESS = {
     **dict.fromkeys(("convergence", "lasting_split", "left_behind", "unfinished_change"), "within"),
     "step_down": "isolate",

@@ -260,8 +260,10 @@ def _protocol(written: Any, context: Context) -> Component:
     servers = roles.get("servers") or contenders
     network = context.document.values.get("network")
     has_regions = isinstance(network, Mapping) and "regions" in network  # `network:` is validated later
+    own = component.spec.workload
+    resources = own.resources(None, component.spec) if own else ()
     context.names = Names(
-        {"contenders": contenders, "servers": servers, "clients": (), "resources": ()},
+        {"contenders": contenders, "servers": servers, "clients": (), "resources": resources},
         None if has_regions else (),
     )
     context.protocol, context.parameters = component.spec, component.parameters
@@ -270,8 +272,13 @@ def _protocol(written: Any, context: Context) -> Component:
 
 def _workload(written: Any, context: Context) -> Component:
     names, context.names = context.names, None  # the clients are unknown if the block is invalid
+    protocol = context.protocol
+    if protocol and protocol.is_service and isinstance(written, Mapping):
+        written = {"name": "external-store", **written}  # so that `workload.fenced` needs no other key
     component = _component("workload", written, context)
-    if names is not None:
+    if protocol and protocol.workload:  # which replaces this one, and its nodes
+        context.names = names
+    elif names is not None:
         clients = tuple(component.spec.clients(component.parameters))
         resources = tuple(component.spec.resources(component.parameters, context.protocol))
         if len(clients) + len(resources) > NODES_MAX:

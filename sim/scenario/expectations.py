@@ -9,7 +9,7 @@ from typing import Annotated, Any
 from protocols.api import SECOND
 from protocols.registry import BUILT_IN
 from sim.invariants import PROPERTIES
-from sim.invariants.registry import OF_LIVENESS, OF_LOGS, OPT_IN
+from sim.invariants.registry import OF_LIVENESS, OF_LOGS, OF_OWN_WRITES, OPT_IN
 from sim.schema import quantities
 from sim.schema.base import Context, collect_errors, nearest
 from sim.schema.quantities import Syntax, describe
@@ -145,6 +145,8 @@ def _why_unchecked(name: str, context: Context) -> str:
     needs_guarantee = name == "step_down" or any(cls.name == name for cls in OPT_IN)
     if needs_guarantee and name not in spec.guarantees_for(context.parameters):
         return f"{spec.name} does not guarantee it with these settings"
+    if name in OF_OWN_WRITES and spec.workload is None:
+        return f"{spec.name} is not a service with `writes`"
     # A user's protocol may keep a log that is not on its disk.
     is_log_known = spec.name in BUILT_IN
     if name in OF_LOGS and is_log_known and not any(hasattr(role.storage(), "log") for role in spec.roles):

@@ -1,31 +1,157 @@
-"""The workload that checks a hosted service's own writes. It replaces the scenario's workload."""
+"""The workload that checks what a hosted service lists in `writes`. It replaces the scenario's workload.
+
+A request to a listed server carries its `Origin`, and the server reports when it has executed it. What a
+listed function does is unknown, so each call stands for one request to the resource.
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, ClassVar
 
-from protocols.api import NodeId
-from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
-from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage
+from protocols.api import NodeId, record
+from sim.trace.records import WriteJudged
+from sim.workloads.registry import RESOURCE, STALE_WRITES, ExtraNode, WorkloadSpec
+from sim.workloads.resource import (
+    AnomalyChecker,
+    Resource,
+    ResourceImage,
+    StoreWrite,
+    on_the_way,
+    report_pending_write,
+)
 
 if TYPE_CHECKING:
     from sim.engine.world import World
 
-
-class _SourceLineChecker(AnomalyChecker):
-    """Adds the source line that issued the write to each stale write that it reports."""
-
-    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
-        """Check a write. Its action holds the source line that issued it."""
-        self.made_at = action[0]
-        super().on_write(resource, node, term, action, result)
+NEVER_LED = 0
+"""The term of a process that has not been leader."""
+OVERLAP = "two_in_critical_section"
 
 
-def _attach(parameters: None, world: World) -> dict[str, ExtraNode]:
-    fenced = getattr(getattr(world.scenario.workload, "parameters", None), "fenced", False)
-    checker = _SourceLineChecker(world, BUILT_IN["external-store"])
-    return {RESOURCE: ExtraNode(lambda host, image: Resource(host, image, fenced, checker), ResourceImage())}
+@record
+class Origin:
+    """Where a request to `store` comes from. `term` is the last one that its process had led by then."""
+
+    store: str
+    node: NodeId
+    term: int
+    line: str
+    sent_at_ns: int
 
 
-OWN_WRITES = WorkloadSpec("own-writes", "the service's own writes", type(None), _attach)
-"""The workload of a service that declares which of its functions write."""
+class WriteChecker(AnomalyChecker):
+    """Judges the writes of a service, and the calls of its leader-only functions."""
+
+    current: ClassVar[WriteChecker]
+    """The checker of this run. Each hosted run has a process of its own."""
+
+    def __init__(self, world: World, has_functions: bool) -> None:
+        super().__init__(world, [*STALE_WRITES, OVERLAP] if has_functions else STALE_WRITES)
+        self.fenced: bool = getattr(getattr(world.scenario.workload, "parameters", None), "fenced", False)
+        self.before_leading: dict[NodeId, Origin] = {}  # the last write to a server under `NEVER_LED`
+        self._has_functions = has_functions
+        self._highest: dict[str, int] = {}  # by store
+        self._led_at_ns: dict[int, int] = {}  # by term
+        self._reported: set[tuple[str, tuple[NodeId, ...]]] = set()
+        world.trace.listen("led", lambda node, term: self._led_at_ns.setdefault(term, world.now))
+
+    def sent(self, origin: Origin) -> None:
+        """Begin to time a request to a server, unless the calls of functions decide the availability."""
+        if not self._has_functions:
+            self.world.trace.emit("store_requested_once", origin.node, origin.sent_at_ns)
+
+    def received(self, origin: Origin) -> None:
+        """Note that a server has read a request."""
+        if not self._has_functions:
+            self.world.trace.emit("store_confirmed", origin.node, origin.sent_at_ns)
+
+    def executed(self, server: NodeId, origin: Origin, is_certain: bool = True) -> None:
+        """Judge a request that has changed a server's data.
+
+        If that is not certain, the scenario is believed when it says that the server checks tokens.
+        """
+        if origin.term == NEVER_LED:
+            self.before_leading[origin.node] = origin
+        is_outdated = origin.term < self._highest.get(origin.store, NEVER_LED)
+        self._judge(server, origin, accepted=is_certain or not (self.fenced and is_outdated))
+
+    def call_arrived(self, origin: Origin, accepted: bool) -> None:
+        """Judge the request that stands for a call.
+
+        The caller did not wait for it, as it would for a real one. A request that was made in good time and
+        was answered within the client timeout is therefore not stale, even if a successor's overtook it.
+        """
+        highest = self._highest.get(RESOURCE, NEVER_LED)
+        was_overtaken = NEVER_LED < origin.term < highest and origin.sent_at_ns <= self._led_at_ns[highest]
+        if was_overtaken and self.world.now - origin.sent_at_ns <= self.world.scenario.client_timeout_ns:
+            self.world.writes_accepted += 1
+        else:
+            self._judge(RESOURCE, origin, accepted)
+
+    def overlapped(self, node: NodeId, function: str, other: NodeId) -> None:
+        """Report a call that began while one was in progress on the node `other`."""
+        evidence = f"{node} called {function} while leader-only work was still running on {other}"
+        self.made_at = ""
+        self.count(OVERLAP, RESOURCE, node, self.world.leading_term(node) or NEVER_LED, evidence)
+        if not self.fenced:
+            self._report("exclusive_work", (other, node), evidence)
+
+    def close(self) -> None:
+        """Report the requests of old leaders that are still on their way. Any of them may be a write."""
+        world = self.world
+        for node in world.contenders:
+            for server, payload in on_the_way(world, node):
+                origin = (
+                    payload.action[0] if type(payload) is StoreWrite else getattr(payload, "origin", None)
+                )
+                if origin is not None and origin.term != NEVER_LED:
+                    report_pending_write(world, server, node, origin.term)
+
+    def _judge(self, server: NodeId, origin: Origin, accepted: bool) -> None:
+        world, node, term = self.world, origin.node, origin.term
+        highest = self._highest.get(origin.store, NEVER_LED)
+        self._highest[origin.store] = max(highest, term)
+        world.writes_accepted += accepted
+        if accepted and term == NEVER_LED:
+            if highest != NEVER_LED:  # until then, any copy may set the store up
+                evidence = f"{node} wrote at {origin.line}, although its process had never been leader"
+                self._report("leader_writes", (node,), evidence)
+            return
+        world.trace.emit("store_write", server, node, term, accepted, self.fenced)
+        judged = WriteJudged(world.now, server, node, term, accepted, highest)
+        if term < highest or not accepted:
+            world.trace.add_event(judged)
+        else:
+            world.trace.detail(judged)
+        if judged.is_stale:
+            self.made_at = origin.line
+            self.count("stale_writes", server, node, term, f"under term {term} after a write under {highest}")
+
+    def _report(self, property: str, nodes: tuple[NodeId, ...], evidence: str) -> None:
+        if (property, nodes) not in self._reported:
+            self._reported.add((property, nodes))
+            self.world.report(property, nodes, evidence)
+
+
+class _CallStore(Resource):
+    """The resource that receives a request for each call. The action of the request holds its origin."""
+
+    checker: WriteChecker
+
+    def _record_write(self, node: NodeId, write: StoreWrite, accepted: bool, result: Any) -> None:
+        self.checker.call_arrived(write.action[0], accepted)
+
+
+def own_writes(has_functions: bool, servers: tuple[NodeId, ...]) -> WorkloadSpec:
+    """Return the workload of a service that lists functions, the servers on these nodes, or both."""
+
+    def attach(parameters: None, world: World) -> dict[str, ExtraNode]:
+        checker = WriteChecker.current = WriteChecker(world, has_functions)
+        node = ExtraNode(
+            lambda host, image: _CallStore(host, image, checker.fenced, checker), ResourceImage()
+        )
+        return {RESOURCE: node} if has_functions else {}
+
+    stores = (RESOURCE, *servers) if has_functions else servers
+    summary = "the service's own writes"
+    return WorkloadSpec("own-writes", summary, type(None), attach, resources=lambda *_: stores)

@@ -95,7 +95,7 @@ ALLOWED = {
     "sim/hosted/fork_server.py": {"time.process_time"},
     # The time zone of a hosted process, and servers that run on its simulated clocks and randomness.
     "sim/hosted/isolation.py": {"time.tzset"},
-    "sim/hosted/process.py": {"time.timezone", "time.altzone"},
+    "sim/hosted/conditions.py": {"time.timezone", "time.altzone"},
     "sim/hosted/servers": {
         "datetime.datetime.now",
         "time.monotonic",

@@ -125,7 +125,7 @@ def roles(records: Sequence[Record]) -> list[str]:
     targeted = {node for span in fault_spans(records) for node in span.start.targets}
     by_phrase = {
         "lanes-contenders": start.contenders,
-        "lanes-servers": [node for node in start.servers if node not in start.contenders],
+        "lanes-servers": [node for node in start.servers if node not in start.contenders + start.resources],
         "lanes-store": start.resources,
         "lanes-clients": [node for node in start.clients if node in targeted],
     }

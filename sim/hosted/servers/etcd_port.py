@@ -16,18 +16,21 @@ from dataclasses import replace
 from operator import attrgetter
 from typing import Any, NoReturn
 
-from protocols.api import SECOND, Group, Host, NodeId, Process, message
+from protocols.api import SECOND, Entry, Group, Host, NodeId, Process, message
 from protocols.etcd import messages as api
 from protocols.etcd.leases import NOT_PRIMARY, RETRY_INTERVAL
 from protocols.etcd.parameters import EtcdParameters
 from protocols.etcd.service import EtcdService
 from protocols.etcd.store import EtcdMachine
 from protocols.raft import server_role
+from protocols.raft.service import Proposal
 from protocols.tcp import Connection
 from sim.hosted import stdlib_patches
+from sim.hosted.origins import PROPOSALS
 from sim.hosted.servers.http_connection import HttpConnection, Request
 from sim.hosted.servers.refusal import refuse
 from sim.hosted.sockets import Data
+from sim.workloads.hosted_writes import Origin, WriteChecker
 
 PORT = "2379"
 VERSION = "3.5.10"
@@ -253,6 +256,7 @@ class Client:
         self._gateway, self._connection = gateway, connection
         self.http = HttpConnection(self._transmit, lambda asked: gateway.serve(self, asked))
         self.render: Render = lambda _: {}  # for the request in progress
+        self.origin: Origin | None = None
 
     def _transmit(self, data: bytes) -> None:
         if data:
@@ -319,6 +323,14 @@ class TimeToLiveReply:
     label = "lease TTL"
 
 
+def _has_changed_keys(response: Any) -> bool:
+    if isinstance(response, api.TxnResponse):
+        return any(map(_has_changed_keys, response.responses))
+    if isinstance(response, api.DeleteResponse):
+        return response.deleted > 0
+    return isinstance(response, api.PutResponse)
+
+
 class Gateway(EtcdService):
     """The service of a member that accepts real clients."""
 
@@ -347,6 +359,9 @@ class Gateway(EtcdService):
     def _delivered(self, connection: Connection, payload: Data) -> None:
         stdlib_patches.last_sender = payload.line
         connection.owner = connection.owner or Client(connection, self)
+        if payload.origin is not None:
+            connection.owner.origin = payload.origin
+            WriteChecker.current.received(payload.origin)
         connection.owner.http.receive(payload.data)
 
     def _closed(self, connection: Connection) -> None:
@@ -387,7 +402,15 @@ class Gateway(EtcdService):
 
     def _execute(self, client: Any, operation: Any, render: Render, serializable: bool = False) -> None:
         client.render = render
+        if not api.only_reads(operation):
+            PROPOSALS.add(operation, client.origin)
         self._on_unary(client, api.Unary(0, operation, serializable))
+
+    def applied(self, index: int, entry: Entry, result: Any) -> None:
+        """Report a write, and proceed as usual."""
+        if type(entry.command) is Proposal:
+            PROPOSALS.applied(self._host.id, entry.command.command, _has_changed_keys(result))
+        super().applied(index, entry, result)
 
     def _grant(self, client: Client, fields: Fields) -> None:
         if fields.number("ttl") > MAX_TTL_S:

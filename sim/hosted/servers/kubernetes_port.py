@@ -19,6 +19,7 @@ from urllib.parse import parse_qsl, urlsplit
 
 import jsonpatch
 
+from sim.hosted.origins import origins_of
 from sim.hosted.servers.http_connection import HttpConnection, Request
 from sim.hosted.servers.refusal import refuse
 
@@ -299,10 +300,15 @@ _stores: dict[str, ObjectStore] = defaultdict(ObjectStore)
 class _Client(asyncio.Protocol):
     def connection_made(self, transport: Any) -> None:
         store = _stores[socket.gethostname()]
-        http = HttpConnection(
-            lambda data: transport.write(data) if data else transport.close(),
-            lambda request: http.respond(*store.handle(request)),
-        )
+        origins = origins_of(transport.get_extra_info("socket").fileno())
+
+        def handle(request: Request) -> None:
+            status, body = store.handle(request)
+            if request.method != "GET" and status < 300:
+                origins.changed()
+            http.respond(status, body)
+
+        http = HttpConnection(lambda data: transport.write(data) if data else transport.close(), handle)
         self.data_received = http.receive  # type: ignore[method-assign]
 
 

@@ -7,11 +7,14 @@ from __future__ import annotations
 
 import asyncio
 import sys
+from collections.abc import Callable
+from functools import partial
 from importlib import import_module
 from importlib.util import find_spec, module_from_spec
 from types import ModuleType
 from typing import Any
 
+from sim.hosted.origins import Origins, origins_of
 from sim.hosted.servers.refusal import refuse
 
 VERSION = (7, 4)
@@ -84,6 +87,20 @@ def _encoded(value: Any, protocol: int, aggregate: bytes = b"*") -> bytes:
     return head + b"".join(_encoded(item, protocol) for item in items)
 
 
+class _Changes:
+    """Counts the changes of data. They are the occasions on which fakeredis would tell WATCH of one."""
+
+    count = 0
+
+
+def _notify_watch(database: Any, key: bytes, notify: Any = _core.Database.notify_watch) -> None:
+    _Changes.count += 1
+    notify(database, key)
+
+
+_core.Database.notify_watch = _notify_watch
+
+
 class _Waiters(list[Any]):
     """Blocked clients, which Redis serves in order. The set of fakeredis is ordered by address."""
 
@@ -94,13 +111,14 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
     """The fakeredis end of one connection. It parses commands and replies at once unless they block."""
 
     transport: asyncio.Transport
+    origins: Origins
     _command = ""
     _waiting: asyncio.Task[Any] | None = None  # runs the last command that blocked
 
-    def _blocking(self, *args: Any, **kwargs: Any) -> Any:
+    def _blocking(self, timeout: Any, func: Any, *args: Any, **kwargs: Any) -> Any:
         if isinstance(self._db._change_callbacks, set):
             self._db._change_callbacks = _Waiters()
-        return super()._blocking(*args, **kwargs)
+        return super()._blocking(timeout, partial(self._judged, func), *args, **kwargs)
 
     async def _async_blocking(self, *arguments: Any) -> None:
         self._waiting = asyncio.current_task()
@@ -136,13 +154,27 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
         self._command = self._command or name  # not the commands that a script calls
         return super()._name_to_func(name)
 
+    def _run_command(self, func: Any, sig: Any, args: list[Any], from_script: bool) -> Any:
+        if sig.name in ("publish", "spublish", "swapdb"):
+            _Changes.count += 1
+        return super()._run_command(func, sig, args, from_script)
+
+    def _judged(self, execute: Callable[..., Any], *arguments: Any) -> Any:
+        """Execute a request, and report it as a write if it changed a key or published a message."""
+        before = _Changes.count
+        result = execute(*arguments)
+        if _Changes.count != before:
+            _Changes.count = before  # a blocking command's first attempt is nested in its request
+            self.origins.changed()
+        return result
+
     def _process_command(self, fields: list[bytes]) -> None:
         self._command = ""
         if fields and fields[0].lower() == b"quit":
             self.put_response(_helpers.OK)
             self.transport.close()
         else:
-            super()._process_command(fields)
+            self._judged(super()._process_command, fields)
 
     def _unknown_command(self, command: str, args: str | None = None) -> Any:
         refuse(
@@ -170,6 +202,7 @@ class _Client(asyncio.Protocol):
     def connection_made(self, transport: Any) -> None:
         self._connection = _Connection(self._server, 0, client_class=object, lua_modules=set())
         self._connection.transport = transport
+        self._connection.origins = origins_of(transport.get_extra_info("socket").fileno())
         self._connection._client_info["addr"] = "{}:{}".format(*transport.get_extra_info("peername"))
         self.data_received = self._connection.sendall  # type: ignore[method-assign]
 

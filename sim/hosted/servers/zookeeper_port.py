@@ -29,8 +29,10 @@ from protocols.zookeeper.server import QuorumPeer
 from protocols.zookeeper.service import ClientService
 from protocols.zookeeper.tree import Outcome
 from sim.hosted import stdlib_patches
+from sim.hosted.origins import PROPOSALS
 from sim.hosted.servers.refusal import refuse
 from sim.hosted.sockets import Data
+from sim.workloads.hosted_writes import WriteChecker
 
 PORT = "2181"
 PING, AUTHENTICATION, SET_WATCHES = 11, 100, 101
@@ -40,6 +42,7 @@ ERRORS = {
     "not_empty": -111, "session_expired": -112,
 }  # fmt: skip
 EVENTS = {"created": 1, "deleted": 2, "changed": 3, "children": 4}
+WRITES = ("create", "delete", "set_data")
 EPHEMERAL, SEQUENTIAL = 1, 2
 
 
@@ -201,6 +204,7 @@ class PortService(ClientService):
 
     def applied(self, txn: Txn, outcome: Outcome) -> None:
         """Reply to a closeSession request if its client is connected here, then proceed as usual."""
+        PROPOSALS.applied(self.host.id, txn.operation, not outcome.error)
         client = self.sessions.get(txn.session)
         if txn.operation[0] == "close_session" and txn.xid and client is not None:
             self._answer(client, txn.xid, "", None)
@@ -225,7 +229,11 @@ class Member(QuorumPeer):
             self.connections.close(connection)
             self.service.on_closed(client)
         else:
+            if packet.origin is not None:
+                WriteChecker.current.received(packet.origin)
             for request in client.packets(packet.data):
+                if type(request) is Call and request.operation[0] in WRITES:
+                    PROPOSALS.add(request.operation, packet.origin)
                 self.service.on_packet(client, request)
 
     def _on_closed(self, connection: Connection) -> None:

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from io import BytesIO
 from typing import Any
 
+from sim.hosted.origins import origins_of
 from sim.hosted.scheduler import program
 from sim.hosted.servers.postgres_port.errors import Fatal, SqlError, Unsupported
 from sim.hosted.servers.postgres_port.select import Value
@@ -76,6 +77,7 @@ class Backend:
 
     def __init__(self, server: Server, connection: Any) -> None:
         self._server, self._connection = server, connection
+        self._origins = origins_of(connection.fileno())
         self._output = b""
         self._portals: dict[str, Portal] = {}
         self._sql = "the connection request"  # for refusals
@@ -264,6 +266,8 @@ class Backend:
         statement, self._sql = portal.statement, portal.statement.sql
         if portal.result is None:
             portal.result = self.session.execute(statement, portal.arguments)
+            if statement.command in ("insert", "update", "delete") and portal.result:
+                self._origins.changed()
         while self.session.warnings:
             self._report(b"N", "WARNING", *self.session.warnings.pop(0))
         if statement.command not in _TAGS:

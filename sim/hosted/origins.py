@@ -1,0 +1,79 @@
+"""Tells a server that is listed in `writes` where the request that it is executing comes from."""
+
+from __future__ import annotations
+
+import re
+from collections import deque
+
+from sim.hosted.scheduler import program
+from sim.workloads.hosted_writes import Origin, WriteChecker
+
+_HTTP_READ = re.compile(rb"(GET|HEAD|OPTIONS) \S+ HTTP/1\.[01]\r\n")
+
+
+class Origins:
+    """The origins of the unread bytes of one connection. Either all of its sends have one, or none has."""
+
+    def __init__(self) -> None:
+        self.current: Origin | None = None  # of the bytes that were read last
+        self._unread: deque[tuple[Origin, bytes]] = deque()
+        self._offset = 0  # in the first of `_unread`
+        self.reports_changes = False  # if not, all that the server reads is taken for a write
+
+    def arrived(self, origin: Origin, data: bytes) -> None:
+        """Note the bytes of one send."""
+        self._unread.append((origin, data))
+
+    def read(self, size: int) -> int:
+        """Note a read of up to `size` bytes, and return how many it may take so that `current` is exact."""
+        if self._unread and self.reports_changes:
+            size = min(size, len(self._unread[0][1]) - self._offset)
+        left = size
+        while self._unread and left:
+            self.current, data = self._unread[0]
+            taken = min(left, len(data) - self._offset)
+            if not self._offset:
+                WriteChecker.current.received(self.current)
+                if not self.reports_changes and not _HTTP_READ.match(data):
+                    WriteChecker.current.executed(program().id, self.current, is_certain=False)
+            left, self._offset = left - taken, self._offset + taken
+            if self._offset == len(data):
+                self._unread.popleft()
+                self._offset = 0
+        return size
+
+    def changed(self) -> None:
+        """Report that the request that was read last has changed the server's data."""
+        if self.current is not None:
+            WriteChecker.current.executed(program().id, self.current)
+
+
+def origins_of(fd: int) -> Origins:
+    """Return the origins of a connection whose server understands its requests, and so calls `changed`."""
+    origins: Origins = program().stack.files[fd].origins
+    origins.reports_changes = True
+    return origins
+
+
+class Proposals:
+    """The operations that members of an ensemble have accepted in this run, and that none has applied yet."""
+
+    def __init__(self) -> None:
+        self._pending: list[tuple[object, Origin]] = []
+
+    def add(self, operation: object, origin: Origin | None) -> None:
+        """Note an operation that may change data."""
+        if origin is not None:
+            self._pending.append((operation, origin))
+
+    def applied(self, member: str, operation: object, has_changed: bool) -> None:
+        """Report a write when the first member applies it. The one that accepted it may lag, or be dead."""
+        for index, (pending, origin) in enumerate(self._pending):
+            if pending is operation:  # two leaders may send equal ones
+                del self._pending[index]
+                if has_changed:
+                    WriteChecker.current.executed(member, origin)
+                return
+
+
+PROPOSALS = Proposals()

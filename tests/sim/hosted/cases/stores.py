@@ -1,0 +1,100 @@
+"""n1 leads until 8 s, and sends one request at 7 s. n2 leads from 9 s on, and writes at once."""
+
+import contextlib
+import http.client
+import http.server
+import json
+import time
+
+from leadersim import leading, node, servers, service
+
+
+def over_http(port, requests):
+    connection = http.client.HTTPConnection("store", port)
+    connection.connect()
+
+    def send(name):
+        method, path, body = requests[name]
+        connection.request(method, path, body and json.dumps(body))
+        connection.getresponse().read()
+
+    return send
+
+
+def redis():
+    from redis import Redis
+
+    client = Redis("store", socket_timeout=None)
+    client.ping()
+    requests = {
+        "write": ("SET", "a", 1),
+        "read": ("GET", "a"),
+        "conditional": ("SET", "a", 1, "NX"),
+        "publish": ("PUBLISH", "a", 1),
+        "script": ("EVAL", "redis.call('incr', 'a') redis.call('incr', 'b')", 0),
+    }
+    return lambda name: client.execute_command(*requests[name])
+
+
+def etcd():
+    key = {"key": "YQ=="}
+    absent = key | {"target": "CREATE", "result": "EQUAL", "create_revision": 0}
+    requests = {
+        "write": ("POST", "/v3/kv/put", key),
+        "read": ("POST", "/v3/kv/range", key),
+        "conditional": ("POST", "/v3/kv/txn", {"compare": [absent], "success": [{"request_put": key}]}),
+    }
+    return over_http(2379, requests)
+
+
+def kubernetes():
+    path = "/api/v1/namespaces/default/configmaps"
+    requests = {
+        "write": ("POST", path, {"metadata": {"name": node()}}),
+        "read": ("GET", path, None),
+        "conditional": ("POST", path, {"metadata": {"name": "n2"}}),
+    }
+    return over_http(8080, requests)
+
+
+def zookeeper():
+    from kazoo.client import KazooClient
+    from kazoo.exceptions import NodeExistsError
+
+    client = KazooClient("store:2181", timeout=30)
+    client.start()
+
+    def send(name):
+        if name == "read":
+            client.exists("/n2")
+        else:
+            with contextlib.suppress(NodeExistsError):
+                client.create(f"/{node()}" if name == "write" else "/n2")
+
+    return send
+
+
+def own():
+    return over_http(80, {"write": ("POST", "/", None), "read": ("GET", "/", None)})
+
+
+def serve():
+    http.server.ThreadingHTTPServer(("", 80), http.server.BaseHTTPRequestHandler).serve_forever()
+
+
+def main(kind: str = "", request: str = "write", elects: bool = False):
+    started = time.monotonic()
+    time.sleep(4)
+    send = globals()[kind]()
+    if elects:
+        send("write")
+    is_first = node() == "n1"
+    time.sleep(started + (7 if is_first else 9) - time.monotonic())
+    leading(until=lambda: started + (8 if is_first else 600), token=lambda: 1 if is_first else 2)
+    send(request if is_first else "write")
+    time.sleep(600)
+
+
+OWN = service(main, {"store": serve}, writes=["store"])
+for _name in ("redis", "etcd", "kubernetes", "zookeeper"):
+    globals()[_name.upper()] = service(main, {"store": getattr(servers, _name)}, writes=["store"])

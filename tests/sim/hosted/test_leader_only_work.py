@@ -1,0 +1,191 @@
+"""What `leading` means, calls that overlap, and requests that reach a server late."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim.errors import UserError
+from sim.trace.records import AnomalyDetected, Led
+from tests.sim.hosted.cases import jobs
+
+pytestmark = pytest.mark.slow
+CASES = "tests.sim.hosted.cases"
+OVERLAPS = "detail.anomalies.two_in_critical_section"
+LASTING = ["plain", "native", "coroutine", "generator", "future", "recursion", "threads"]
+CUT = {"at": "6.9s", "isolate": "n1", "for": "3s"}
+
+
+def run(spec: str, settings: dict[str, Any], seed: int = 1, **keys: Any) -> leadersim.Result:
+    """Run two copies of a service of `cases`."""
+    protocol = {"name": f"{CASES}.{spec}", "nodes": 2, **settings}
+    scenario = {"schema": 2, "duration": "16s", "protocol": protocol, "nodes": {"restart": "never"}}
+    return leadersim.run(scenario | keys, seed=seed)
+
+
+def violated(result: leadersim.Result) -> set[str]:
+    """Return the violated properties."""
+    return {violation.property for violation in result.violations}
+
+
+@pytest.mark.parametrize("form", LASTING)
+def test_a_call_lasts_until_its_work_is_done(form: str) -> None:
+    """The call on n1 lasts from 1 s to 4 s. The service never calls `leading`."""
+    during, after = (run("jobs:SPEC", {"form": form, "second": at}) for at in ("3.9s", "4.1s"))
+
+    assert "exclusive_work" in during.verdict.unexpected
+    assert during.metrics[OVERLAPS] == (2 if form == "recursion" else 1)
+    assert (after.verdict.status, after.metrics[OVERLAPS], after.metrics["downtime"]) == ("pass", 0, 0)
+
+
+@pytest.mark.parametrize("form", ["exception", "abandoned", "exit"])
+def test_a_call_ends_without_returning(form: str) -> None:
+    """Each of these ends at 1 s."""
+    assert run("jobs:SPEC", {"form": form}).verdict.status == "pass"
+
+
+def test_a_crash_ends_a_call_and_a_pause_prolongs_it() -> None:
+    """Without `leading`, the failover lasts from the crash at 1.5 s to the next call at 2 s."""
+    crashed = run("jobs:SPEC", {}, faults=[{"at": "1.5s", "crash": "leader"}])
+    paused = run("jobs:SPEC", {"second": "5s"}, faults=[{"at": "2s", "pause": "leader", "for": "5s"}])
+
+    assert crashed.verdict.status == "pass"
+    assert crashed.metrics["failover_time"] == pytest.approx(0.5, abs=0.001)
+    assert "exclusive_work" in violated(paused)
+
+
+def test_fenced_work_may_overlap() -> None:
+    """It is still reported. `fenced` needs no name of a workload."""
+    result = run("jobs:SPEC", {"declares": "token"}, workload={"fenced": True})
+
+    assert result.verdict.status == "pass"
+    assert "critical-sections-overlap" in {finding.code for finding in result.summary.findings}
+
+
+def test_the_request_for_a_call_does_not_race_with_a_prompt_successor() -> None:
+    """n1's takes at least 100 ms, but its call has returned when n2 calls 1 ms later."""
+    network = {"links": [{"from": "n1", "to": "r1", "latency": "100ms"}]}
+
+    assert run("jobs:SPEC", {"form": "instant", "second": "1001ms"}, network=network).verdict.status == "pass"
+
+
+def test_a_copy_that_never_led_is_no_replaced_leader() -> None:
+    """Its write is wrong all the same."""
+    result = run("jobs:SPEC", {"form": "instant", "declares": "n1"})
+
+    assert (violated(result), result.metrics["stale_writes"]) == ({"leader_writes"}, 0)
+
+
+def test_a_shared_token_does_not_show_that_no_write_was_stale() -> None:
+    """Writes are ordered by their tokens."""
+    result = run("jobs:SPEC", {"declares": "shared"})
+
+    assert "election_safety" in violated(result)
+    assert "none stale" not in str(result)
+
+
+@pytest.mark.parametrize(
+    ("declares", "hint"),
+    [("float", "until=f"), ("datetime", "until=f"), ("milliseconds", "seconds as"), ("flag", "positive int")],
+)
+def test_a_value_of_the_wrong_kind_is_refused(declares: str, hint: str) -> None:
+    """Even if the program catches every exception."""
+    with pytest.raises(UserError, match=hint):
+        run("jobs:SPEC", {"declares": declares})
+
+
+def test_a_job_that_outlasts_its_lock_fails() -> None:
+    """The lock expires after 10 s and 20 s, while the first job runs for 25 s."""
+    result = run("together:long_job", {"nodes": 3}, duration="25s")
+
+    assert (result.verdict.unexpected, result.metrics[OVERLAPS]) == (("exclusive_work",), 2)
+
+
+def test_one_or_zero_is_a_truth_value() -> None:
+    """As a token, 1 would be the term of both leaders, and none of their writes would be stale."""
+    crashed, cut = (
+        run(
+            "together:one_or_zero",
+            {},
+            duration="40s",
+            workload="external-store",
+            faults=[{"at": "5s"} | fault],
+        )
+        for fault in ({"crash": "leader"}, {"isolate": "leader", "for": "20s"})
+    )
+
+    assert crashed.verdict.status == "pass"
+    assert cut.metrics["stale_writes"]
+
+
+def test_the_seed_decides_who_leads_first() -> None:
+    """Although neither the service nor the network draws a random number."""
+    runs = (
+        run("together:one_or_zero", {}, seed, duration="1s", network={"latency": "1ms"}) for seed in range(6)
+    )
+
+    assert {record.node for each in runs for record in each.records if type(record) is Led} == {"n1", "n2"}
+
+
+def test_a_clock_check_does_not_stop_a_write_that_is_on_its_way() -> None:
+    """Only one request is sent into the partition, because no new connection can be opened during it."""
+    cut = {"at": "5.5s", "isolate": "leader", "for": "20s"}
+    result = run("together:late_write", {}, duration="45s", faults=[cut])
+    (stale,) = (record for record in result.records if type(record) is AnomalyDetected)
+
+    assert (result.verdict.reasons, result.metrics["split_brain_time"]) == (("stale-write",), 0)
+    assert stale.resource == "s2"
+    assert stale.at_ns > 25.5e9
+    assert "late_write.py" in stale.made_at
+
+
+@pytest.mark.parametrize(
+    ("kind", "writes", "others"),
+    [
+        ("redis", ["write", "publish", "script"], ["read", "conditional"]),
+        ("etcd", ["write"], ["read", "conditional"]),
+        ("kubernetes", ["write"], ["read", "conditional"]),
+        ("zookeeper", ["write"], ["read", "conditional"]),
+        ("own", ["write"], ["read"]),
+    ],
+)
+def test_a_late_request_is_stale_if_it_changes_data(kind: str, writes: list[str], others: list[str]) -> None:
+    """The partition holds n1's request back until n2 has written. A condition fails by then."""
+    for request in writes + others:
+        result = run(f"stores:{kind.upper()}", {"kind": kind, "request": request}, faults=[CUT])
+        expected = (2, 1, {"stale_write"}) if request in writes else (1, 0, set())
+
+        assert (result.writes_accepted, result.metrics["stale_writes"], violated(result)) == expected, request
+
+
+def test_a_run_that_ends_before_a_late_request_arrives_says_so() -> None:
+    """n1 sends one request into a partition that never heals."""
+    to_server = run("stores:REDIS", {"kind": "redis"}, faults=[{"at": "6.9s", "isolate": "n1"}])
+    for_call = run("jobs:SPEC", {"form": "instant"}, faults=[{"at": "0.9s", "isolate": "n1"}])
+
+    assert [each.metrics["detail.at_end.pending_writes"] for each in (to_server, for_call)] == [1, 1]
+
+
+def test_a_server_whose_requests_are_seen_is_not_believed_to_be_fenced() -> None:
+    """Redis executes the late SET, whatever the scenario says."""
+    redis, own = (
+        run(f"stores:{kind.upper()}", {"kind": kind}, faults=[CUT], workload={"fenced": True})
+        for kind in ("redis", "own")
+    )
+
+    assert (redis.verdict.status, redis.metrics["stale_writes"]) == ("fail", 1)
+    assert (own.verdict.status, own.metrics["detail.writes.refused"]) == ("pass", 1)
+
+
+def test_an_election_on_a_listed_server_is_refused() -> None:
+    """Every later acquisition of the lock would be a write by a copy that does not lead."""
+    with pytest.raises(UserError, match="the election itself writes to 'store'"):
+        run("stores:REDIS", {"kind": "redis", "elects": True})
+
+
+def test_an_unknown_server_is_refused() -> None:
+    """Nothing would be checked."""
+    with pytest.raises(UserError, match="nor a key of `servers`"):
+        leadersim.service(jobs.main, writes=["store"])
