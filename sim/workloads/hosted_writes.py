@@ -53,7 +53,10 @@ class WriteChecker(AnomalyChecker):
         self._highest: dict[str, int] = {}  # by store
         self._led_at_ns: dict[int, int] = {}  # by term
         self._reported: set[tuple[str, tuple[NodeId, ...]]] = set()
-        world.trace.listen("led", lambda node, term: self._led_at_ns.setdefault(term, world.now))
+        world.trace.listen("led", self._led)
+
+    def _led(self, node: NodeId, term: int) -> None:
+        self._led_at_ns.setdefault(term, self.world.now)
 
     def sent(self, origin: Origin) -> None:
         """Begin to time a request to a server, unless the calls of functions decide the availability."""

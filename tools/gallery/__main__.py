@@ -16,7 +16,8 @@ from tests.support.paths import ROOT
 PAGE = ROOT / "docs" / "gallery.md"
 FAULTS = {
     "killed": {"crash": "leader", "restart_after": "5s"},
-    "partitioned for 60 s": {"isolate": "leader", "for": "60s"},
+    # Longer than every lease, but over before Linux gives up the data of a closed connection.
+    "partitioned for 40 s": {"isolate": "leader", "for": "40s"},
     "paused for 30 s": {"pause": "leader", "for": "30s"},
 }
 FAULT_TIMES_S = range(30, 100, 7)

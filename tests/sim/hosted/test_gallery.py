@@ -75,12 +75,18 @@ def test_a_hundred_seeds_are_the_same_elsewhere(row: Row) -> None:
 
 
 @pytest.mark.slow
-def test_looking_at_the_clock_mends_what_the_kubernetes_clients_leave_open() -> None:
-    """Their example leads on when it is cut off; with the check there is no stale write."""
+def test_looking_at_the_clock_ends_the_split_brain_of_the_kubernetes_clients() -> None:
+    """Their example leads on when it is cut off. With the check, only the write in flight is stale."""
     example, checked = (leadersim.run(scenario(row, FAULT) | SHORT) for row in ROWS[8:10])
 
-    assert example.metrics["stale_writes"]
-    assert checked.metrics["stale_writes"] == 0
+    assert example.metrics["split_brain_time"]
+    assert (checked.metrics["split_brain_time"], checked.metrics["stale_writes"]) == (0, 1)
+
+
+@pytest.mark.slow
+def test_the_partition_is_short_enough_to_show_a_late_write() -> None:
+    """Otherwise the table would suggest that a clock check makes a partition safe."""
+    assert "stale write" in cell(ROWS[1], FAULTS["partitioned for 40 s"], [5], observed_s=60)
 
 
 @pytest.mark.slow

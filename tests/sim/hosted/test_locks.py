@@ -76,15 +76,18 @@ def test_a_slow_clock_stretches_the_timers_of_real_code(lock: str) -> None:
 
 
 @pytest.mark.slow
-def test_checking_the_lease_on_the_local_clock_prevents_stale_writes() -> None:
-    """Without the check, the service considers itself leader until its Redis client gives up."""
+def test_checking_the_lease_on_the_local_clock_prevents_only_split_brain() -> None:
+    """Without the check, the service considers itself leader until its Redis client gives up.
+
+    With it, the write that was sent into the partition on the one open connection still arrives late.
+    """
     seeds = range(3)
     unchecked = [leadersim.run(scenario("THREAD", CUT), seed=seed) for seed in seeds]
     checked = [leadersim.run(scenario("THREAD", CUT, checked=True), seed=seed) for seed in seeds]
 
-    assert all(run.metrics["stale_writes"] for run in unchecked)
-    assert [run.metrics["stale_writes"] for run in checked] == [0, 0, 0]
-    assert all(run.verdict.status == "pass" for run in checked)
+    assert all(run.metrics["stale_writes"] and run.metrics["split_brain_time"] for run in unchecked)
+    assert [run.metrics["stale_writes"] for run in checked] == [1, 1, 1]
+    assert not any(run.metrics["split_brain_time"] for run in checked)
 
 
 def test_a_lease_ends_at_the_time_that_the_service_names() -> None:

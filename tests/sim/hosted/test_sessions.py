@@ -33,7 +33,7 @@ def test_an_isolated_leader_steps_down_before_its_session_expires() -> None:
 
     assert lost <= 2 * PING + SLACK
     assert SESSION - PING - SLACK <= successor <= SESSION + TICK + SLACK
-    assert result.metrics["stale_writes"] == 0
+    assert result.metrics["split_brain_time"] == 0
 
 
 @pytest.mark.parametrize(("length", "changes"), [(SESSION - PING - 1, 0), (SESSION + TICK + 1, 1)])
