@@ -83,7 +83,7 @@ def test_looking_at_the_clock_ends_the_split_brain_of_the_kubernetes_clients() -
     assert (checked.metrics["split_brain_time"], checked.metrics["stale_writes"]) == (0, 1)
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_the_partition_is_short_enough_to_show_a_late_write() -> None:
     """Otherwise the table would suggest that a clock check makes a partition safe."""
     assert "stale write" in cell(ROWS[1], FAULTS["partitioned for 40 s"], [5], observed_s=60)

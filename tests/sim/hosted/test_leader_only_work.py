@@ -147,7 +147,8 @@ def test_a_clock_check_does_not_stop_a_write_that_is_on_its_way() -> None:
         ("redis", ["write", "publish", "script"], ["read", "conditional"]),
         ("etcd", ["write"], ["read", "conditional"]),
         ("kubernetes", ["write"], ["read", "conditional"]),
-        ("zookeeper", ["write"], ["read", "conditional"]),
+        pytest.param("postgres", ["write"], ["read", "conditional"], marks=pytest.mark.soak),
+        pytest.param("zookeeper", ["write"], ["read", "conditional"], marks=pytest.mark.soak),
         ("own", ["write"], ["read"]),
     ],
 )

@@ -42,7 +42,8 @@ def test_shrinking_a_service_ends_with_its_budget() -> None:
         tried.append(case)
         return TWO.occurs_at(case)
 
-    shrink(scenario("THREAD", CUT) | {"seed": 1}, fails, budget_s=0.2)
+    workload = {"name": "external-store", "rate": "1/s"}  # so that one run costs less than the budget
+    shrink(scenario("THREAD", CUT) | {"seed": 1, "workload": workload}, fails, budget_s=0.2)
 
     assert 1 < len(tried) < 12
 

@@ -36,6 +36,19 @@ def redis():
     return lambda name: client.execute_command(*requests[name])
 
 
+def postgres():
+    import psycopg
+
+    db = psycopg.connect("host=store user=app", autocommit=True)
+    db.execute("CREATE TABLE IF NOT EXISTS owners (name text PRIMARY KEY)")
+    requests = {
+        "write": f"INSERT INTO owners (name) VALUES ('{node()}')",
+        "read": "SELECT name FROM owners",
+        "conditional": "INSERT INTO owners (name) VALUES ('n2') ON CONFLICT DO NOTHING",
+    }
+    return lambda name: db.execute(requests[name])
+
+
 def etcd():
     key = {"key": "YQ=="}
     absent = key | {"target": "CREATE", "result": "EQUAL", "create_revision": 0}
@@ -96,5 +109,5 @@ def main(kind: str = "", request: str = "write", elects: bool = False):
 
 
 OWN = service(main, {"store": serve}, writes=["store"])
-for _name in ("redis", "etcd", "kubernetes", "zookeeper"):
+for _name in ("redis", "postgres", "etcd", "kubernetes", "zookeeper"):
     globals()[_name.upper()] = service(main, {"store": getattr(servers, _name)}, writes=["store"])
