@@ -73,8 +73,9 @@ findings:
       The store accepted writes from a replaced leader in {runs:,} of {total:,} runs, at most {count:,} in a run.
     about: >-
       A write of an old leader was accepted after its successor had already written or read there. No timeout
-      can rule this out, because a leader may be paused between checking its role and writing. A store that
-      checks fencing tokens rejects such writes: set `workload.fenced` to true.
+      can rule this out, because a leader may be paused between checking its role and writing, and TCP may
+      deliver a write long after it was sent. A store that checks fencing tokens rejects such writes: set
+      `workload.fenced` to true.
   split-brain:
     severity: unsafe
     title: unfenced split brain
@@ -353,6 +354,20 @@ findings:
       the duration.
     about: >-
       A paused leader does its harm when it resumes. A run that ends before then says nothing about its safety.
+  stale-writes-pending:
+    severity: warning
+    title: stale writes on their way
+    one: >-
+      The run ended while TCP was still retransmitting {count:write|writes} of a replaced leader, which the store
+      would accept. Let the run continue for longer after the fault has ended.
+    many: >-
+      In {runs:,} of {total:,} runs TCP was still retransmitting writes of a replaced leader at the end, which the
+      store would accept. Let the runs continue for longer after the fault has ended.
+    about: >-
+      A write that was sent into a partition is retransmitted at growing intervals, even after its client has
+      given up or its process has ended. It can arrive as long after the partition as that had lasted. A run
+      that ends before then does not show that the store is safe, so its settings are never recommended. A store
+      that checks fencing tokens rejects the write.
   invariants-not-checked:
     severity: warning
     title: unchecked invariants
@@ -749,6 +764,8 @@ phrases:
 
   none-stale-or-lost: none stale or lost
   none-stale: none stale
+  stale-unknown: stale ones cannot be told apart, since two leaders had the same token
+  stale-unknown-cell: unknown
   none-lost: none lost
   stale-and-lost: "{stale:,} stale, {lost:,} lost"
   some-stale: "{stale:,} stale"
@@ -842,7 +859,9 @@ phrases:
   not-finished: Only {count:,} of {planned:,} planned runs have finished.
   more-seeds: This is one run, and others may differ. To see them, add --seeds 100.
   fence-it: "Let the store check fencing tokens: --set workload.fenced=true"
-  until-when: Let `leading` return until when it leads, or a token that the store can check.
+  fence-the-service: >-
+    No clock check stops a write that is already on its way. Let the store check a fencing token, name it with
+    `leading(token=...)`, and add --set workload.fenced=true.
   program-waits: "Where the program waits at the end of the run with seed {seed}:"
 
   # Events -----------------------------------------------------------------------------------------------
@@ -973,6 +992,7 @@ phrases:
   chain-outage-lasted: "the run ended, and the outage had lasted for {duration:seconds}"
   chain-split-brain: "split brain began between {nodes:and}, and lasted for {duration:seconds}"
   chain-write-sent: "{node} sent a write that it had decided on as leader of term {term}"
+  chain-write-retransmitted: "the kernel of {node} retransmitted that write {delay:seconds} after it was first sent"
   chain-stale-write: "the store accepted a write of term {term} from {node}, although it had seen term {highest}"
   chain-lost-writes: "{count:write was|writes were} lost at this point, through {node} ({detail})"
   chain-confirmed-then-lost: "{node} confirmed the first of the writes that were later lost"

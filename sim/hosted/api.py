@@ -16,8 +16,8 @@ from protocols.api import SECOND, Group, Process, ProtocolSpec, Role, parameter
 from sim.errors import NotSimulated, UserError
 from sim.hosted import fork_server
 from sim.hosted.servers import Ensemble
-from sim.workloads.hosted_writes import OWN_WRITES
-from sim.workloads.registry import NoStorage
+from sim.workloads.hosted_writes import own_writes
+from sim.workloads.registry import NoStorage, WorkloadSpec
 
 if TYPE_CHECKING:
     from sim.hosted.process import Main
@@ -88,9 +88,9 @@ def service(
             `nodes` (default 3) is the number of copies.
         servers: The servers that the service connects to, by host name. A value is a member of
             `leadersim.servers` or another module-level function. Each server runs on nodes of its own.
-        writes: The actions that only a leader may perform, which are checked for stale writes. An item is
-            either `module:function` or `module:Class.method`, and then each call counts as a write, or the
-            host name of a server, and then each TCP send to it does.
+        writes: What only a leader may do. For the host name of a server, each request that changes its data
+            is checked for being stale. For `module:function` or `module:Class.method`, calls on two nodes
+            must not overlap, and each stands for one write to a store. Functions need no `leading`.
         isolate: Packages that each copy must import afresh although they are shared by default. Only
             packages with extension modules, redis, kazoo, kubernetes and what these import are shared. List
             one if the service keeps its own state in that package's globals, or patches it.
@@ -100,7 +100,7 @@ def service(
 
     Raises:
         UserError: The platform is not Linux, greenlet is not installed, `main` or a server cannot be imported
-            by name, or an argument of `main` has no supported default.
+            by name, an argument of `main` has no supported default, or `writes` names an unknown server.
         NotSimulated: gevent or eventlet has patched the standard library.
 
     Example:
@@ -131,7 +131,7 @@ def service(
             )
             raise UserError(f"{function.__qualname__}: {reason}")
     _refuse_monkey_patching(main)
-    placement = _Placement(dict(servers or {}))
+    placement, listed = _Placement(dict(servers or {})), tuple(writes)
     if fork_server.inside:
         from sim.hosted import isolation
 
@@ -152,7 +152,7 @@ def service(
         names = Addresses(tuple(dict.fromkeys((*group.contenders, *group.servers))), server_nodes)
         if program is not main:
             return Service(host, names, program, {}, (), is_server=True)
-        return Service(host, names, main, _arguments(main, parameters), tuple(writes), placement.api_server)
+        return Service(host, names, main, _arguments(main, parameters), listed, placement.api_server)
 
     roles = [Role("contender", "n", lambda parameters: parameters.nodes, create, NoStorage)]
     if servers:
@@ -168,7 +168,7 @@ def service(
         guarantees=("uncaught_exception",),
         times_ns=(SECOND // 10, 10 * SECOND),
         restart="kubelet",
-        workload=OWN_WRITES if writes else None,
+        workload=placement.workload(listed) if listed else None,
         hosting=fork_server.run_service,
     )
 
@@ -212,6 +212,15 @@ class _Placement:
             for name, server in self.programs.items()
         }
 
+    def workload(self, writes: tuple[str, ...]) -> WorkloadSpec:
+        """Return the workload that checks the functions and servers in `writes`."""
+        nodes = self.of(tuple(f"s{number}" for number in range(1, self.count + 1)))
+        hosts = [name for name in writes if ":" not in name]
+        for name in hosts:
+            if name not in nodes:
+                raise UserError(f"writes: {name!r} is neither `module:function` nor a key of `servers`")
+        return own_writes(len(hosts) < len(writes), tuple(node for name in hosts for node in nodes[name]))
+
     def storage(self) -> Any:
         """Return a disk image that works for every server: only an `Ensemble` saves records."""
         kinds = {server.storage: None for server in self.programs.values() if isinstance(server, Ensemble)}
@@ -220,23 +229,28 @@ class _Placement:
         return next(iter(kinds))() if kinds else NoStorage()
 
 
-def leading(is_leader: Callable[[], Any]) -> None:
-    """Register the function that reports whether this copy of the service is the leader.
+def leading(
+    is_leader: Callable[[], Any] | None = None,
+    *,
+    until: Callable[[], Any] | None = None,
+    token: Callable[[], Any] | None = None,
+) -> None:
+    """Register the functions that report whether this copy of the service is the leader.
 
-    Call it from the `main` of a `service`. The simulator calls `is_leader` whenever the program has run, and
-    when a deadline that it returned passes.
+    Call it from the `main` of a `service`. A later call replaces an earlier one. The functions take no
+    arguments and must not block. The simulator calls them whenever the program has run, and when the deadline
+    passes. The copy does not lead while any of them returns a false value, such as None or 0.
 
     Args:
-        is_leader: A function without arguments that must not block. It returns one of these:
-
-            - A false value: this copy is not the leader.
-            - An int: it is the leader, and this is its fencing token.
-            - A float from `time.monotonic()` or `time.time()`, in seconds, or a datetime (UTC if naive): it
-              is the leader until the node's clock reaches this deadline.
-            - Any other true value: it is the leader.
+        is_leader: Returns a truth value, such as True or the 1 of a Lua script.
+        until: Returns the deadline at which the leadership ends on the node's clock: seconds as
+            `time.monotonic()` or `time.time()` counts them, or a datetime (UTC if naive).
+        token: Returns the fencing token, a positive int that is higher for each new leader.
 
     Raises:
-        UserError: The caller is not a service in a simulation.
+        UserError: The caller is not a service in a simulation. The run also ends with this error if a
+            function raises or returns the wrong kind of value, such as a float or datetime from `is_leader`.
+        TypeError: No function is given.
 
     Example:
         Lead only until the lease expires on the local clock:
@@ -246,14 +260,16 @@ def leading(is_leader: Callable[[], Any]) -> None:
         >>> def main():
         ...     from redis import Redis
         ...     lock, deadline = Redis("redis").lock("leader", timeout=10, blocking=False), None
-        ...     leading(lambda: deadline)
+        ...     leading(until=lambda: deadline)
         ...     while True:
         ...         sent_at = time.monotonic()
         ...         held = lock.reacquire() if deadline else lock.acquire()
         ...         deadline = sent_at + 10 if held else None
         ...         time.sleep(3)
     """
-    _program().service.is_leader = is_leader
+    if is_leader is None and until is None and token is None:
+        raise TypeError("leading() needs at least one of `is_leader`, `until` and `token`")
+    _program().service.declare(is_leader, until, token)
 
 
 def node() -> str:

@@ -90,8 +90,8 @@ def test_kubernetes_limits_that_depend_on_one_timer(lease: int, deadline: int, r
     """A renewal begins up to one retry period after the fault, and must succeed by the deadline."""
     controller, step = kubernetes(lease, deadline, retry), 0.1001
     last_try = (math.ceil(deadline / retry) - 1) * retry
-    # HTTP/2 keeps its connection, whose timeout of 200 ms doubles with each retransmission.
-    last_retransmission = max(at for k in range(9) if (at := 0.2 * (2**k - 1)) < deadline)
+    # HTTP/2 keeps its connection, whose timeout of 200 ms doubles with each retransmission but the first.
+    last_retransmission = max(at for k in range(9) if (at := 0.2 * 2**k) < deadline)
 
     assert found(controller, "coordinator_outage", "survives") == pytest.approx(last_try, abs=step)
     assert found(controller, "coordinator_outage", "always") == pytest.approx(last_try + retry, abs=step)

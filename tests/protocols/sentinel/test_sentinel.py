@@ -86,8 +86,10 @@ def test_a_clock_that_steps_back_means_tilt_in_which_a_sentinel_votes_but_sees_n
 def test_sdown_counts_from_the_oldest_unanswered_ping() -> None:
     redis = Deployment()
     redis.separate(["n1"], ["s1"])
-    redis.wait(7, lambda: redis["s1"].master.is_down)
-    assert 5 < redis.now - redis.times(Ping, "s1", "n1", since=20)[0] <= 5.101
+    # The ping may never reach the network, if TCP is already retransmitting an earlier command.
+    ends = [end for end in redis.hosts["s1"].tcp.connections.values() if end.peer == "n1"]
+    redis.wait(2, lambda: any(type(sent) is Ping for end in ends for sent in end.unacknowledged))
+    assert 5 < redis.wait(7, lambda: redis["s1"].master.is_down) <= 5.101
 
 
 @pytest.mark.parametrize(("quorum", "is_down"), [(2, True), (3, False)])
