@@ -28,12 +28,12 @@ kubernetes:
 etcd-cluster:
   compared_with: [real processes, real code]
   agreement: Median failover times are within 14 % of etcd 3.4.23. It agrees with etcd's Raft library
-    3.7.0 in 26 of 26 combinations of settings and faults. Under heavy packet loss it is too optimistic, by about a
-    factor of two.
+    3.7.0 in 26 of 26 combinations of settings and faults. Under heavy packet loss it is too optimistic, by a
+    factor of two to three.
   deviations:
     - The simulated TCP has neither fast retransmission nor congestion control, on which the effect of heavy packet
       loss depends. In four minutes with 20 % loss, etcd 3.4.23 had 6, 6 and 7 elections with CUBIC, which is Linux's
-      default, and 2, 3 and 5 with BBR. The model has about three.
+      default, and 2, 3 and 5 with BBR. In ten runs the model had 1 to 6, and 2.3 on average.
     - The members use TCP only in scenarios with packet loss, resets, freezes, pauses of over 3.3 s, or partitions that
       heal or are one-way, which run two to three times slower. Otherwise they exchange datagrams, so latency alone
       never makes a stream time out. etcd's second stream, for log entries, is not modelled.
@@ -83,7 +83,7 @@ hashicorp-raft:
   agreement: It agrees with hashicorp/raft 1.8.0 in 27 of 28 combinations of settings and faults.
   deviations:
     - Packet loss was compared only on the simulated TCP, which has neither fast retransmission nor congestion control.
-      For etcd, that TCP halves the number of elections under heavy loss, so this model is probably too optimistic too.
+      For etcd, that TCP gives too few elections under heavy loss, so this model is probably too optimistic too.
     - The servers use TCP only in scenarios with packet loss, resets, freezes, or partitions that heal or are one-way.
       Otherwise they exchange datagrams, and the leader does not back off after failed calls, so a follower that
       restarts catches up as much as 10 s sooner.

@@ -24,7 +24,7 @@ REJOINS_MS = (
 heartbeats every 300 ms and an election timeout of 1.5 s."""
 
 
-def times_ms(records: Any, kind: type) -> list[int]:
+def times_ms(records: Any, kind: type[Led | Followed]) -> list[int]:
     return [record.at_ns // MS for record in records if type(record) is kind]
 
 
