@@ -359,10 +359,10 @@ findings:
     title: stale writes on their way
     one: >-
       The run ended while TCP was still retransmitting {count:write|writes} of a replaced leader, which the store
-      would accept. Let the run continue for longer after the fault has ended.
+      may accept. Let the run continue for longer after the fault has ended.
     many: >-
       In {runs:,} of {total:,} runs TCP was still retransmitting writes of a replaced leader at the end, which the
-      store would accept. Let the runs continue for longer after the fault has ended.
+      store may accept. Let the runs continue for longer after the fault has ended.
     about: >-
       A write that was sent into a partition is retransmitted at growing intervals, even after its client has
       given up or its process has ended. It can arrive as long after the partition as that had lasted. A run

@@ -87,7 +87,7 @@ class Instance:
         """Close one of the two connections, or forget it if it has ended (instanceLinkCloseConnection)."""
         if connection is None:
             return
-        connection.ends.close(connection)
+        connection.program.close(connection)
         if connection is self.commands:
             self.commands = None
         else:

@@ -300,7 +300,7 @@ def _outcome(request: _Request[Any]) -> tuple[str, Any]:
     sys.dont_write_bytecode = True
     scenario = request.scenario
     stdlib_patches.ServiceOutput.shown = request.echo
-    Service.fenced = getattr(getattr(scenario.workload, "parameters", None), "fenced", False)
+    Service.fenced = scenario.is_fenced
     _start_watchdog()
     gc.disable()  # else a killed program's `finally` blocks could run during another program's turn
     try:

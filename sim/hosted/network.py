@@ -167,11 +167,11 @@ class Endpoint:
                 stack.digest.add((zlib.crc32(data),))
             origin = stack.on_send(connection.peer)
             if stack.traced:
-                connection.write(
+                connection.send_now(
                     Data(data, stdlib_patches.caller(), describe(data, self._statements), origin)
                 )
             else:
-                connection.write(Data(data, origin=origin))
+                connection.send_now(Data(data, origin=origin))
 
     def shut_down(self) -> None:
         """End the outgoing stream."""

@@ -18,6 +18,7 @@ from sim.errors import Problem, ScenarioError
 from sim.file_kinds import FileKind, mismatch
 from sim.files import read_file
 from sim.scenario.components import known_keys, specification
+from sim.scenario.expectations import conditions
 from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
 from sim.schema import yaml_document as documents
@@ -64,6 +65,7 @@ def build(
     if "name" not in document.values:
         document.values = {"name": _default_name(document.name), **document.values}
     _expand_shorthand(document)
+    withdrawn = [] if protocol is None else _withdraw_allowances(document, protocol, metrics)
     dropped = () if protocol is None else _switch_protocol(document, protocol, trust)
     for argument in overrides:
         try:
@@ -82,6 +84,9 @@ def build(
         raise ScenarioError(document.problems)
     # An override may have set a dropped key again.
     scenario._dropped = tuple(key for key in dropped if key not in document.values["protocol"])
+    for key in withdrawn:
+        if not any(condition.name == key for condition in scenario.expect):
+            context.notices.append(f"the scenario allows {key} only for its own protocol")
     scenario._notices = tuple(context.notices)
     scenario._source = document.name
     scenario._needs_trust = trust.used
@@ -168,6 +173,23 @@ def _in_document(location: Sequence[str | int], value: Any) -> tuple[Path, Path]
 
 
 # Overrides --------------------------------------------------------------------------------------
+
+
+def _withdraw_allowances(document: Document, protocol: str, metrics: Mapping[str, MetricInfo]) -> list[str]:
+    """Remove the expectations that only allow harm, if they were written for another protocol.
+
+    Otherwise a user's service would be excused by the example with which it is tried. Return their keys.
+    """
+    block, expect = document.values.get("protocol"), document.values.get("expect")
+    if not isinstance(block, Mapping) or block.get("name") == protocol or not isinstance(expect, Mapping):
+        return []
+    withdrawn = []
+    for key, written in expect.items():
+        with suppress(ValueError):  # it has another form, or validation will report it
+            if all(condition.allows_any for condition in conditions(f"{key} {written}", metrics)):
+                withdrawn.append(key)
+    document.values["expect"] = {key: value for key, value in expect.items() if key not in withdrawn}
+    return withdrawn
 
 
 def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, ...]:

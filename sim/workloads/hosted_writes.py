@@ -47,11 +47,12 @@ class WriteChecker(AnomalyChecker):
 
     def __init__(self, world: World, has_functions: bool) -> None:
         super().__init__(world, [*STALE_WRITES, OVERLAP] if has_functions else STALE_WRITES)
-        self.fenced: bool = getattr(getattr(world.scenario.workload, "parameters", None), "fenced", False)
+        self.fenced = world.scenario.is_fenced
         self.before_leading: dict[NodeId, Origin] = {}  # the last write to a server under `NEVER_LED`
         self._has_functions = has_functions
         self._highest: dict[str, int] = {}  # by store
         self._led_at_ns: dict[int, int] = {}  # by term
+        self._first_write_ns: dict[tuple[NodeId, int, str], int] = {}  # by process and line
         self._reported: set[tuple[str, tuple[NodeId, ...]]] = set()
         world.trace.listen("led", self._led)
 
@@ -116,7 +117,7 @@ class WriteChecker(AnomalyChecker):
         self._highest[origin.store] = max(highest, term)
         world.writes_accepted += accepted
         if accepted and term == NEVER_LED:
-            if highest != NEVER_LED:  # until then, any copy may set the store up
+            if highest != NEVER_LED or self._is_recurring(origin):  # any copy may set the store up
                 evidence = f"{node} wrote at {origin.line}, although its process had never been leader"
                 self._report("leader_writes", (node,), evidence)
             return
@@ -129,6 +130,14 @@ class WriteChecker(AnomalyChecker):
         if judged.is_stale:
             self.made_at = origin.line
             self.count("stale_writes", server, node, term, f"under term {term} after a write under {highest}")
+
+    def _is_recurring(self, origin: Origin) -> bool:
+        """Return whether a process keeps writing from one line although another has been elected."""
+        if not self._led_at_ns:
+            return False
+        writer = origin.node, self.world.nodes[origin.node].incarnation, origin.line
+        first_ns = self._first_write_ns.setdefault(writer, origin.sent_at_ns)
+        return origin.sent_at_ns - first_ns > self.world.scenario.client_timeout_ns
 
     def _report(self, property: str, nodes: tuple[NodeId, ...], evidence: str) -> None:
         if (property, nodes) not in self._reported:

@@ -197,7 +197,8 @@ def on_the_way(world: World, node: NodeId) -> Iterator[tuple[NodeId, Any]]:
 def report_pending_write(world: World, resource: NodeId, node: NodeId, term: int) -> None:
     """At the end of a run, record a write that is still on its way, if it would arrive as a stale write."""
     start, *events = world.trace.events
-    if not start.fenced and any(type(event) is Led and event.term > term for event in events):
+    is_rejected = start.fenced and resource not in world.group.servers  # a hosted server may ignore tokens
+    if not is_rejected and any(type(event) is Led and event.term > term for event in events):
         world.trace.add_event(WritePending(world.now, resource, node, term))
 
 

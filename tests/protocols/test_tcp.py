@@ -353,3 +353,15 @@ def test_two_that_open_at_the_same_instant_have_two_connections() -> None:
     one.connections.close(there)
     flush(bench)
     assert (there.is_open, back.is_open, len(other.closed)) == (False, True, 1)
+
+
+def test_a_greeting_that_overtakes_the_acceptance_establishes_the_connection() -> None:
+    bench, one, other, _ = pair()
+    connection = one.connections.open("n2")
+    collect(bench)
+    bench.deliver(*bench.pending(Open))
+    bench.drop()
+    [*other.connections][-1].send("hello")
+    flush(bench)
+
+    assert (one.delivered, connection.opened) == (["hello"], True)

@@ -262,7 +262,7 @@ class Client:
         if data:
             self._connection.send(Data(data))
         else:
-            self._connection.ends.close(self._connection)
+            self._connection.program.close(self._connection)
 
     def respond(self, body: Json, revision: int | None = None) -> None:
         """Send a response."""

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from leadersim import run
 from protocols.api import MS, SECOND, Group
 from protocols.client_sessions import NOOP
 from protocols.raft import rpc
@@ -163,3 +164,14 @@ def test_even_an_ignored_candidate_and_a_deposed_leader_get_a_response(leader: S
     leader.deliver(socket, AsyncHeartbeat(0))
 
     assert socket.sent == [rpc.EmptyResponse(), AsyncHeartbeatReply(0)]
+
+
+def test_heartbeats_find_a_connection_while_the_disk_is_stalled() -> None:
+    """They have a goroutine of their own, whose dialling does not wait for the log. This uses real TCP."""
+    faults = [{"at": "6s", "disk": {"of": "leader", "stall": True}, "for": "6s"}]
+    faults.append({"at": "8s", "reset_connections": "leader"})
+    result = run(
+        {"duration": "13s", "protocol": "hashicorp-raft", "workload": "database-primary", "faults": faults}
+    )
+
+    assert result.metrics["detail.leaderships"] == 1

@@ -190,3 +190,18 @@ def test_an_unknown_server_is_refused() -> None:
     """Nothing would be checked."""
     with pytest.raises(UserError, match="nor a key of `servers`"):
         leadersim.service(jobs.main, writes=["store"])
+
+
+def test_writes_of_standbys_are_wrong_even_if_the_leader_never_writes() -> None:
+    assert violated(run("stores:INVERTED", {})) == {"leader_writes"}
+
+
+def test_a_request_on_its_way_to_a_server_is_pending_although_the_scenario_is_fenced() -> None:
+    faults = [{"at": "6.9s", "isolate": "n1"}]
+    result = run("stores:REDIS", {"kind": "redis"}, faults=faults, workload={"fenced": True})
+
+    assert result.metrics["detail.at_end.pending_writes"] == 1
+
+
+def test_etcd_closes_a_connection_without_keep_alive() -> None:
+    assert run("stores:READS_TO_THE_END", {}).verdict.status == "pass"

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from leadersim import Result, run
+from leadersim import Result, load, run
 from leadersim._diagnosis.chain import causal_chain
 from protocols.api import SECOND
 from sim.workloads.connection_pool import MAX_IDLE
@@ -138,3 +138,10 @@ def test_explanation_tells_that_the_write_was_sent_in_time_and_arrived_late(prot
 
     assert 5 <= steps["chain-write-sent"].at_ns / SECOND <= 5.1
     assert steps["chain-write-retransmitted"].fields["delay"] == pytest.approx(12.8, rel=0.05)
+
+
+@pytest.mark.parametrize(
+    ("protocol", "status"), [("zookeeper-election", "unsafe_as_expected"), ("lock-server", "fail")]
+)
+def test_an_example_does_not_excuse_the_protocol_that_replaces_its_own(protocol: str, status: str) -> None:
+    assert run(load("killed-and-cut-off", protocol=protocol)).verdict.status == status

@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import http.server
 import json
+import socket
 import time
 
 from leadersim import leading, node, servers, service
@@ -108,6 +109,27 @@ def main(kind: str = "", request: str = "write", elects: bool = False):
     time.sleep(600)
 
 
+def inverted():
+    send = redis()
+    leading(lambda: node() == "n1")
+    while True:
+        if node() != "n1":
+            send("write")
+        time.sleep(1)
+
+
+def reads_to_the_end():
+    time.sleep(4)
+    with socket.create_connection(("store", 2379), timeout=1) as connection:
+        connection.sendall(b"GET /version HTTP/1.0\r\n\r\n")
+        while connection.recv(1000):
+            pass
+    leading(lambda: node() == "n1")
+    time.sleep(600)
+
+
+INVERTED = service(inverted, {"store": servers.redis}, writes=["store"])
+READS_TO_THE_END = service(reads_to_the_end, {"store": servers.etcd})
 OWN = service(main, {"store": serve}, writes=["store"])
 for _name in ("redis", "postgres", "etcd", "kubernetes", "zookeeper"):
     globals()[_name.upper()] = service(main, {"store": getattr(servers, _name)}, writes=["store"])
