@@ -354,6 +354,13 @@ findings:
       the duration.
     about: >-
       A paused leader does its harm when it resumes. A run that ends before then says nothing about its safety.
+  nothing-written:
+    severity: warning
+    title: no writes to check
+    one: No write reached the store, so nothing was checked for being stale.
+    about: >-
+      Without writes, the absence of stale ones says nothing. For a service, check that `writes` lists the
+      function or the server that the leader really uses, and that the run is long enough for it to be used.
   stale-writes-pending:
     severity: warning
     title: stale writes on their way
@@ -860,7 +867,8 @@ phrases:
   more-seeds: This is one run, and others may differ. To see them, add --seeds 100.
   fence-it: "Let the store check fencing tokens: --set workload.fenced=true"
   fence-the-service: >-
-    No clock check stops a write that is already on its way. Let the store check a fencing token, name it with
+    Stop working at a deadline on the monotonic clock. For writes that are already on their way by then, let the
+    store check a fencing token, name it with
     `leading(token=...)`, and add --set workload.fenced=true.
   program-waits: "Where the program waits at the end of the run with seed {seed}:"
 

@@ -19,7 +19,7 @@ from analysis.summary.runs import ANOMALY_CODES, Runs
 from protocols.api import SECOND
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX, split_percentile
 
-UNTESTED = ("no-fault-struck", "first-leader-late", "ended-too-early")
+UNTESTED = ("no-fault-struck", "first-leader-late", "ended-too-early", "nothing-written")
 """The warnings that the runs may not have tested what they were meant to."""
 _RULING_OUT = (*UNTESTED, "unsafe-settings", "stale-writes-pending")
 LATEST_START = "detail.anomalies.late_start.max"
@@ -42,7 +42,7 @@ def findings(runs: Runs, protocol: str, percentiles: Sequence[Row]) -> list[Find
             *finder.violations(), *finder.anomalies(), *finder.split_brain(), *finder.exceptions(),
             *finder.no_leader(), *finder.not_recovered(), *finder.expectations(percentiles),
             *finder.clients(), *finder.untested(), *finder.late_first_leader(), *finder.unfinished(),
-            *finder.measurement(),
+            *finder.nothing_written(), *finder.measurement(),
         ]  # fmt: skip
         found += finder.assumptions(any(finding.severity is Severity.UNSAFE for finding in found))
     elif not found:
@@ -302,6 +302,16 @@ class _Finder:
             yield self._found("paused-at-end" if is_inevitable else "ended-too-early", seeds)
         if pending := _highest(self._runs.above_zero("detail.at_end.pending_writes")):
             yield self._found("stale-writes-pending", pending, count=max(pending.values()))
+
+    def nothing_written(self) -> Iterator[Finding]:
+        runs = self._runs
+        counts_only_stale_writes = runs.values("stale_writes") and not runs.values("lost_writes")
+        if (
+            counts_only_stale_writes
+            and runs.runs_with("detail.writes.accepted") == 0
+            and not self._never_served
+        ):
+            yield Finding("nothing-written")
 
     # Notes --------------------------------------------------------------------------------------
 

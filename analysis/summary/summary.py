@@ -36,7 +36,7 @@ SUMMARY_METRICS = tuple(
         *headlines(), *ANOMALY_CODES, "detail.anomalies", "detail.early_faults", "detail.missed_faults",
         "detail.writes.refused", "detail.latency.p50", "detail.latency.p99", "detail.leaderships",
         "detail.at_end.paused_leaders", "detail.at_end.pending_writes", "detail.at_end.split_brain",
-        "detail.operations.unexplained",
+        "detail.operations.unexplained", "detail.writes.accepted",
         "detail.anomalies.staleness.max", LATEST_START,
     ))
 )  # fmt: skip

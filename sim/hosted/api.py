@@ -23,6 +23,11 @@ if TYPE_CHECKING:
     from sim.hosted.process import Main
 
 
+_ABOUT_CALLS = (
+    "each call of a function in `writes` is assumed to send one request to a store, which a partition can "
+    "delay; list the server to have the real requests checked. Calls that repeat a job without overlapping "
+    "are not detected"
+)
 _settings: dict[tuple[str, str], type] = {}
 """The settings dataclass of each `main`, by its module and qualified name."""
 
@@ -164,6 +169,7 @@ def service(
         parameters=_settings_of(main),
         roles=tuple(roles),
         check=lambda parameters: (),
+        notices=lambda parameters: [_ABOUT_CALLS] if any(":" in name for name in listed) else [],
         exclusive_leadership=True,
         guarantees=("uncaught_exception",),
         times_ns=(SECOND // 10, 10 * SECOND),

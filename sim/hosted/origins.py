@@ -8,7 +8,8 @@ from collections import deque
 from sim.hosted.scheduler import program
 from sim.workloads.hosted_writes import Origin, WriteChecker
 
-_HTTP_READ = re.compile(rb"(GET|HEAD|OPTIONS) \S+ HTTP/1\.[01]\r\n")
+_HTTP_READS = b"GET", b"HEAD", b"OPTIONS"
+_HTTP_REQUEST = re.compile(rb"([A-Z]+) \S+ HTTP/1\.[01]\r\n")
 
 
 class Origins:
@@ -17,6 +18,7 @@ class Origins:
     def __init__(self) -> None:
         self.current: Origin | None = None  # of the bytes that were read last
         self._unread: deque[tuple[Origin, bytes]] = deque()
+        self._speaks_http = False
         self._offset = 0  # in the first of `_unread`
         self.reports_changes = False  # if not, all that the server reads is taken for a write
 
@@ -34,13 +36,21 @@ class Origins:
             taken = min(left, len(data) - self._offset)
             if not self._offset:
                 WriteChecker.current.received(self.current)
-                if not self.reports_changes and not _HTTP_READ.match(data):
+                if not self.reports_changes and self._begins_write(data):
                     WriteChecker.current.executed(program().id, self.current, is_certain=False)
             left, self._offset = left - taken, self._offset + taken
             if self._offset == len(data):
                 self._unread.popleft()
                 self._offset = 0
         return size
+
+    def _begins_write(self, data: bytes) -> bool:
+        """Return whether a send counts as a write. The body of an HTTP request may be a send of its own."""
+        request = _HTTP_REQUEST.match(data)
+        if request is None:
+            return not self._speaks_http
+        self._speaks_http = b"\r\nupgrade:" not in data.lower()  # as for a WebSocket
+        return request[1] not in _HTTP_READS
 
     def changed(self) -> None:
         """Report that the request that was read last has changed the server's data."""

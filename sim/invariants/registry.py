@@ -54,7 +54,7 @@ CHECKED_ELSEWHERE = {
     "step_down": "An isolated leader steps down (`liveness: isolate`), if the protocol guarantees that.",
     "stability": "The leader does not change while the cluster is quiescent (`liveness: steady`).",
     "exclusive_work": "The functions in a service's `writes` run on one node at a time, or are fenced.",
-    "leader_writes": "A process of a service that has never been leader writes only to set the store up.",
+    "leader_writes": "Only the latest leader of a service sends writes, except to set the store up.",
     "linearizability": (
         "The client history is linearizable: each operation appears to take effect at one instant between "
         "its call and its return (Herlihy and Wing, 1990). `fuzz` checks it where it is guaranteed. A run "

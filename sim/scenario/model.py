@@ -347,6 +347,11 @@ class Scenario(Model):
         return self._source
 
     @property
+    def is_fenced(self) -> bool:
+        """Whether the store of the workload checks fencing tokens."""
+        return self.workload is not None and getattr(self.workload.parameters, "fenced", False)
+
+    @property
     def needs_trust(self) -> bool:
         """Whether it imports a module or reads a file outside its folder, which requires `--trust`."""
         return self._needs_trust

@@ -130,6 +130,16 @@ class WriteChecker(AnomalyChecker):
         if judged.is_stale:
             self.made_at = origin.line
             self.count("stale_writes", server, node, term, f"under term {term} after a write under {highest}")
+        elif not self.fenced and self._was_replaced(origin):
+            evidence = f"{node} wrote at {origin.line}, although another node had been elected by then"
+            self._report("leader_writes", (node,), evidence)
+
+    def _was_replaced(self, origin: Origin) -> bool:
+        """Return whether a later leadership had begun when a request was sent."""
+        for term, led_at_ns in reversed(self._led_at_ns.items()):
+            if led_at_ns < origin.sent_at_ns:
+                return term > origin.term
+        return False
 
     def _is_recurring(self, origin: Origin) -> bool:
         """Return whether a process keeps writing from one line although another has been elected."""

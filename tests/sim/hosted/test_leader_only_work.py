@@ -205,3 +205,13 @@ def test_a_request_on_its_way_to_a_server_is_pending_although_the_scenario_is_fe
 
 def test_etcd_closes_a_connection_without_keep_alive() -> None:
     assert run("stores:READS_TO_THE_END", {}).verdict.status == "pass"
+
+
+def test_a_replaced_leader_must_not_write_even_before_its_successor_does() -> None:
+    assert violated(run("stores:SLOW_BATCH", {})) == {"leader_writes"}
+
+
+def test_a_run_without_any_listed_write_says_so() -> None:
+    result = run("stores:SLOW_BATCH", {"writes": False})
+
+    assert "nothing-written" in {finding.code for finding in result.summary.findings}

@@ -89,7 +89,7 @@ def zookeeper():
 
 
 def own():
-    return over_http(80, {"write": ("POST", "/", None), "read": ("GET", "/", None)})
+    return over_http(80, {"write": ("POST", "/", {"a": 1}), "read": ("GET", "/", {"a": 1})})
 
 
 def serve():
@@ -118,6 +118,18 @@ def inverted():
         time.sleep(1)
 
 
+def slow_batch(writes: bool = True):
+    send, started = redis(), time.monotonic()
+    if node() == "n1":
+        leading(until=lambda: started + 1)
+        time.sleep(3)
+        send("write" if writes else "read")
+    else:
+        time.sleep(2)
+        leading(lambda: True)
+    time.sleep(600)
+
+
 def reads_to_the_end():
     time.sleep(4)
     with socket.create_connection(("store", 2379), timeout=1) as connection:
@@ -128,6 +140,7 @@ def reads_to_the_end():
     time.sleep(600)
 
 
+SLOW_BATCH = service(slow_batch, {"store": servers.redis}, writes=["store"])
 INVERTED = service(inverted, {"store": servers.redis}, writes=["store"])
 READS_TO_THE_END = service(reads_to_the_end, {"store": servers.etcd})
 OWN = service(main, {"store": serve}, writes=["store"])
