@@ -23,8 +23,8 @@ api-down-then-crash:
     faults:
       - {at: 20s, crash: servers, restart_after: 90s}
       - {at: 29s, crash: leader, restart_after: 1s}
-  changes: [{fault: 0, count: 10, election: 1.54, blocked: 90, failover: 91.5}]
-  per_run: {downtime: 82.5, availability_percent: 58.5}
+  changes: [{fault: 0, count: 10, election: 1.33, blocked: 90, failover: 91.3}]
+  per_run: {downtime: 82.3, availability_percent: 58.8}
 
 # The crash is the cause in every run. The 30 s in which nobody can be elected are not election time.
 api-down-with-decoy:
@@ -35,8 +35,8 @@ api-down-with-decoy:
     faults:
       - {at: 30s..40s, crash: s1, restart_after: 30s}
       - {every: 5s, degrade: {latency: 10ms}, for: 1s}
-  changes: [{fault: 0, count: 10, election: 1.72, blocked: 30, failover: 31.7}]
-  per_run: {downtime: 21, availability_percent: 75.5}
+  changes: [{fault: 0, count: 10, election: 3.13, blocked: 30, failover: 33.1}]
+  per_run: {downtime: 22.1, availability_percent: 75.1}
 
 # The 90 s in which nobody can be elected count in the failover, but not in the election.
 api-down:
@@ -45,8 +45,8 @@ api-down:
     protocol: kubernetes
     faults:
       - {at: 20s, crash: servers, restart_after: 90s}
-  changes: [{fault: 0, count: 10, election: 1.54, blocked: 90, failover: 91.5}]
-  per_run: {downtime: 81.5, availability_percent: 59.1}
+  changes: [{fault: 0, count: 10, election: 1.33, blocked: 90, failover: 91.3}]
+  per_run: {downtime: 81.3, availability_percent: 59.4}
 
 # Four of five clients are not served for 30 s, which is one outage with 24 s of downtime.
 clients-isolated:
@@ -67,8 +67,8 @@ clients-with-old-leader:
     workload: {name: database-primary, rate: 10/s}
     faults:
       - {at: 5s, partition: [[leader, clients], [others]], for: 10s}
-  changes: [{fault: 0, count: 10, election: 0.173, failover: 10}]
-  per_run: {downtime: 10, availability_percent: 49.5, stale_leader: 9.84}
+  changes: [{fault: 0, count: 10, election: 0.183, failover: 10}]
+  per_run: {downtime: 10, availability_percent: 49.5, stale_leader: 9.8}
 
 # Each fault has its own line, so the graceful restart does not move the times after a crash.
 # In two runs a crashed member is still down when the stopped one exits, so the successor loses its quorum.
@@ -116,7 +116,7 @@ fenced-old-leader-has-store:
     faults:
       - {at: 5s, partition: [[leader, resources], [others]], for: 10s}
   changes: [{fault: 0, count: 10, election: 0.184, failover: 10.1}]
-  per_run: {downtime: 0.0507, availability_percent: 99.7, split_brain: 9.85, rejected_writes: 0}
+  per_run: {downtime: 0.0565, availability_percent: 99.7, split_brain: 9.85, rejected_writes: 0}
 
 # The leader was never impaired and the fault is over, so the change is counted but has no onset.
 follower-returns:
@@ -135,8 +135,8 @@ holder-cut-from-api:
     protocol: kubernetes
     faults:
       - {at: 20s..25s, partition: [[leader], [servers]], for: 40s}
-  changes: [{fault: 0, count: 10, election: 16.1, failover: 16.1}]
-  per_run: {downtime: 5.07, availability_percent: 92.9}
+  changes: [{fault: 0, count: 10, election: 16.3, failover: 16.3}]
+  per_run: {downtime: 5.67, availability_percent: 92.9}
 
 # A leader that reaches nobody is down, and the clock starts at the isolation.
 holder-isolated:
@@ -145,8 +145,8 @@ holder-isolated:
     protocol: kubernetes
     faults:
       - {at: 20s..25s, isolate: leader, for: 40s}
-  changes: [{fault: 0, count: 10, election: 16.1, failover: 16.1}]
-  per_run: {downtime: 16.1, availability_percent: 79.6}
+  changes: [{fault: 0, count: 10, election: 16.3, failover: 16.3}]
+  per_run: {downtime: 16.3, availability_percent: 79.5}
 
 # Some leader serves all the time. The split brain stands beside the availability, and fails the run.
 holder-slow-clock:
@@ -167,7 +167,7 @@ holder-slow-link:
     protocol: {name: lock-server, ttl: 6s}
     faults:
       - {at: 8s..11s, degrade: {from: leader, latency: 20s}, for: 20s}
-  changes: [{fault: 0, count: 10, assumed: true, election: 5.26, failover: 5.26}]
+  changes: [{fault: 0, count: 10, assumed: true, election: 5.25, failover: 5.25}]
   per_run: {downtime: 0.404, availability_percent: 98.9}
 
 # Releases are not leader changes, and a free lock is available.
@@ -196,8 +196,8 @@ majority-returns:
     protocol: etcd-cluster
     faults:
       - {at: 10s, crash: followers, restart_after: 60s}
-  changes: [{fault: 0, count: 10, election: 0.424, blocked: 60, failover: 60.4}]
-  per_run: {downtime: 60.4, availability_percent: 32.1}
+  changes: [{fault: 0, count: 10, election: 0.447, blocked: 60, failover: 60.5}]
+  per_run: {downtime: 60.5, availability_percent: 31.7}
 
 # The new leader serves one client of five until the partition heals.
 most-clients-with-old-leader:
@@ -262,8 +262,8 @@ quiet-database:
     workload: {name: database-primary, rate: 2/min}
     faults:
       - {at: 60s..65s, crash: leader}
-  changes: [{fault: 0, count: 10, election: 16.4, failover: 16.4}]
-  per_run: {downtime: 16.4, availability_percent: 90.7}
+  changes: [{fault: 0, count: 10, election: 16.1, failover: 16.1}]
+  per_run: {downtime: 16.1, availability_percent: 90.9}
 
 # The old leader serves until it is replaced, and is then fenced out.
 # The failover ends with the successor's first commit, 1 ms after the store has accepted its first write.
@@ -318,7 +318,7 @@ sentinel-partition:
     faults:
       - {at: 10s, partition: [[leader], [others]], for: 30s}
   changes: [{fault: 0, count: 10, election: 5.96, failover: 5.96}]
-  per_run: {downtime: 0.1, availability_percent: 99.9, split_brain: 34.1, lost_writes: 416}
+  per_run: {downtime: 0.105, availability_percent: 99.8, split_brain: 34.1, lost_writes: 416}
 
 # The restarted master, which no client uses, is split brain but costs no availability.
 sentinel-restart:
@@ -362,7 +362,8 @@ shedlock-killed:
   changes: [{fault: 0, count: 10, election: 595, failover: 595}]
   per_run: {downtime: 595, availability_percent: 66.9}
 
-# The holder steps down just after the heal, so the isolation still starts the clock.
+# The holder steps down just after the heal, so the isolation still starts the clock. Its last renewal arrives
+# after its exit and extends the lease, as it did in 26 of 26 trials with kube-controller-manager 1.34.
 short-isolation-with-decoy:
   scenario:
     duration: 60s
@@ -370,5 +371,5 @@ short-isolation-with-decoy:
     faults:
       - {at: 1s, degrade: {latency: 1ms}, for: 60s}
       - {at: 10s..13s, isolate: leader, for: 9s}
-  changes: [{fault: 1, count: 10, election: 16.5, failover: 16.5}]
-  per_run: {downtime: 13.7, availability_percent: 76.3}
+  changes: [{fault: 1, count: 10, election: 30.2, failover: 30.2}]
+  per_run: {downtime: 28.3, availability_percent: 52.2}
