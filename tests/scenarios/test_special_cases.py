@@ -89,11 +89,14 @@ def test_a_short_fault_just_before_a_crash_does_not_take_its_place(at: str) -> N
 
 
 def test_a_long_fault_before_a_crash_keeps_the_onset() -> None:
-    """The lease has not been renewed since the isolation began, and expires about 15 s after that."""
+    """The lease has not been renewed since the isolation began, and expires about 15 s after that.
+
+    The machine dies, because its kernel would otherwise deliver the last renewal.
+    """
     isolation = {"at": "30s", "isolate": "leader", "for": "9.5s"}
 
     (change,) = run(
-        "kubernetes", "60s", isolation, {"at": "39s", "crash": "leader"}
+        "kubernetes", "60s", isolation, {"at": "39s", "power_off": "leader"}
     ).leader_changes.itertuples()
 
     assert (change.cause, change.onset_s) == ("isolate", 30)
