@@ -14,7 +14,7 @@ from typing import Any
 
 from sim.faults.base import NETWORK, Fault
 from sim.faults.disk_and_clock import DiskFault
-from sim.faults.process import Restart
+from sim.faults.process import Crash, PowerOff, Restart
 from sim.schema.base import Context, ErrorAt, validation_error
 from sim.schema.selectors import Nodes, static_nodes
 from sim.schema.times import written_time
@@ -54,9 +54,18 @@ def _overlaps(faults: tuple[Fault, ...], context: Context) -> Iterator[ErrorAt]:
         later = _Span(index, faults[index], start, _end(faults[index], start, enders, context))
         active = [earlier for earlier in active if start < earlier.end]
         for earlier in active:
+            if _goes_further(earlier, later):
+                continue
             if both := _shared(earlier.fault, later.fault, context):
                 yield _overlap(earlier, later, min(both)[1], context)
         active.append(later)
+
+
+def _goes_further(earlier: _Span, later: _Span) -> bool:
+    """Return whether a machine dies after its process, which ends the retransmissions of its kernel."""
+    return (
+        isinstance(earlier.fault, Crash) and isinstance(later.fault, PowerOff) and earlier.start < later.start
+    )
 
 
 def _groups(fault: Fault, context: Context) -> tuple[Nodes, ...] | None:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from protocols.api import EmptyStorage, Remark
+from protocols.api import EmptyStorage, Group, Remark
+from protocols.tcp import ORPHAN_RETRY_LIMIT
 from sim.faults.base import Fault
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.network import Degrade, Isolate
-from sim.faults.process import SLOW_BASE_NS, Crash, Restart, Slow
+from sim.faults.process import SLOW_BASE_NS, Crash, Freeze, Restart, Slow
 from sim.rng.distributions import Constant
 from sim.scenario.components import Component
 from sim.scenario.hardware import Nodes
@@ -16,7 +17,7 @@ from sim.schema.links import Network
 from sim.schema.quantities import written_duration
 from sim.schema.selectors import candidates
 from sim.workloads.fencing import fence_for
-from sim.workloads.registry import keeps_log
+from sim.workloads.registry import RESOURCE, keeps_log
 
 
 def has_packet_loss(network: Network, faults: tuple[Fault, ...]) -> bool:
@@ -39,6 +40,7 @@ def of_combinations(
             workload.parameters, spec
         ):
             yield Remark(f"the store does its fencing {fence_for(True, spec.ordered_terms).meaning}")
+    yield from _late_writes(protocol, workload, faults)
     is_restarted = any(isinstance(fault, Restart) for fault in faults)
     for fault in faults:
         match fault:
@@ -61,6 +63,43 @@ def of_combinations(
                 )
             case DiskFault() if fault.disk.kind in ("stall", "fsync", "next_fsync") and spec.workload is None:
                 yield from _idle_disks(protocol, workload, fault)
+
+
+def _late_writes(protocol: Component, workload: Component | None, faults: tuple[Fault, ...]) -> Iterator[str]:
+    """Yield a line for each reason why the absence of stale writes would show less than it seems to."""
+    spec = protocol.spec
+    if spec.workload is not None:
+        stores = spec.workload.resources(None, spec)
+    elif workload is not None:
+        stores = workload.spec.resources(workload.parameters, spec)
+    else:
+        return
+    if workload is not None and getattr(workload.parameters, "fenced", False):
+        if spec.workload is not None and stores != (RESOURCE,):
+            yield (
+                "workload.fenced: a server of your own is assumed to reject outdated tokens, which is not "
+                "checked; with one of leadersim's, your request must compare the token, as in a WHERE clause"
+            )
+        return
+    last_retransmission_ns = ORPHAN_RETRY_LIMIT // 2
+    isolations = [fault.for_ for fault in faults if isinstance(fault, Isolate) and fault.mode == "drop"]
+    if (
+        stores
+        and isolations
+        and all(isinstance(ns, int) and ns > last_retransmission_ns for ns in isolations)
+    ):
+        yield (
+            "isolate: Linux gives up the writes of a closed connection after about 50 s, so a shorter "
+            "partition can cause stale writes where this one does not"
+        )
+    frozen = (
+        candidates(fault.freeze, Group((), (), (), stores)) for fault in faults if isinstance(fault, Freeze)
+    )
+    if any(node in stores for nodes in frozen for node in nodes):
+        yield (
+            "freeze: the store keeps all packets and handles them in order afterwards; if it dropped them, "
+            "as under `isolate`, an old leader's write could arrive after its successor's"
+        )
 
 
 def _has_database_clients(protocol: Component, workload: Component | None) -> bool:

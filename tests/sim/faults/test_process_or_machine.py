@@ -105,7 +105,7 @@ def test_only_a_killed_process_closes_its_connections(fault: str, noticed: bool)
         ([{"at": "2s", "crash": FIRST}], 60, []),
         ([], 60, ["late"]),
         ([{"at": "2s", "power_off": FIRST}], 8, []),
-        ([{"at": "2s", "crash": FIRST}, {"every": "1h", "first": "3s", "power_off": FIRST}], 8, []),
+        ([{"at": "2s", "crash": FIRST}, {"at": "3s", "power_off": FIRST}], 8, []),
         (
             [{"at": "2s", "freeze": FIRST, "for": "9s"}, {"every": "1h", "first": "5s", "crash": FIRST}],
             8,
@@ -162,7 +162,7 @@ def test_a_message_waits_for_the_disk_but_an_acknowledgement_does_not(dies: bool
 
 
 def test_a_machine_can_die_after_its_process() -> None:
-    faults = [{"at": "1s", "crash": "n1"}, {"every": "1h", "first": "2s", "power_off": "n1"}]
+    faults = [{"at": "1s", "crash": "n1"}, {"at": "2s", "power_off": "n1"}]
 
     assert not at(world(faults), 2001).nodes["n1"].host_up
 
