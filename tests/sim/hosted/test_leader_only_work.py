@@ -190,3 +190,28 @@ def test_an_unknown_server_is_refused() -> None:
     """Nothing would be checked."""
     with pytest.raises(UserError, match="nor a key of `servers`"):
         leadersim.service(jobs.main, writes=["store"])
+
+
+def test_writes_of_standbys_are_wrong_even_if_the_leader_never_writes() -> None:
+    assert violated(run("stores:INVERTED", {})) == {"leader_writes"}
+
+
+def test_a_request_on_its_way_to_a_server_is_pending_although_the_scenario_is_fenced() -> None:
+    faults = [{"at": "6.9s", "isolate": "n1"}]
+    result = run("stores:REDIS", {"kind": "redis"}, faults=faults, workload={"fenced": True})
+
+    assert result.metrics["detail.at_end.pending_writes"] == 1
+
+
+def test_etcd_closes_a_connection_without_keep_alive() -> None:
+    assert run("stores:READS_TO_THE_END", {}).verdict.status == "pass"
+
+
+def test_a_replaced_leader_must_not_write_even_before_its_successor_does() -> None:
+    assert violated(run("stores:SLOW_BATCH", {})) == {"leader_writes"}
+
+
+def test_a_run_without_any_listed_write_says_so() -> None:
+    result = run("stores:SLOW_BATCH", {"writes": False})
+
+    assert "nothing-written" in {finding.code for finding in result.summary.findings}

@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import http.server
 import json
+import socket
 import time
 
 from leadersim import leading, node, servers, service
@@ -88,7 +89,7 @@ def zookeeper():
 
 
 def own():
-    return over_http(80, {"write": ("POST", "/", None), "read": ("GET", "/", None)})
+    return over_http(80, {"write": ("POST", "/", {"a": 1}), "read": ("GET", "/", {"a": 1})})
 
 
 def serve():
@@ -108,6 +109,40 @@ def main(kind: str = "", request: str = "write", elects: bool = False):
     time.sleep(600)
 
 
+def inverted():
+    send = redis()
+    leading(lambda: node() == "n1")
+    while True:
+        if node() != "n1":
+            send("write")
+        time.sleep(1)
+
+
+def slow_batch(writes: bool = True):
+    send, started = redis(), time.monotonic()
+    if node() == "n1":
+        leading(until=lambda: started + 1)
+        time.sleep(3)
+        send("write" if writes else "read")
+    else:
+        time.sleep(2)
+        leading(lambda: True)
+    time.sleep(600)
+
+
+def reads_to_the_end():
+    time.sleep(4)
+    with socket.create_connection(("store", 2379), timeout=1) as connection:
+        connection.sendall(b"GET /version HTTP/1.0\r\n\r\n")
+        while connection.recv(1000):
+            pass
+    leading(lambda: node() == "n1")
+    time.sleep(600)
+
+
+SLOW_BATCH = service(slow_batch, {"store": servers.redis}, writes=["store"])
+INVERTED = service(inverted, {"store": servers.redis}, writes=["store"])
+READS_TO_THE_END = service(reads_to_the_end, {"store": servers.etcd})
 OWN = service(main, {"store": serve}, writes=["store"])
 for _name in ("redis", "postgres", "etcd", "kubernetes", "zookeeper"):
     globals()[_name.upper()] = service(main, {"store": getattr(servers, _name)}, writes=["store"])
