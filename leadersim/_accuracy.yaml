@@ -87,8 +87,7 @@ hashicorp-raft:
     - The servers use TCP only in scenarios with packet loss, resets, freezes, or partitions that heal or are one-way.
       Otherwise they exchange datagrams, and the leader does not back off after failed calls, so a follower that
       restarts catches up as much as 10 s sooner.
-    - Every call times out after 10 s, whereas the library allows more for a large snapshot. A leader whose disk has
-      stalled opens no new connection, not even for heartbeats.
+    - Every call times out after 10 s, whereas the library allows more for a large snapshot.
     - The leader writes its log in parallel with its followers, and not before them. A server whose disk has
       stalled still runs its timers, whereas the library's main loop blocks.
 
