@@ -13,7 +13,9 @@ kubernetes:
   agreement: It agrees with client-go 0.37.4 in 30 of 30 combinations of settings and faults.
   deviations:
     - The API server is one process with a durable Lease. There is no load balancer, no etcd behind it, and no
-      rate limiting. It executes a request that the client has already cancelled.
+      rate limiting. It executes a request that the client has already cancelled, so after a short partition
+      the late renewal of a leader that has exited delays the failover. kube-apiserver 1.34 did that in 26 of 26
+      trials on a direct connection, but in none of 6 when it acknowledged at once on a link without latency.
     - There is no TLS handshake, and a read is not retried within the same attempt after a connection reset.
     - A controller starts and stops in no time. It does not synchronise its caches before it leads, does not drain
       its reconcilers before it releases the Lease, and has no liveness probe.

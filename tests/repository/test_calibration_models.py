@@ -384,9 +384,15 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
 
 
 @pytest.mark.slow
-def test_models_agree_with_what_was_measured() -> None:
-    """In all trials: hundreds of runs of each."""
-    found = calibrate([experiment(group) for group in (*read(OWN), *read(UNSEEN), *read(CONSUL))])
+@pytest.mark.parametrize("share", [0.2, pytest.param(1, marks=pytest.mark.soak)])
+def test_models_agree_with_what_was_measured(share: float) -> None:
+    """In all measured trials, with this share of the runs that `make calibrate` makes."""
+    experiments = []
+    for group in (*read(OWN), *read(UNSEEN), *read(CONSUL)):
+        whole = experiment(group)
+        series = tuple(replace(each, trials=round(share * each.trials)) for each in whole.series)
+        experiments.append(replace(whole, series=series))
+    found = calibrate(experiments)
 
     assert [(part.series.name, row) for part in found for row in part.rows if row.verdict == "miss"] == []
 
