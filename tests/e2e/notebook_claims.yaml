@@ -1,8 +1,8 @@
 # For each notebook: phrases of its prose, and for each a Python expression that is true after the last cell has run.
 # The bounds are what the wording allows. If a model changes and a claim fails, correct the notebook and the claim.
 1-first-run:
-  0.18 s after the crash, and 0.38 s after the partition: >-
-    failovers.set_index("cause").answered_s.round(2).to_dict() == {"crash": 0.18, "partition": 0.38}
+  0.22 s after the crash, and 0.31 s after the partition: >-
+    failovers.set_index("cause").answered_s.round(2).to_dict() == {"crash": 0.22, "partition": 0.31}
   Most of that time was spent waiting: >-
     leadersim.failover_phases(result).eval("detection_s + failed_rounds_s").gt(failovers.answered_s / 2).all()
   its first round of voting elected nobody: result.leaderships.term.diff()[1:].tolist() == [1, 2]
