@@ -82,7 +82,7 @@ crashes-and-deploy:
   seeds: 40
   changes:
     - {fault: 0, count: 22, election: 1.23, failover: 1.24}
-    - {fault: 1, count: 2, election: 0.868, blocked: 1.44, failover: 2.7}
+    - {fault: 1, count: 2, election: 0.169, blocked: 1.44, failover: 2}
     - {fault: 1, count: 40, planned: true, election: 0.00582, failover: 0.00975}
   per_run: {downtime: 0.00661, availability_percent: 100.0}
 
