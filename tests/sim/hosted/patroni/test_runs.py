@@ -221,7 +221,7 @@ def test_the_log_names_the_member_that_defeats_failsafe_mode_and_does_not_repeat
 
     assert any(line.startswith("Request failed to") and line.endswith("/failsafe") for line in lines), lines
     demotion = next(number for number, line in enumerate(lines) if line.startswith("demoting self"))
-    assert lines[:demotion].count("No standbys available!") <= 2  # at the start, and after the standby has died
+    assert lines[:demotion].count("No standbys available!") <= 2  # at the start, and after the crash
 
 
 def test_a_finding_names_the_tag_of_the_only_standby() -> None:
