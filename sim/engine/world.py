@@ -59,6 +59,10 @@ class ScenarioSettings(Protocol):
         """The planned duration of the run."""
 
     @property
+    def is_fenced(self) -> bool:
+        """Whether the store of the workload checks fencing tokens."""
+
+    @property
     def client_timeout_ns(self) -> int:
         """How long a write may wait before its leader counts as stalled."""
 

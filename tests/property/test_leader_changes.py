@@ -177,8 +177,8 @@ def distribution(written: Written, seeds: int) -> list[float]:
 
 def agree(ours: list[float], theirs: list[float]) -> bool:
     """Return whether two samples have the same median, by the rule for a model and its library."""
-    in_ns = [[round(value * SECOND) for value in values] for values in (ours, theirs)]
-    return bool(ours and theirs) and outcomes.medians_agree(*in_ns)
+    ours_ns, theirs_ns = ([round(value * SECOND) for value in values] for values in (ours, theirs))
+    return bool(ours and theirs) and outcomes.quantiles_agree(ours_ns, theirs_ns, 0.5)
 
 
 @over_protocols()
