@@ -306,11 +306,9 @@ class _Finder:
     def nothing_written(self) -> Iterator[Finding]:
         runs = self._runs
         counts_only_stale_writes = runs.values("stale_writes") and not runs.values("lost_writes")
-        if (
-            counts_only_stale_writes
-            and runs.runs_with("detail.writes.accepted") == 0
-            and not self._never_served
-        ):
+        kinds = "detail.writes.accepted", "detail.writes.refused", "stale_writes"
+        has_no_writes = all(runs.runs_with(kind) == 0 for kind in kinds)
+        if counts_only_stale_writes and has_no_writes and not self._never_served:
             yield Finding("nothing-written")
 
     # Notes --------------------------------------------------------------------------------------
