@@ -25,17 +25,19 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Literal
+from typing import Any, Literal
 
+from analysis.answers import Finding
 from protocols.api import MS, SECOND
 from sim.rng.distributions import Histogram
 
 Origin = Literal["written", "default", "guessed"]
 """A default is that of a known program. A guess is the usual value, for a program that is not known."""
 
-Status = Literal["ok", "unresolved", "disabled", "invalid", "unsupported"]
+Status = Literal["ok", "unresolved", "disabled", "invalid", "unsupported", "skipped"]
 """`unresolved`: a value is not in the files. `disabled`: there is no election. `invalid`: the program would
-not start. `unsupported`: the system or one of its settings cannot be simulated."""
+not start. `unsupported`: the system or one of its settings cannot be simulated. `skipped`: a workload may
+elect a leader, but the files do not show it."""
 
 Unit = Literal["duration", "ms", "s", "count", "flag"]
 """How a file writes a value: as a Go duration (1m30s), in bare milliseconds or seconds, or as it is."""
@@ -50,6 +52,44 @@ class Location:
 
     def __str__(self) -> str:
         return f"{self.file}:{self.line}" if self.line else self.file
+
+
+@dataclass(frozen=True, slots=True)
+class Diagnostic:
+    """A finding at a place in the user's files.
+
+    Attributes:
+        code: Its code in the catalogue, which has its severity and its sentences.
+        location: The line to change.
+        fields: The values for its sentences.
+        election: The name of the election, or "" if it is about a whole file.
+        missing: The keys of the project file that would answer it.
+    """
+
+    code: str
+    location: Location
+    fields: Mapping[str, Any] = field(default_factory=dict)
+    election: str = ""
+    missing: tuple[str, ...] = ()
+
+    @property
+    def finding(self) -> Finding:
+        """It as the renderer takes it."""
+        return Finding(self.code, self.fields, place=f"{self.location}: {self.election}".removesuffix(": "))
+
+
+@dataclass(frozen=True, slots=True)
+class Options:
+    """What the user states beside the files; see `leadersim.check`. Durations are nanoseconds."""
+
+    members: int | None = None
+    replicas: int | None = None
+    rtt: int | None = None
+    fsync: int | None = None
+    session_timeout: int | None = None
+    health_check: int | None = None
+    require: tuple[str, ...] = ()
+    ignore: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,6 +158,8 @@ class Election:
         replicas: For Sentinel, whose members are the sentinels, the number of replicas, if the files say.
         config: For Patroni, the other settings that the simulation uses, as JSON. All are numbers, flags or
             words that the reader knows.
+        diagnostics: What the reader found, including the reason for a status other than `ok`.
+        options: Those of the command line over those of the project file. Their lists are joined.
     """
 
     system: str
@@ -133,6 +175,8 @@ class Election:
     notes: tuple[str, ...] = ()
     replicas: int | None = None
     config: str = ""
+    diagnostics: tuple[Diagnostic, ...] = ()
+    options: Options = Options()
 
     @property
     def values(self) -> dict[str, int]:
