@@ -118,10 +118,10 @@ def _names(expected: str, value: Any) -> list[str]:
     return [_instance(str, expected, item) for item in _items(value, expected)]
 
 
-def _trace(value: Any) -> str:
-    return (
-        value if isinstance(value, str) and value in LEVELS else refuse(value, f"one of {', '.join(LEVELS)}")
-    )
+def _choice(choices: Collection[str], value: Any) -> str:
+    if not isinstance(value, str) or value not in choices:
+        refuse(value, f"one of {', '.join(choices)}")
+    return value
 
 
 def _goal(value: Any) -> str:
@@ -225,7 +225,7 @@ CHECKS: dict[str, Callable[[Any], Any]] = {
     "seed": _seed,
     "first": _seed,
     "seeds": seed_list,
-    "trace": _trace,
+    "trace": partial(_choice, LEVELS),
     "protocol": partial(_instance, str, "the name of a protocol, such as 'raft' or 'my_module:SPEC'"),
     "protocols": partial(_names, "a list of names such as ['raft', 'bully']"),
     "trusted": lambda value: value if isinstance(value, bool) else _names("True, False or a list", value),
@@ -251,6 +251,8 @@ CHECKS: dict[str, Callable[[Any], Any]] = {
     "max_incidents": _count,
     "files": _files,
     "before": _files,
+    "project": partial(_path, "the path of a project file"),
+    "detail": partial(_choice, ("findings", "summary", "full")),
     "require": lambda value: [value] if isinstance(value, str) else _names("a list of requirements", value),
     "members": partial(_integer, 1, 1000),
     "rtt": _duration,

@@ -17,6 +17,7 @@ collect_ignore_glob = ["data/results/*", "data/explain/*"]  # inputs of tests; m
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False
 os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(ROOT / ".cache" / "hypothesis"))
+os.environ["LEADERSIM_CACHE_DIR"] = str(ROOT / ".cache" / "check")  # and not that of the user
 
 # A background job or nohup ignores these, and so would the programs that tests start and then interrupt.
 for name in {"SIGHUP", "SIGINT", "SIGQUIT"} & signal.Signals.__members__.keys():

@@ -649,6 +649,201 @@ findings:
     one: "{notice:sentence}."
     about: This is background, such as a default that is derived from others, or a trait of a client library.
 
+  # Checks of configurations: rules and requirements -----------------------------------------------------
+
+  two-voters:
+    severity: error
+    title: two voters
+    one: With {members}, the loss of either one leaves no majority, so there is no failover. Run three.
+    about: >-
+      A majority of two is two. Such a cluster tolerates no failure, and has twice as many machines that can
+      fail as a single server. Two sentinels cannot replace a master that shares a machine with one of them.
+  quorum-unreachable:
+    severity: error
+    title: a quorum above the number of voters
+    one: >-
+      A quorum of {quorum} cannot be reached by {members}, so there is no failover. Set it to {majority}, or
+      run more.
+    about: >-
+      Sentinel starts a failover only if as many sentinels as its quorum agree that the master is down. If
+      more sentinels run than the files show, state `members` in the project file.
+  quorum-of-all:
+    severity: error
+    title: a quorum that one failure breaks
+    one: >-
+      A quorum of {quorum} needs all {members}, so there is no failover while one is down. Set it to
+      {majority}.
+    about: A sentinel often shares a machine or a zone with the master, and then fails together with it.
+  unsafe-timers:
+    severity: error
+    title: timers that allow split brain
+    one: >-
+      A partitioned leader acts for {acting:seconds}, but a standby may take over after {waiting:seconds}. Set
+      {fix}, or shorten the renew deadline.
+    about: >-
+      A leader of client-go waits for the retry period, and then tries to renew until the renew deadline. The
+      library accepts timers whose sum exceeds the lease duration, but two replicas then lead after a
+      partition, without any pause or clock drift.
+  no-stable-leader:
+    severity: error
+    title: no stable leader
+    one: Even before any fault, over a tenth of the runs kept no leader. Raise the timeouts.
+    about: >-
+      The timeouts are too short for the network or the disks, so there are no figures, and no requirement is
+      met.
+  requirement-unmet:
+    severity: error
+    title: unmet requirements
+    one: "The requirement {requirement} is not met: the figure is {value}. {reason}"
+    about: >-
+      A figure of `check` is outside the bound of `--require` or of the project file. Any settings that are
+      recommended were simulated, and met all requirements that could be decided.
+  requirement-not-guaranteed:
+    severity: error
+    title: unmet requirements of safety
+    one: >-
+      The requirement {requirement} is not met: a single leader is guaranteed only up to {value}. {reason}
+    about: >-
+      A requirement on `no_split_brain` is judged by the bound that follows from the timers, because runs can
+      miss a rare order of events. No timer covers a pause of any length; a fencing token makes a stale leader
+      harmless.
+  requirement-needs-failover:
+    severity: error
+    title: requirements without a failover
+    one: The requirement {requirement} is not met. {reason}
+    about: >-
+      The cluster has too few members to replace its leader, so it has no figures. If more run than the files
+      show, state `members` in the project file.
+  requirement-rests-on-guess:
+    severity: inconclusive
+    title: requirements that rest on a guess
+    one: >-
+      The requirement {requirement} depends on {keys:and}, which the files do not give. State the real values
+      in the project file.
+    about: >-
+      A program may set other values in its code than the usual ones, so a verdict could be wrong either way.
+      `check` prints the lines to add to `.leadersim.yaml`.
+  requirement-undecided:
+    severity: inconclusive
+    title: requirements that the simulation cannot decide
+    one: The requirement {requirement} cannot be decided. {reason}
+    about: >-
+      The figure depends on a part of the system that is not simulated, or needs more runs than are
+      affordable. Require another figure of this election in the project file.
+  requirement-not-checked:
+    severity: inconclusive
+    title: requirements on what was not simulated
+    one: This was not simulated, so it is unknown whether it meets {requirements:and}.
+    about: >-
+      Another finding about the same election gives the reason. Answer that, or skip the election in the
+      project file.
+  guessed-timers:
+    severity: warning
+    title: guessed timers
+    one: >-
+      The files do not give {keys:and}, so the usual values are guessed. State the real ones in the project
+      file.
+    about: >-
+      Most controllers set their timers in code, and ZooKeeper's clients choose their session timeout. The
+      real failover can take several times as long as with the usual values. In Go, search for LeaseDuration;
+      a manager of controller-runtime without it has 15s, 10s and 2s.
+  even-voters:
+    severity: warning
+    title: an even number of voters
+    one: The {members} tolerate no more failures than {fewer} would. Run {fewer} or {more}.
+    about: >-
+      The last voter raises the majority by one, and an even split of the network leaves neither side with a
+      majority. Sentinel also counts sentinels that no longer exist, until `SENTINEL RESET`.
+  stale-leader-after-partition:
+    severity: warning
+    title: a stale leader after a partition
+    one: >-
+      A partitioned leader acts for up to {acting:seconds}, but a second replica may take over after
+      {waiting:seconds}. Set {fix}, or shorten the renew deadline.
+    about: >-
+      This needs no pause and no clock drift. A leader of client-go acts for its retry period and its renew
+      deadline. With ReleaseOnCancel, it then goes on until its attempt to release the Lease has timed out. A
+      rolling update runs a second replica even of a Deployment that has one.
+  no-safety-margin:
+    severity: warning
+    title: timers without a safety margin
+    one: >-
+      A partitioned leader acts for {acting:seconds}, which is exactly when a second replica may take over.
+      Set {fix}, or shorten the renew deadline.
+    about: >-
+      Any delay or clock drift can then let two replicas lead for a moment. That is rare, because a standby
+      usually notices the expiry late.
+  release-of-successor:
+    severity: note
+    title: a release of the successor's Lease
+    one: >-
+      With ReleaseOnCancel, client-go v0.34 to v0.37 can release a successor's Lease after a long pause, so
+      that two replicas lead. Version 0.38 fixes that.
+    about: >-
+      The files do not show which client-go the program was built with; its go.mod does. controller-runtime
+      v0.22 to v0.25 require the affected versions. `leadersim run kubernetes-releases-successor` shows the
+      bug.
+  timeout-below-ten-round-trips:
+    severity: warning
+    title: a timeout below ten round trips
+    one: >-
+      The timeout of {timeout:seconds} is below ten round trips of {rtt:seconds}. Raise {name}, so that it is
+      at least {least:seconds}.
+    about: >-
+      The guide to tuning etcd asks for ten round trips, to allow for the variance of a real network. With
+      less, a few lost packets cause an election. The figures of `check` assume a steady network, and do not
+      show that.
+  slow-fsyncs:
+    severity: warning
+    title: fsyncs that outlast the election timeout
+    one: >-
+      At least one fsync in {one_in:,} takes over {limit:seconds}, which can cost the leader its role. Use a
+      faster disk, or raise {name}.
+    about: >-
+      The leader of etcd sends no heartbeats while it waits for its write-ahead log. The count is from the
+      metrics that you passed, or from the percentile that you stated.
+  timers-adjusted:
+    severity: warning
+    title: timers that Patroni overrides
+    one: >-
+      Patroni uses {used:and} instead. Choose timers with loop_wait + 2 * retry_timeout <= ttl, ttl >= 20 and
+      retry_timeout >= 3.
+    about: >-
+      Patroni logs a warning and corrects timers that break its rules. The figures are for the corrected
+      values.
+  lag-limit-too-small:
+    severity: warning
+    title: a lag limit below Patroni's default
+    one: >-
+      A standby that lags by over {lag:byte|bytes} is not promoted, so under load there may be no failover.
+      Raise maximum_lag_on_failover to 1048576, or use synchronous_mode.
+    about: >-
+      The limit is in bytes. A small one does not prevent lost writes, because the primary publishes its
+      position only once in a cycle. The simulated standbys keep up, so the figures do not show this.
+  min-replicas-too-high:
+    severity: warning
+    title: a master that cannot write after a failover
+    one: >-
+      After a failover the new master has {left:replica|replicas}, but needs {needed} to accept writes. Add a
+      replica, or lower min-replicas-to-write.
+    about: >-
+      The replica that is promoted no longer counts, so writes stay refused until the old master has returned
+      as a replica.
+  not-simulated:
+    severity: warning
+    title: elections without figures
+    one: "There are no figures: {reason}."
+    about: >-
+      The files were read, but the simulation cannot run on this computer or with these values. A requirement
+      on this election is inconclusive.
+  no-earlier-figures:
+    severity: note
+    title: nothing to compare with
+    one: The earlier files have no corresponding election with figures.
+    about: >-
+      `--before` pairs elections by their names, or as the only one of their system. The earlier one may also
+      have been switched off, unreadable or too small to fail over.
+
   # Years ------------------------------------------------------------------------------------------------
 
   fault-sometimes-missed:
@@ -1163,6 +1358,115 @@ phrases:
   change-better: better
   change-worse: worse
   change-open: undecided
+
+  # Checks of configurations -----------------------------------------------------------------------------
+
+  check-title: "{product}, {members}"
+  check-title-guessed: "{product}, {members} (guessed)"
+  check-proviso: ", if the guessed values are right"
+  check-proviso-members: ", if there are {members} as guessed"
+  check-guessed: "{figure} (guessed)"
+  check-tables-guessed: The following figures rest on guesses for {keys:and}.
+  check-other-dcs: >-
+    The DCS is {store}, which is not simulated. The same settings were run on etcd v3, and most figures may
+    differ.
+  check-failover: When the {leader} dies, failover takes {median} ({statistic} {slow}){proviso}.
+  check-failover-database: >-
+    When the {leader}'s machine dies, writes resume after {median} (RTO; {statistic} {slow}){proviso}.
+  check-failover-restart: >-
+    When the only replica is killed, it leads again after {median} ({statistic} {slow}){proviso}.
+  check-failover-never: >-
+    When the {leader}'s machine dies, service does not resume: the outage is {median}{proviso}.
+  check-failover-own: The failover among {server}'s own servers takes {median} (p99 {slow}).
+  check-failover-unknown: The failover time is unknown without {keys:and}.
+  check-survives: The {leader} survives {limits:and}{proviso}.
+  check-limit: "{size} of {fault}"
+  check-survives-none: Even {size} of {fault} can cost the {leader} its role.
+  check-survives-unknown: What the leader survives is unknown without {keys:and}.
+  check-demoted: At {size}, it lost its role in {runs} of {total} runs.
+  check-with-survives: With {changes:and}, it survives {size}.
+  check-loses-lag: A failover to replicas that are {size} behind loses {lost}{proviso}.
+  check-loses-partition: A partition of {size} that leaves a client with the {leader} loses {lost}{proviso}.
+  check-loses-paused: A Patroni that hangs for {size} while PostgreSQL runs loses {lost}{proviso}.
+  check-loses-killed: A {leader} that is killed and restarts after {size} loses {lost}{proviso}.
+  check-loses-period: They span {period} (RPO).
+  check-with-loses: With {changes:and}, it loses {lost}.
+  check-writes: up to {count:confirmed write|confirmed writes}
+  check-no-writes: no confirmed write
+  check-no-split-brain: "There is no split brain: a stale leader cannot commit without a majority."
+  check-guarantee: >-
+    With accurate clocks, a single leader is guaranteed under any partition, and under a pause of up to
+    {margin}{proviso}.
+  check-guarantee-without-pause: >-
+    With accurate clocks, a single leader is guaranteed under any partition, but not under a pause{proviso}.
+  check-no-guarantee: A single leader is not guaranteed, even without a pause{proviso}.
+  check-stale: >-
+    A pause of {size} leaves a stale leader in some runs, which only a fencing token makes harmless{proviso}.
+  check-needs-majority: >-
+    A failover needs {quorum} of the {members}, so {spare} may be down, including the failed leader.
+  check-needs-three: >-
+    There is no failover with {members}, because no majority outlives the leader. It takes three.
+  check-needs-ensemble: >-
+    A failover needs another client and {quorum} of the {members}, so {spare:server|servers} may be down.
+  check-needs-api-server: A failover needs the API server and one of the {members}, so {spare} may be down.
+  check-needs-consul: >-
+    A failover needs a majority of Consul's servers, and one of Vault's {members} unsealed, so {spare} of
+    those may be down.
+  check-needs-restart: >-
+    There is no standby. If the machine dies, nobody leads until the replica is started on another.
+  check-needs-replica: There is no failover, because there is no replica to promote.
+  check-needs-sentinels: >-
+    A failover needs {quorum} of the {members}, so {spare} may be down. All are assumed to be running, but
+    those that no longer exist still count. It also needs a replica that has had its master within ten times
+    down-after-milliseconds.
+  check-needs-more-sentinels: There is no failover, because {members} cannot reach a quorum of {quorum}.
+  check-needs-standby: >-
+    A failover needs a majority of the DCS (2 of 3 servers), and one standby within {lag:byte|bytes} of the
+    primary, so {spare} of the {members} may be down.
+  check-needs-synchronous-standby: >-
+    A failover needs a majority of the DCS (2 of 3 servers), and a synchronous standby. No other standby is
+    promoted.
+  check-why-vault: The old active node does not step down until it hears of its loss.
+  check-why-release: >-
+    With ReleaseOnCancel, a successor need not wait for the Lease of a stopped leader to expire.
+  check-why-session: A guarantee needs a session of at least (max(2 x syncLimit, initLimit) + 3) x tickTime.
+  check-why-empty: Unless it is replaced first, it returns without any data, and the replicas copy that.
+  check-why-snapshot: >-
+    Unless it is replaced first, it returns with its last snapshot, however old, and the replicas copy that.
+  check-why-demoted: >-
+    Patroni renews its leader key every {loop_wait} s, and demotes the primary if it cannot within
+    retry_timeout ({retry} s), without waiting for the TTL.
+  check-replicas: "{count:replica|replicas} of the master (--replicas)"
+  check-too-many-heartbeats: >-
+    a timeout of over {count:,} heartbeats takes too long to check; write a scenario
+  check-too-few-runs: This system has too few runs for that percentile; require {figure}.
+  check-set: Set {changes:and}.
+  check-no-solution: None of the settings that were tried meets all requirements.
+  check-at-least: at least {size}
+  check-under: under {size}
+  check-from: from {size}
+  check-unlimited: unlimited
+  check-not-seen: not seen
+  check-recommended: Settings that meet the requirements
+  check-closest: Settings that meet only some of the requirements
+  check-change: Change since the earlier files
+  check-alternative: "Other settings: {name}"
+  check-failovers: Failover time ({runs} runs)
+  check-limits: Limits
+  check-legend-limits: >-
+    Each limit held in {runs} runs, so up to 3 % may not. A leader that survives keeps its role, but may not
+    serve during the fault.
+  check-harms: Outage (RTO) and lost writes (RPO)
+  check-legend-harms: >-
+    Lost writes are those of the worst run, at {rate} a second; a rarer case can be worse. An outage lasts as
+    long as any client cannot write. If a partition leads to a failover, it is the failover time, although one
+    client stays with the old {leader}.
+  check-chart: Failover time
+  check-paste: "To state what the files do not say, add this to {file}:"
+  check-counts: Found {elections:election|elections}, {errors:error|errors} and {warnings:warning|warnings}.
+  check-verdicts: "Requirements: {met} met, {unmet} not met, {unknown} unknown."
+  check-nothing-required: No requirement was checked.
+  check-ignored: The project file ignores {count:finding|findings}.
 
   # The playground ---------------------------------------------------------------------------------------
 

@@ -1,1 +1,1 @@
-"""`leadersim check`: a verdict on an existing configuration."""
+"""`leadersim check`: a linter for the configuration of elections, with figures from simulations."""

@@ -1,172 +1,297 @@
-"""One election, and what was found about it."""
+"""The two phases of a check: `lint` reads the files and applies the rules, and `assess` simulates."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator
-from dataclasses import dataclass, field
-from typing import Any
+import math
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Literal
 
-from leadersim._checking import battery, replays
-from leadersim._checking.election import Election, Setting
-from leadersim._checking.measurements import Figure, Measurements, figure_names
-from leadersim._checking.requirements import Advice, Requirement, advise
-from leadersim._checking.systems.base import System
+from analysis.answers import say
+from leadersim._checking import rules
+from leadersim._checking.deployment import Deployment, deployment_of
+from leadersim._checking.election import Configuration, Diagnostic, Election, Options
+from leadersim._checking.measurements import TIMES, LimitKey, Measurement, measure
+from leadersim._checking.requirements import Requirement, figures_of, recommend
+from leadersim._checking.runner import Runner
+from leadersim._checking.systems.base import Alternative, Case, System
 from protocols.api import SECOND
+from sim.errors import UserError
+from sim.schema.base import nearest
+
+Detail = Literal["findings", "summary", "full"]
+"""What is measured beyond the requirements: nothing, the main figures unless there are requirements, or all."""
+
+LATENCY_MAX_NS = 10 * SECOND
+_USERS_OF_OPTIONS = {
+    "session_timeout": ({"zookeeper"}, "ZooKeeper"),
+    "replicas": ({"sentinel"}, "Redis Sentinel"),
+    "health_check": ({"patroni", "sentinel"}, "Patroni and Redis Sentinel"),
+}
 
 
-@dataclass
+@dataclass(frozen=True)
 class Assessment:
-    """One election and what was found about it.
+    """One election, and what was found about it.
 
     Attributes:
         election: The election as it was read.
-        measured: Where its figures are.
-        status: The election's own, "no_failover" for too few members, or "unstable".
-        obstacle: Why it has no figures, if it has none.
-        settings: The election's settings, and those of its clients.
-        system: What is simulated. It is set only if the election could be read.
-        assumed: What the simulation takes for granted.
-        notes: What else the user should know.
-        requirements: Those that apply to it.
-        advice: The timers to use, if a requirement is not met.
-        before: The same election in the earlier files.
-        after: If it is from the earlier files, the same election in the present ones.
+        deployment: What stands for it, if its status is `ok`.
+        diagnostics: Its findings, including those that the user ignores.
+        verdicts: Whether it meets each requirement that applies to it, or None if that is unknown.
+        pending: The requirements that the simulation is to decide.
+        detail: What was measured beyond the requirements.
+        measured: Its figures.
+        proposal: If a requirement is not met, the figures of the best configuration that was found.
+        alternatives: The figures with other settings, by name.
+        before: The figures of the same election in the earlier files.
     """
 
     election: Election
-    measured: Measurements
-    status: str
-    obstacle: str
-    settings: dict[str, Setting]
-    system: System = field(init=False)
-    assumed: list[str] = field(default_factory=list)
-    notes: list[str] = field(default_factory=list)
-    requirements: list[Requirement] = field(default_factory=list)
-    advice: Advice | None = None
-    before: Assessment | None = None
-    after: Assessment | None = field(default=None, repr=False, compare=False)
+    deployment: Deployment | None
+    diagnostics: tuple[Diagnostic, ...]
+    verdicts: Mapping[Requirement, bool | None]
+    pending: tuple[Requirement, ...]
+    detail: Detail = "findings"
+    measured: Measurement | None = None
+    proposal: Measurement | None = None
+    alternatives: Mapping[str, Measurement] = field(default_factory=dict)
+    before: Measurement | None = None
 
     @property
-    def where(self) -> str:
-        """The file, the line and the name."""
-        return ": ".join(filter(None, (str(self.election.location), self.election.name)))
+    def reported(self) -> list[Diagnostic]:
+        """The findings that the user does not ignore."""
+        return [each for each in self.diagnostics if each.code not in self.election.options.ignore]
 
     @property
-    def is_problem(self) -> bool:
-        """Whether the input is at fault, so that there is no verdict."""
-        return self.status in ("unresolved", "unsupported")
+    def recommended(self) -> list[str]:
+        """The settings with which it meets all requirements that can be decided, if any were found."""
+        if self.proposal and self.deployment and all(_verdicts(self.pending, self.proposal).values()):
+            return self.deployment.changes(self.proposal.system)
+        return []
 
-    @property
-    def fails(self) -> bool:
-        """Whether the verdict is negative."""
-        return self.status in ("invalid", "unstable") or any(ok is False for _, ok, _ in self.outcomes())
 
-    @property
-    def decidable(self) -> list[Requirement]:
-        """The requirements that the simulation can decide."""
-        return [each for each in self.requirements if not self.doubt(each)]
+# Without a simulation ---------------------------------------------------------------------------------
 
-    def doubt(self, requirement: Requirement) -> str:
-        """Return why the simulation cannot decide a requirement, if it cannot."""
-        return "" if self.obstacle else self.system.doubt(requirement.name)
 
-    def outcomes(self) -> list[tuple[Requirement, bool | None, Figure | None]]:
-        """Return each requirement, whether it is met (None if that is unknown), and its figure."""
-        if self.obstacle:
-            return [(each, False, None) for each in self.requirements]
-        judged = [(each, *self.judge(each)) for each in self.requirements]
-        return [(each, None if self.doubt(each) else ok, figure) for each, ok, figure in judged]
+def lint(files: Configuration, given: Options) -> list[Assessment]:
+    """Return the elections with the findings that need no simulation.
 
-    def judge(self, requirement: Requirement, system: System | None = None) -> tuple[bool, Figure | None]:
-        """Return whether this or another configuration meets a requirement, and the figure that decides."""
-        return requirement.judge(system or self.system, self.measured)
+    Raises:
+        UserError: A requirement or one of the `given` options is invalid, or applies to no election.
+    """
+    _refuse_unused(files, given)
+    shared = [Requirement.parse(text) for text in files.options.require]
+    has_election = any(each.status != "disabled" for each in files.elections)
+    found = []
+    for election in files.elections:
+        requirements = [Requirement.parse(text) for text in dict.fromkeys(election.options.require)]
+        own = [each for each in requirements if each not in shared]
+        if election.status == "ok":
+            found.append(_linted(deployment_of(election, files.metrics), requirements))
+            _refuse_inapplicable(own, found[-1:])
+        else:
+            # A requirement for all elections is not about a client or a proxy beside them.
+            found.append(
+                _unchecked(election, own if election.status == "disabled" and has_election else requirements)
+            )
+    _refuse_inapplicable(shared, found)
+    return found
 
-    def advise(self) -> Advice:
-        """Return what to change to meet the requirements."""
-        advice = advise(self.system, self.decidable, self.measured)
-        self.measured.prepare(
-            (), [(system, name) for system in advice if system for name in trade_off(system)]
+
+def _refuse_unused(files: Configuration, given: Options) -> None:
+    for options in (given, *(election.options for election in files.elections)):
+        for name, value in (("rtt", options.rtt), ("fsync", options.fsync)):
+            if value and not 1000 <= value <= LATENCY_MAX_NS:
+                raise UserError(f"{name}: found {value / SECOND:g}s, expected 1us to 10s")
+    systems = {election.system for election in files.elections}
+    if files.metrics and "etcd" not in systems and not files.diagnostics:
+        raise UserError(f"{files.metrics[0].location}: these are metrics of etcd; pass its configuration too")
+    for name, (users, title) in _USERS_OF_OPTIONS.items():
+        if getattr(given, name) and systems and systems.isdisjoint(users):
+            raise UserError(
+                f"--{name.replace('_', '-')} applies only to {title}, which the files do not configure"
+            )
+
+
+def _refuse_inapplicable(requirements: Iterable[Requirement], found: Sequence[Assessment]) -> None:
+    for requirement in requirements:
+        if found and not any(requirement in each.verdicts for each in found):
+            systems = [each.deployment.system for each in found if each.deployment]
+            known = dict.fromkeys(name for system in systems for name in system.figure_names())
+            raise UserError(f"no election here has {requirement.figure}{nearest(requirement.figure, known)}")
+
+
+def _unchecked(election: Election, requirements: Sequence[Requirement]) -> Assessment:
+    diagnostics = election.diagnostics
+    if requirements:
+        fields = {"requirements": list(map(str, requirements))}
+        diagnostics += (Diagnostic("requirement-not-checked", election.location, fields, election.name),)
+    return Assessment(election, None, diagnostics, dict.fromkeys(requirements), ())
+
+
+def _linted(deployment: Deployment, requirements: Sequence[Requirement]) -> Assessment:
+    election, system = deployment.election, deployment.system
+    diagnostics = [*election.diagnostics, *rules.lint(deployment)]
+    verdicts: dict[Requirement, bool | None] = {}
+    pending, notes = [], list(deployment.notes)
+    for requirement in requirements:
+        is_time = requirement.group in TIMES and requirement.subject in ("p50", "p99", "max")
+        if not is_time and requirement.figure not in system.figure_names():
+            notes.append(f"the requirement {requirement} does not apply to this election")
+            continue
+        verdicts[requirement] = None if system.can_fail_over else False
+        if hindrance := _hindrance(deployment, requirement):
+            diagnostics.append(replace(hindrance, election=election.name))
+        else:
+            pending.append(requirement)
+    deployment = replace(deployment, notes=tuple(notes))
+    return Assessment(election, deployment, tuple(diagnostics), verdicts, tuple(pending))
+
+
+def _hindrance(deployment: Deployment, requirement: Requirement) -> Diagnostic | None:
+    """Return why a simulation cannot decide a requirement, if it cannot."""
+    system, where, fields = deployment.system, deployment.location(), {"requirement": str(requirement)}
+    if not system.can_fail_over:
+        return Diagnostic("requirement-needs-failover", where, {**fields, "reason": system.prerequisites()})
+    if deployment.obstacle:
+        return Diagnostic("requirement-not-checked", where, {"requirements": [str(requirement)]})
+    reason = system.doubt(requirement.figure)
+    if not reason and requirement.figure not in system.figure_names():
+        reason = say("check-too-few-runs", figure=f"{requirement.group}.max")
+    if reason:
+        return Diagnostic("requirement-undecided", where, {**fields, "reason": reason})
+    if keys := deployment.guesses_behind(requirement.figure):
+        return Diagnostic("requirement-rests-on-guess", where, {**fields, "keys": list(keys)}, missing=keys)
+    return None
+
+
+# With a simulation ------------------------------------------------------------------------------------
+
+
+def assess(
+    runner: Runner, linted: Sequence[Assessment], earlier: Sequence[Deployment] | None, detail: Detail
+) -> Iterator[Assessment]:
+    """Yield the elections with their figures and verdicts. `earlier` has those to compare with."""
+    for each in linted:
+        deployment = each.deployment
+        if deployment is None or not deployment.is_simulated:
+            yield each
+            continue
+        is_gate = detail == "summary" and each.election.options.require and earlier is None
+        found = _measured(runner, replace(each, detail="findings" if is_gate else detail), deployment)
+        yield found if earlier is None else _compared(runner, found, _counterpart(each, linted, earlier))
+
+
+def _plan(system: System, detail: Detail) -> tuple[list[str], list[Case], list[LimitKey]]:
+    """Return the figures, the further cases and the further limits that a screen shows."""
+    if detail == "findings":
+        return [], [], []
+    limits = [(fault, kind) for fault in system.faults for kind in system.limit_kinds(fault)]
+    if detail == "full":
+        return system.figure_names(), system.cases(), limits
+    main = (*system.failover_figures, *system.concerns, "no_split_brain.pause")
+    return (
+        [name for name in main if name in system.figure_names()],
+        [case for case in system.cases() if case.fault == "server_dead"],
+        [limit for limit in limits if limit == ("pause", "stale")],
+    )
+
+
+def _verdicts(requirements: Iterable[Requirement], measured: Measurement) -> dict[Requirement, bool]:
+    return {each: each.is_met_by(measured.figures.get(each.figure)) for each in requirements}
+
+
+def _measured(runner: Runner, found: Assessment, deployment: Deployment) -> Assessment:
+    system, required = deployment.system, figures_of(found.pending)
+    names, cases, limits = _plan(system, found.detail)
+    wanted = {name: 0 for name in names if not deployment.is_unknown(name)} | required
+    limits = [limit for limit in limits if not deployment.is_unknown(f"survives.{limit[0]}")]
+    measured = measure(runner, system, wanted, cases, limits)
+    verdicts = _verdicts(found.pending, measured)
+    found = replace(found, verdicts={**found.verdicts, **verdicts})
+    if not measured.is_stable:
+        unstable = Diagnostic(
+            "no-stable-leader", deployment.location(*system.timers), {}, found.election.name
         )
-        return advice
-
-    def is_stable(self) -> bool:
-        """Return whether there was a leader for the faults to hit."""
-        return self.measured.is_stable(self.system)
-
-    def figure_names(self) -> list[str]:
-        """Return the figures that requirements and comparisons can name."""
-        return figure_names(self.system)
-
-    def figure(self, name: str) -> Figure | None:
-        """Return one of `figure_names`."""
-        return self.measured.figure(self.system, name)
-
-    def scenarios(self) -> Iterator[dict[str, Any]]:
-        """Yield the scenarios that `--out` writes."""
-        return replays.scenarios(self.system, self.measured)
-
-    def figures(self) -> dict[str, Figure]:
-        """Return the figures by name."""
-        names = () if self.obstacle else self.figure_names()
-        return {name: figure for name in names if (figure := self.figure(name))}
-
-    def changes(self, other: System) -> list[str]:
-        """Return the settings that turn this configuration into another, ready to paste."""
-        return [
-            self.settings[key].spelled(new)
-            for key, new in other.settings
-            if new != self.system.values[key] and key not in other.derived
-        ]
-
-    def translated(self, text: str) -> str:
-        """Return a text of the simulator with the names that the user's file has for the settings."""
-        names = {key: setting.name for key, setting in self.settings.items() if setting.name}
-        return re.sub(r"\w+", lambda word: names.get(word[0], word[0]), text)
-
-    def as_dict(self) -> dict[str, Any]:
-        """Return it as JSON values."""
-        election, recommended = self.election, self.advice and self.advice.recommended
-        values: dict[str, Any] = {
-            "system": election.system,
-            "name": election.name,
-            "location": str(election.location),
-            "status": self.status,
-            "reason": self.obstacle,
-            "settings": {
-                key: {"name": each.name, "value": each.text(), "origin": each.origin, "source": each.source}
-                for key, each in self.settings.items()
-            },
-            "assumed": self.assumed,
-            "notes": self.notes,
-            "figures": {
-                name: {"value": f.value, "censored": f.censored} for name, f in self.figures().items()
-            },
-            "requirements": [
-                {"requirement": str(each), "ok": ok, "reason": self.doubt(each)}
-                for each, ok, _ in self.outcomes()
-            ],
-            "recommended": self.changes(recommended) if recommended else None,
-            "before": self.before and self.before.as_dict(),
-        }
-        return values if self.obstacle else values | {"members": self.system.members} | self.details()
-
-    def details(self) -> dict[str, Any]:
-        """Return the rows of the tables as JSON values."""
-        system, failovers, limits = self.system, {}, dict[str, Any]()
-        for probe in battery.probes(system):
-            if not probe.noun:
-                failovers[probe.name] = self.measured.failover(system, probe.name).as_dict()
-            for kind in battery.kinds(system, probe):
-                size, beyond, seed = self.measured.limit(system, probe.name, kind)
-                unit = 100 if probe.is_drift else SECOND
-                found = {"held_at": size / unit if size or kind != "always" else None, "seed": seed}
-                limits.setdefault(probe.name, {})[kind] = found | {
-                    "crossed_at": None if seed is None else beyond / unit
-                }
-        return {"failovers": failovers, "limits": limits}
+        return replace(found, diagnostics=(*found.diagnostics, unstable))
+    if not all(verdicts.values()) and (best := recommend(runner, system, found.pending)):
+        # What a change costs is shown even if no requirement asks for it.
+        shown = dict.fromkeys(_trade_off(deployment, best), 0) | required
+        found = replace(found, proposal=measure(runner, best, shown))
+        measured = measure(runner, system, shown | wanted, cases, limits)
+    alternatives = {
+        other.name: measure(runner, other.system, dict.fromkeys(other.figures, 0), like=system)
+        for other in _alternatives(deployment, measured, found.detail)
+    }
+    unmet = [_unmet(found, deployment, each, measured) for each, ok in verdicts.items() if not ok]
+    return replace(
+        found, measured=measured, alternatives=alternatives, diagnostics=(*found.diagnostics, *unmet)
+    )
 
 
-def trade_off(system: System) -> list[str]:
-    """Return the figures that show what a change of the timeout gains and costs."""
-    return ["failover_time.p99", *(f"survives.{name}" for name in system.concerns)]
+def _unmet(
+    found: Assessment, deployment: Deployment, requirement: Requirement, measured: Measurement
+) -> Diagnostic:
+    fix = say("check-set", changes=found.recommended) if found.recommended else say("check-no-solution")
+    fields = {
+        "requirement": str(requirement),
+        "value": measured.figures[requirement.figure].text,
+        "reason": f"{fix} {deployment.system.explanation(requirement.figure)}".strip(),
+    }
+    code = "requirement-not-guaranteed" if requirement.group == "no_split_brain" else "requirement-unmet"
+    return Diagnostic(code, deployment.location(*deployment.system.timers), fields, found.election.name)
+
+
+def _trade_off(deployment: Deployment, other: System) -> tuple[str, ...]:
+    """Return the figures that show what another configuration gains and costs."""
+    system, still_off = deployment.system, [each.name for each in other.safeguards()]
+    names = [name for each in system.safeguards() if each.name not in still_off for name in each.figures]
+    if any(other.values[key] != system.values[key] for key in system.timers):
+        slow = system.failover_figures[1]
+        names.append(slow if slow in other.figure_names() else "failover_time.max")
+        names.append(next(name for name in system.concerns if name.startswith("survives.")))
+        names.append("no_split_brain.pause")
+    return tuple(name for name in names if name in system.figure_names() and not deployment.is_unknown(name))
+
+
+def _alternatives(deployment: Deployment, measured: Measurement, detail: Detail) -> Iterator[Alternative]:
+    """Yield the safeguards that are off and, for the full screen, about half and twice the timeout."""
+    system = measured.system
+    if detail == "summary":
+        yield from (each._replace(figures=each.figures[:1]) for each in system.safeguards())
+    if detail != "full":
+        return
+    yield from system.safeguards()
+    series = next(system.candidates(0))
+    for name, factor in (("shorter", 0.5), ("longer", 2)):
+        by_distance = {abs(math.log(each.timeout_ns / system.timeout_ns / factor)): each for each in series}
+        other = by_distance[min(by_distance)] if by_distance else system
+        if (other.timeout_ns - system.timeout_ns) * (factor - 1) > 0:
+            yield Alternative(name, other, _trade_off(deployment, other))
+
+
+def _counterpart(
+    found: Assessment, now: Sequence[Assessment], earlier: Sequence[Deployment]
+) -> Deployment | None:
+    """Return an election in the earlier files: by its name, or as the only one of its system."""
+    election = found.election
+    old = [each for each in earlier if each.election.system == election.system]
+    new = [each.election for each in now if each.deployment and each.election.system == election.system]
+    if max(len(old), len(new)) > 1:
+        old = [each for each in old if each.election.name == election.name]
+        new = [each for each in new if each.name == election.name]
+    return old[new.index(election)] if len(old) == len(new) else None
+
+
+def _compared(runner: Runner, found: Assessment, old: Deployment | None) -> Assessment:
+    if found.measured is None:
+        return found
+    if old is None or not old.is_simulated:
+        missing = Diagnostic("no-earlier-figures", found.election.location, {}, found.election.name)
+        return replace(found, diagnostics=(*found.diagnostics, missing))
+    wanted = dict.fromkeys(found.measured.figures, 0) | figures_of(found.pending)
+    known = {
+        n: size for n, size in wanted.items() if n in old.system.figure_names() and not old.is_unknown(n)
+    }
+    return replace(found, before=measure(runner, old.system, known, like=found.measured.system))

@@ -1,8 +1,8 @@
-"""The standard faults, as ordinary scenarios, and the search for the largest fault that a leader survives.
+"""The two experiments that every figure comes from: the runs of one case, and the search for a limit.
 
 A seed fixes the phases of all timers, so each seed has its own threshold. A limit is the least threshold of
-`LIMIT_RUNS` seeds. By Wilks' bound ("Determination of sample sizes for setting tolerance limits", 1941),
-fewer than 3 % of the faults of that size then cross it, at 95 % confidence, whatever the distribution.
+100 seeds. By Wilks' bound ("Determination of sample sizes for setting tolerance limits", 1941), fewer than
+3 % of the faults of that size then cross it, at 95 % confidence, whatever the distribution.
 """
 
 from __future__ import annotations
@@ -13,176 +13,80 @@ from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from itertools import chain, cycle
-from string import Template
-from typing import Any, Literal, NamedTuple
+from itertools import cycle
+from typing import NamedTuple
 
-from analysis.measures.distribution import Distribution, Observed
+from analysis.measures.distribution import Observed
 from analysis.measures.metrics import Metrics
-from leadersim._checking.systems.base import System
+from leadersim._checking.systems.base import Case, LimitKind, System
 from leadersim._loading import from_dict
-from protocols.api import SECOND
 from sim.errors import UserError
-from sim.run import simulate
+from sim.run import simulate, simulate_branches
 from sim.scenario import Scenario
-from sim.schema.quantities import written_duration
-from sim.trace.expectation import PERCENTILES
 from sim.trace.records import FaultStarted
 
-LIMIT_RUNS = 100
-FAILOVER_RUNS = PERCENTILES["p99"][1]
-SUSPECTS = 3
-"""The seeds with the most extreme failover times are tried first, because their limits often are too."""
 SEEDS_MAX = 10_000
 DRIFT_MAX = 60
 """The slowest clock that is tried, in percent."""
 
-Kind = Literal["survives", "always", "stale"]
-"""The largest fault without a loss of leadership, the smallest that always causes one, and the largest
-without a stale leader."""
 
-
-@dataclass(frozen=True)
-class Probe:
-    """One standard fault.
+class Outcome(NamedTuple):
+    """What one run showed. Times are seconds.
 
     Attributes:
-        name: Its name in requirements and files.
-        label: Its row on the screen. `{}` stands for the coordinator.
-        fault: An entry of `faults:`, without a time. `$x` is the size, and `$hold` outlasts any timeout.
-        needs: The trait that a system must have for it.
-        noun: Its name in a sentence, if it has a size. Otherwise the failover time is measured.
+        number: The number of the run.
+        is_demoted: Whether the leader lost its role, even if it regained it.
+        is_replaced: Whether another node became leader.
+        failover: The metric `failover_time` or `handover_time`, or None if the run has neither.
+        outage: The metric `longest_outage`.
     """
 
-    name: str
-    label: str
-    fault: dict[str, Any]
-    needs: str = ""
-    noun: str = ""
-
-    @property
-    def is_drift(self) -> bool:
-        """Whether the size is the rate error of the leader's clock in percent, and not a duration."""
-        return self.name == "clock_drift"
-
-    @property
-    def is_of_service(self) -> bool:
-        """Whether it measures the election among the coordinator's own servers."""
-        return self.needs == "ensemble" and not self.noun
+    number: int
+    is_demoted: bool
+    is_replaced: bool
+    failover: Observed | None
+    outage: Observed
+    lost_writes: Observed
+    lost_write_period: Observed
 
 
-_CUT_OFF = {"partition": [["leader"], ["others"]]}
-# A stalled disk matters only once a write waits for it.
-_DURING_A_WRITE = {"event": "saving", "node": "leader", "nth": 4}
-PROBES = {probe.name: probe for probe in (
-    Probe("machine_dead", "leader's machine dead", {"power_off": "leader"}, "standby"),
-    Probe("process_killed", "leader killed", {"crash": "leader"}),
-    Probe("graceful_stop", "leader stopped (SIGTERM)", {"stop": "leader"}),
-    Probe("server_dead", "{}'s own leader: machine dead", {"power_off": "leader"}, "ensemble"),
-    Probe("server_killed", "{}'s own leader: killed", {"crash": "leader"}, "ensemble"),
-    Probe("pause", "leader paused (GC)", {"pause": "leader", "for": "$x"}, "", "pause"),
-    Probe("partition", "leader partitioned", {**_CUT_OFF, "for": "$x"}, "", "partition"),
-    Probe("zone_partition", "same, with a {} minority",
-          {"partition": [["leader", "minority"], ["others"]], "for": "$x"}, "ensemble", "zone partition"),
-    Probe("coordinator_failover", "{}'s own leader down",
-          {"crash": "service leader", "restart_after": "$x"}, "ensemble", "outage of {}'s leader"),
-    Probe("coordinator_outage", "{} down", {"crash": "servers", "restart_after": "$x"}, "lease", "{} outage"),
-    Probe("coordinator_latency", "{} slow (per reply)",
-          {"degrade": {"from": "servers", "to": "contenders", "latency": "$x"}, "for": "$hold"},
-          "lease", "{} latency"),
-    Probe("peer_latency", "network slow (one way)", {"degrade": {"latency": "$x"}, "for": "$hold"},
-          "log", "one-way latency"),
-    Probe("disk_stall", "leader's disk stalled (fsync)",
-          {"when": _DURING_A_WRITE, "disk": {"of": "leader", "stall": True}, "for": "$x"},
-          "log", "disk stall"),
-    Probe("clock_drift", "partitioned with a slow clock", {**_CUT_OFF, "for": "$hold"},
-          "lease", "clock drift"),
-)}  # fmt: skip
+class Limit(NamedTuple):
+    """No run crossed the limit at `size`. The run of `number` did at `beyond`, which is one step away.
 
+    Sizes are those of a `Case`. `number` is None if the search ended at `size` without finding the limit.
+    For the kind "always", `size` is 0 if even the largest fault was survived.
+    """
 
-def probes(system: System) -> list[Probe]:
-    """Return the probes that apply. The first is the failure of the leader that the headline reports."""
-    found = [
-        p for p in PROBES.values() if p.needs in ("", *system.traits) and p.name not in system.inapplicable
-    ]
-    return sorted(found, key=lambda probe: probe.name != system.slowest_failover)
-
-
-def kinds(system: System, probe: Probe) -> tuple[Kind, ...]:
-    """Return the limits that a probe has. A stale leader of a replicated log is harmless, and not sought."""
-    lost: tuple[Kind, ...] = () if probe.is_drift else ("survives", "always")
-    stale: tuple[Kind, ...] = ("stale",) if system.traits >= {"lease", "standby"} else ()
-    return (*lost, *stale) if probe.noun else ()
-
-
-# Scenarios --------------------------------------------------------------------------------------------
-
-
-def environment(system: System, of_service: bool = False) -> dict[str, Any]:
-    """Return the keys of a scenario that describe the cluster, its network and its disks."""
-    if isinstance(system.fsync, int):
-        median, p99 = written_duration(max(1, system.fsync // 8)), written_duration(system.fsync)
-        fsync: dict[str, Any] = {"lognormal": {"median": median, "p99": p99}}
-    else:
-        edges = map(written_duration, system.fsync.edges[1:])
-        fsync = {"histogram": {"buckets": dict(zip(edges, system.fsync.counts[1:], strict=True))}}
-    latency = {"uniform": [written_duration(system.rtt_ns * percent // 100) for percent in (45, 55)]}
-    return {"protocol": system.block(of_service), "network": {"latency": latency}, "disk": {"fsync": fsync}}
-
-
-def scenario(system: System, probe: Probe, size: int = 0) -> dict[str, Any]:
-    """Return a probe of one size as a scenario, which lasts until well after the fault."""
-    timeout_ns, hold_ns = system.timeout_ns, (4 if probe.is_drift else 2) * system.timeout_ns
-    slow_ns = system.fsync if isinstance(system.fsync, int) else 0
-    first_ns, last_ns = (at_ns + 10 * system.rtt_ns + 4 * slow_ns for at_ns in system.window_ns)
-    sizes = {"x": written_duration(size), "hold": written_duration(hold_ns)}
-    fault = json.loads(Template(json.dumps(probe.fault)).substitute(sizes))
-    values = environment(system, probe.is_of_service) | system.start()
-    if "when" in fault:
-        rate = f"{4 * SECOND / timeout_ns:.3f}/s"
-        values["workload"] = {"name": "database-primary", "rate": rate, "clients": 1}
-        last_ns += 3 * timeout_ns
-    else:
-        fault = {"at": f"{written_duration(first_ns)}..{written_duration(last_ns)}", **fault}
-    if not probe.noun and "standby" not in system.traits:
-        fault["restart_after"] = "1s"
-    faults = [fault, *values.pop("faults", ())]
-    if probe.is_drift:
-        faults.append({"at": written_duration(first_ns), "clock": {"of": "leader", "rate": f"-{size}%"}})
-    duration = written_duration(last_ns + max(size, hold_ns) + 3 * timeout_ns)
-    return {"name": probe.name.replace("_", "-"), "duration": duration, **values, "faults": faults}
+    size: int
+    beyond: int
+    number: int | None
 
 
 @lru_cache(maxsize=64)
-def _shortened(system: System, name: str, size: int) -> Scenario:
-    """Return the scenario of a probe, ending as soon as its outcome is known."""
-    probe, timeout_ns = PROBES[name], system.timeout_ns
-    # Without `lasting`, the run would end at the instant of the recovery, which then would not count.
-    successor = {"event": "leader_serves", "nth": 2, "lasting": "1ms"}
-    # A paused leader learns of its loss long after its successor was elected.
-    until_lost = probe.noun and name != "pause"
-    end: dict[str, Any] = {"stop_when": {"event": "leader_lost"} if until_lost else successor}
-    if probe.noun:
-        lasts_ns = size if "$hold" not in probe.fault.values() else timeout_ns
-        end["stop_after_faults"] = written_duration(max(system.horizon_ns - lasts_ns, timeout_ns // 2))
-    return from_dict(scenario(system, probe, size) | end)
+def _loaded(text: str) -> Scenario:
+    """Return a scenario from its JSON. Many runs differ only in their seed, and loading costs a run."""
+    return from_dict(json.loads(text))
 
 
-def trial(system: System, name: str, size: int, seed: int) -> Metrics | None:
-    """Run a probe once. Return None unless its fault met the cluster's first leader in office."""
-    metrics = Metrics(simulate(_shortened(system, name, size), seed, "off"))
+def _scenario(system: System, case: Case, number: int) -> Scenario:
+    return _loaded(json.dumps(system.scenario(case, number) | system.early_end(case)))
+
+
+def trial(system: System, case: Case, number: int) -> Metrics:
+    """Simulate one run of a case."""
+    return Metrics(simulate(_scenario(system, case, number), system.seed(number), "off"))
+
+
+def is_valid(metrics: Metrics) -> bool:
+    """Return whether the fault of a run met the cluster's first leader in office."""
     facts = metrics.facts
     struck = next((fault for fault in facts.of(FaultStarted) if fault.fault == 0), None)
     if struck is None or struck.missed or facts.first_leader_ns is None:
-        return None
-    is_settled = facts.first_leader_ns <= struck.at_ns <= facts.leaderships[0].to_ns
-    return metrics if is_settled else None
+        return False
+    return facts.first_leader_ns <= struck.at_ns <= facts.leaderships[0].to_ns
 
 
-# Measurements -----------------------------------------------------------------------------------------
-
-
-def observed(metrics: Metrics, name: str) -> Observed | None:
+def _observed(metrics: Metrics, name: str) -> Observed | None:
     """Return the value of a metric or its lower bound, or None if the run had nothing to measure."""
     bound, value = metrics.at_least(name), metrics[name]
     if bound is not None:
@@ -190,43 +94,42 @@ def observed(metrics: Metrics, name: str) -> Observed | None:
     return None if value is None else Observed(value)
 
 
-def time_of_change(metrics: Metrics) -> Observed | None:
-    """Return the `failover_time` of a run with one fault, or its `handover_time` if that was planned."""
-    return observed(metrics, "failover_time") or observed(metrics, "handover_time")
+def _outcome(number: int, metrics: Metrics) -> Outcome:
+    return Outcome(
+        number,
+        bool(metrics["leadership_lost"] or metrics["leader_changes"]),
+        any(change.new and change.new.node != change.old.node for change in metrics.facts.leader_changes),
+        _observed(metrics, "failover_time") or _observed(metrics, "handover_time"),
+        _observed(metrics, "longest_outage") or Observed(0.0),
+        Observed(float(metrics["lost_writes"] or 0)),
+        Observed(metrics["lost_write_period"] or 0.0),
+    )
 
 
-def failover(system: System, name: str, like: tuple[Observed, ...] = ()) -> Distribution | None:
-    """Return the failover times after a probe without a size. It has too few runs if no leader is stable.
+@dataclass(frozen=True)
+class Trials:
+    """Some runs of a case."""
 
-    Return None if the first runs have exactly the times `like`, which are those of another probe.
-    """
-    times = Distribution(name, "seconds")
-    for seed in range(FAILOVER_RUNS + FAILOVER_RUNS // 10):
-        metrics = trial(system, name, 0, seed)
-        time = None if metrics is None else time_of_change(metrics)
-        if time is None:
-            continue
-        times.add(seed, time)
-        if times.runs == len(like) and like == tuple(chain(*times.by_seed.values())):
-            return None
-        if times.runs == FAILOVER_RUNS:
-            break
-    return times
+    system: System
+    case: Case
+    numbers: range
 
-
-class Limit(NamedTuple):
-    """No run crossed the limit at `size`. The run of `seed` did at `beyond`, which is one step away.
-
-    Sizes are nanoseconds, or percent for a clock. `seed` is None if the search ended at `size` without
-    finding the limit. For the kind "always", `size` is 0 if even the largest fault was survived.
-    """
-
-    size: int
-    beyond: int
-    seed: int | None
+    def run(self) -> list[Outcome]:
+        """Return the outcomes of the valid runs."""
+        system = self.system
+        if system.spec.hosting is None:
+            runs = (trial(system, self.case, number) for number in self.numbers)
+        else:  # the runs of a real program have one seed, so they can share their start
+            scenarios = [_scenario(system, self.case, number) for number in self.numbers]
+            runs = (Metrics(run) for run in simulate_branches(scenarios, system.seed(0)))
+        return [
+            _outcome(number, run) for number, run in zip(self.numbers, runs, strict=True) if is_valid(run)
+        ]
 
 
-def ratchet(crosses: Callable[[int, int], bool], top: int, seeds: Sequence[int]) -> tuple[int, int | None]:
+def highest_passed(
+    crosses: Callable[[int, int], bool], top: int, seeds: Sequence[int]
+) -> tuple[int, int | None]:
     """Return the highest level up to `top` at which no seed crosses, and a seed that does one level higher.
 
     Each seed is tried at the lowest limit so far, and bisected only if it crosses there, as about ln(n) of n
@@ -244,33 +147,51 @@ def ratchet(crosses: Callable[[int, int], bool], top: int, seeds: Sequence[int])
     return level, witness
 
 
-def limit(system: System, name: str, kind: Kind, suspects: tuple[int, ...] = (), reach_ns: int = 0) -> Limit:
-    """Search for a limit among 100 to 1000 sizes of up to three timeouts, or up to `reach_ns`."""
-    step_ns = 10 ** math.floor(math.log10(system.timeout_ns) - 1.5)
-    sizes: Sequence[int] = range(0, max(3 * system.timeout_ns, reach_ns) + step_ns, step_ns)
-    sizes = range(DRIFT_MAX + 1) if PROBES[name].is_drift else sizes
-    sizes = [0, *sizes[:0:-1]] if kind == "always" else sizes
-    seeds = [*dict.fromkeys([*suspects, *range(LIMIT_RUNS)])]
-    used: dict[int, int] = {}
+@dataclass(frozen=True)
+class Search:
+    """The search for a limit among 100 to 1000 sizes of up to three timeouts, or up to `reach_ns`."""
 
-    def crosses(level: int, seed: int) -> bool:
-        # A run whose fault met no leader proves nothing, so another seed takes its place.
-        for other in range(used.get(seed, seed), SEEDS_MAX, SEEDS_MAX // 20):
-            if (metrics := trial(system, name, sizes[level], other)) is not None:
-                used[seed] = other
-                break
-        else:
-            raise UserError(f"{system.title} has no stable leader for the fault {name}; raise the timeouts")
-        return bool(metrics["stale_leader_time" if kind == "stale" else "leadership_lost"]) != (
-            kind == "always"
-        )
+    system: System
+    fault: str
+    kind: LimitKind
+    seeds: tuple[int, ...]
+    reach_ns: int = 0
 
-    top = len(sizes) - 1
-    if kind == "stale":
-        # A longer fault need not be worse here, so the first case is sought among sizes of all kinds.
-        spread = ((top - int(number * 0.618 % 1 * top * 0.75), seed) for number, seed in enumerate(seeds))
-        top, first = next((case for case in spread if crosses(*case)), (top, -1))
-        if first < 0:
-            return Limit(sizes[top], sizes[top], None)
-    level, witness = ratchet(crosses, top, seeds)
-    return Limit(sizes[level], sizes[min(level + 1, top)], None if witness is None else used[witness])
+    def _sizes(self) -> Sequence[int]:
+        """Return the size at each level. A higher level is more likely to cross the limit."""
+        if self.fault == "clock_drift":
+            return range(DRIFT_MAX + 1)
+        step_ns = 10 ** math.floor(math.log10(self.system.timeout_ns) - 1.5)
+        sizes = range(0, max(3 * self.system.timeout_ns, self.reach_ns) + step_ns, step_ns)
+        return [0, *sizes[:0:-1]] if self.kind == "always" else sizes
+
+    def _is_crossed(self, metrics: Metrics) -> bool:
+        if self.kind == "always":
+            return not metrics["leadership_lost"]
+        return bool(metrics["stale_leader_time" if self.kind == "stale" else "leadership_lost"])
+
+    def run(self) -> Limit:
+        """Return the limit. Raise UserError if hardly any run has a leader for the fault to hit."""
+        sizes, used = self._sizes(), dict[int, int]()
+
+        def crosses(level: int, seed: int) -> bool:
+            # A run whose fault met no leader proves nothing, so another seed takes its place.
+            for other in range(used.get(seed, seed), SEEDS_MAX, SEEDS_MAX // 20):
+                if is_valid(metrics := trial(self.system, Case(self.fault, sizes[level]), other)):
+                    used[seed] = other
+                    return self._is_crossed(metrics)
+            raise UserError(f"{self.system.title} has no stable leader for {self.fault}; raise the timeouts")
+
+        top = len(sizes) - 1
+        if self.kind == "stale":
+            # A longer fault need not be worse here, so the first case is sought among sizes of all kinds.
+            spread = ((top - int(n * 0.618 % 1 * top * 0.75), seed) for n, seed in enumerate(self.seeds))
+            first = next((level for level, seed in spread if crosses(level, seed)), None)
+            if first is None:
+                return Limit(sizes[top], sizes[top], None)
+            top = first
+        level, witness = highest_passed(crosses, top, self.seeds)
+        return Limit(sizes[level], sizes[min(level + 1, top)], None if witness is None else used[witness])
+
+
+Experiment = Trials | Search

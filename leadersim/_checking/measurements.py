@@ -1,26 +1,37 @@
-"""Measures configurations on all cores, each question once, and names the resulting figures."""
+"""Measures the figures that are asked for, and nothing else."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from concurrent.futures import BrokenExecutor, as_completed
-from typing import Any, NamedTuple
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import chain
+from typing import NamedTuple
 
-from analysis.measures.distribution import Distribution
-from leadersim._checking import battery
-from leadersim._checking.battery import PROBES, SUSPECTS, Kind, Limit
-from leadersim._checking.systems.base import System
-from leadersim._sweeps.pools import LocalPool, cores
-from leadersim.errors import SweepLost
-from protocols.api import SECOND
+from analysis.answers import say
+from analysis.measures.distribution import Distribution, Observed
+from leadersim._checking.battery import Limit, Outcome, Search, Trials
+from leadersim._checking.runner import Runner
+from leadersim._checking.systems.base import Case, LimitKind, System
+from leadersim._checking.systems.coordination import Lease
+from protocols.api import MS, SECOND
 
-Question = tuple[Any, ...]
-"""A function of `battery` or `databases.grid`, followed by its arguments."""
-ALIKE_RUNS = 30
-"""Two ways to lose the leader that take exactly as long in this many runs are measured only once."""
-STATISTICS = ("p50", "p99", "max")
-LIMITS: dict[str, Kind] = {"survives": "survives", "no_split_brain": "stale"}
 TIMES = ("failover_time", "graceful_stop")
+"""The groups of figures that are percentiles of a failover time."""
+HARMS = ("outage", "lost_writes", "lost_write_period")
+"""The groups of figures that are the worst run of a fault."""
+LIMITS = ("survives", "no_split_brain")
+"""The groups of figures that are the size of a fault. Of these, more is better."""
+BOUND_MAX_NS = 3600 * SECOND
+"""The largest duration in a requirement. It also stands for a guarantee that holds at any size."""
+DELAYS = ("pause", "coordinator_hang", "coordinator_latency")
+"""The faults that can use up the safety margin of a lease."""
+
+_BATCH = 100
+"""The most runs in one experiment, so that a p99 can use several cores."""
+_EXTREMES = 3
+"""The seeds with the most extreme failover times are tried first, because their limits often are too."""
+
+LimitKey = tuple[str, LimitKind]
 
 
 class Figure(NamedTuple):
@@ -31,127 +42,161 @@ class Figure(NamedTuple):
     text: str
 
 
-def figure_names(system: System) -> list[str]:
-    """Return the figures that requirements and comparisons can name, such as `survives.pause`."""
-    sized = [probe for probe in battery.probes(system) if probe.noun and not probe.is_drift]
-    times = [f"{group}.{statistic}" for group in TIMES for statistic in STATISTICS]
-    return times + [
-        f"{group}.{probe.name}"
-        for group, kind in LIMITS.items()
-        for probe in sized
-        if kind in battery.kinds(system, probe)
-    ]
+@dataclass(frozen=True)
+class Sample:
+    """The valid runs of one case."""
+
+    case: Case
+    outcomes: Sequence[Outcome]
+
+    def field(self, measure: str) -> str:
+        """Return the field of the outcomes that gives a measure.
+
+        After a partition with a failover, the client beside the old primary stays cut off whatever the
+        settings are. The time to recovery is therefore that of the failover.
+        """
+        is_failover = all(each.is_replaced and each.failover for each in self.outcomes)
+        if measure == "outage" and self.case.fault == "partition" and is_failover:
+            return "failover"
+        return measure
+
+    def distribution(self, measure: str) -> Distribution:
+        """Return "failover" or one of `HARMS` by the number of the run."""
+        name = self.field(measure)
+        # If the leader was lost and no change was timed, the outage is all that is known.
+        by_run = {each.number: [getattr(each, name) or each.outage] for each in self.outcomes}
+        return Distribution(measure, "count" if measure == "lost_writes" else "seconds", by_run)
+
+    def figure(self, measure: str, statistic: str = "max") -> Figure:
+        """Return a percentile of a measure, or the maximum if there are too few runs for it."""
+        values = self.distribution(measure)
+        observed: Observed = values.percentile(statistic) or max(values.observations)
+        return Figure(*observed, values.format(observed) if observed.value else "0")
 
 
-def size_text(name: str, size: int) -> str:
-    """Return the size of a probe without rounding it, because that could move a limit to its wrong side."""
-    return f"{size} %" if PROBES[name].is_drift else f"{size / SECOND:g} s"
-
-
-def _answer(question: Question) -> Any:
-    function: Callable[..., Any] = question[0]
-    return function(*question[1:])
-
-
-class Measurements:
-    """The answers so far. Call `close` to end the worker processes.
+@dataclass(frozen=True)
+class Measurement:
+    """What was measured of one configuration.
 
     Attributes:
-        asked: The number of questions so far, for showing progress.
-        answers: The answers by question.
+        system: The configuration.
+        figures: The figures by name.
+        samples: The runs of each case.
+        limits: The limits by fault and kind.
+        is_stable: Whether nine runs in ten kept their first leader until the fault. If not, all else is empty.
     """
 
-    def __init__(self, jobs: int | None = None) -> None:
-        self.asked = 0
-        self.answers: dict[Question, Any] = {}
-        self._workers = jobs or cores()
-        self._pool: LocalPool | None = None
-
-    def close(self) -> None:
-        """End the worker processes. Later questions are answered in this process."""
-        if self._pool is not None:
-            self._pool.close()
-        self._pool, self._workers = None, 1
-
-    def ask(self, questions: Iterable[Question]) -> None:
-        """Answer those of the questions that are new, in parallel."""
-        new = [question for question in dict.fromkeys(questions) if question not in self.answers]
-        self.asked += len(new)
-        if min(self._workers, len(new)) < 2:
-            for question in new:
-                self.answers[question] = _answer(question)
-            return
-        self._pool = self._pool or LocalPool(self._workers)
-        try:
-            futures = {self._pool.call(_answer, question): question for question in new}
-            for future in as_completed(futures):
-                self.answers[futures[future]] = future.result()
-        except BrokenExecutor as error:
-            raise SweepLost("a worker process died; try again with fewer --jobs") from error
-
-    def _question(self, system: System, name: str, kind: Kind | None, reach_ns: int = 0) -> Question:
-        if name == battery.probes(system)[0].name:
-            return battery.failover, system, name
-        by_seed = self.failover(system).by_seed
-        if kind is None:
-            return (
-                battery.failover,
-                system,
-                name,
-                tuple(time for (time,) in by_seed.values())[:ALIKE_RUNS],
-            )
-        suspects = sorted(by_seed, key=by_seed.__getitem__, reverse=kind == "always")[:SUSPECTS]
-        return battery.limit, system, name, kind, tuple(suspects), reach_ns
-
-    def _get(self, question: Question) -> Any:
-        self.ask([question])
-        return self.answers[question]
-
-    def prepare(self, whole: Iterable[System], figures: Iterable[tuple[System, str]] = ()) -> None:
-        """Measure the whole battery for some configurations and single figures for others, in parallel."""
-        wanted = [
-            (system, probe.name, kind)
-            for system in whole
-            for probe in battery.probes(system)
-            for kind in battery.kinds(system, probe) or [None] * (not probe.noun)
-        ]
-        wanted += [(system, *_source(system, name)) for system, name in figures]
-        self.ask(self._question(system, battery.probes(system)[0].name, None) for system, _, _ in wanted)
-        self.ask(self._question(*each) for each in wanted if self.is_stable(each[0]))
-
-    def is_stable(self, system: System) -> bool:
-        """Return whether nine runs in ten kept their first leader until the fault."""
-        return self.failover(system).runs == battery.FAILOVER_RUNS
-
-    def failover(self, system: System, name: str = "") -> Distribution:
-        """Return the failover times after a probe, by default after the death of the leader."""
-        probe = PROBES[name] if name else battery.probes(system)[0]
-        times = self._get(self._question(system, probe.name, None)) or self.failover(system)
-        return Distribution(probe.label.format(system.coordinator), times.unit, times.by_seed)
-
-    def limit(self, system: System, name: str, kind: Kind, reach_ns: int = 0) -> Limit:
-        """Return a limit. The search is extended to `reach_ns` if it ends below that without a result."""
-        found: Limit = self._get(self._question(system, name, kind))
-        if found.seed is None and found.size < reach_ns:
-            found = self._get(self._question(system, name, kind, reach_ns))
-        return found
-
-    def figure(self, system: System, name: str, reach_ns: int = 0) -> Figure | None:
-        """Return one of `figure_names`, or None if the configuration has no stable leader."""
-        probe, kind = _source(system, name)
-        if not self.is_stable(system):
-            return None
-        if kind is None:
-            times = self.failover(system, probe)
-            observed = times.percentile(name.partition(".")[2])
-            return observed and Figure(*observed, times.format(observed))
-        size, _, seed = self.limit(system, probe, kind, reach_ns)
-        return Figure(size / SECOND, seed is None, "at least " * (seed is None) + size_text(probe, size))
+    system: System
+    figures: Mapping[str, Figure] = field(default_factory=dict)
+    samples: Mapping[Case, Sample] = field(default_factory=dict)
+    limits: Mapping[LimitKey, Limit] = field(default_factory=dict)
+    is_stable: bool = True
 
 
-def _source(system: System, figure: str) -> tuple[str, Kind | None]:
-    """Return the probe and the kind of limit that a figure comes from."""
-    group, _, name = figure.partition(".")
-    if group in LIMITS:
-        return name, LIMITS[group]
-    return battery.probes(system)[0].name if group == "failover_time" else group, None
+def measure(
+    runner: Runner,
+    system: System,
+    figures: Mapping[str, int],
+    cases: Iterable[Case] = (),
+    limits: Iterable[LimitKey] = (),
+    like: System | None = None,
+) -> Measurement:
+    """Measure a configuration.
+
+    Args:
+        runner: Runs the experiments.
+        system: The configuration.
+        figures: The names of the figures, each with a size that its limit must be tried at, or 0.
+        cases: Further cases to run.
+        limits: Further limits to find.
+        like: A configuration to compare with. Its faults of fixed size are used.
+    """
+    fixed = (like or system).cases()
+    sources = {name: _sources(system, fixed, name, reach_ns) for name, reach_ns in figures.items()}
+    reaches: dict[LimitKey, int] = dict.fromkeys(limits, 0)
+    for name, reach_ns in figures.items():
+        if name.startswith("survives."):
+            reaches[name.partition(".")[2], "survives"] = reach_ns
+    searched = {key: reach for key, reach in reaches.items() if all(key[0] != case.fault for case in fixed)}
+    first = system.cases()[:1] if searched else []
+    samples = _samples(runner, system, [*first, *cases, *chain(*sources.values())])
+    if any(len(sample.outcomes) < system.runs(case) for case, sample in samples.items()):
+        return Measurement(system, is_stable=False)
+    searches = (_search(system, samples[first[0]], *key, reach) for key, reach in searched.items())
+    found = dict(zip(searched, runner.run(searches), strict=True))
+    found |= {key: _largest_survived(key[0], samples) for key in reaches if key not in searched}
+    values = {name: _figure(system, name, [samples[c] for c in sources[name]], found) for name in figures}
+    return Measurement(system, values, samples, found)
+
+
+def _sources(system: System, fixed: Sequence[Case], figure: str, reach_ns: int) -> list[Case]:
+    """Return the cases that a figure comes from."""
+    group, _, fault = figure.partition(".")
+    if group == "failover_time":
+        return system.cases()[:1]
+    if group == "graceful_stop":
+        return [Case(group)]
+    cases = [case for case in fixed if fault in (case.fault, "any")]
+    if cases and reach_ns:
+        cases.append(Case(fault, reach_ns))
+    return cases
+
+
+def _samples(runner: Runner, system: System, cases: Iterable[Case]) -> dict[Case, Sample]:
+    """Run cases. Up to a tenth of the runs of each are replaced if they are not valid."""
+    batches = {}
+    for case in cases:
+        numbers = range(system.runs(case))
+        batches[case] = [Trials(system, case, numbers[start : start + _BATCH]) for start in numbers[::_BATCH]]
+    runner.run(chain(*batches.values()))
+    samples = {}
+    for case, trials in batches.items():
+        count, outcomes = system.runs(case), list(chain(*runner.run(trials)))
+        if len(outcomes) < count:
+            outcomes += runner.run([Trials(system, case, range(count, count + 1 + count // 10))])[0]
+        samples[case] = Sample(case, tuple(outcomes[:count]))
+    return samples
+
+
+def _search(system: System, failovers: Sample, fault: str, kind: LimitKind, reach_ns: int) -> Search:
+    times = failovers.distribution("failover").by_seed
+    extremes = sorted(times, key=times.__getitem__, reverse=kind == "always")[:_EXTREMES]
+    seeds = dict.fromkeys([*extremes, *range(system.runs(Case(fault)))])
+    return Search(system, fault, kind, tuple(seeds), max(reach_ns, 3 * system.timeout_ns))
+
+
+def _largest_survived(fault: str, samples: Mapping[Case, Sample]) -> Limit:
+    """Return the limit among the fixed sizes of a fault."""
+    size = 0
+    for case in sorted(case for case in samples if case.fault == fault):
+        for outcome in samples[case].outcomes:
+            if outcome.is_demoted:
+                return Limit(size, case.size, outcome.number)
+        size = case.size
+    return Limit(size, size, None)
+
+
+def _figure(system: System, name: str, samples: Sequence[Sample], limits: Mapping[LimitKey, Limit]) -> Figure:
+    group, _, subject = name.partition(".")
+    if group in TIMES:
+        return samples[0].figure("failover", subject)
+    if group in HARMS:
+        return max((sample.figure(group) for sample in samples), key=lambda each: (each.censored, each.value))
+    if group == "no_split_brain":
+        assert isinstance(system, Lease)
+        return _guaranteed(system, subject)
+    size, beyond, number = limits[subject, "survives"]
+    text = Case(subject, size).size_text
+    if number is None:
+        text = say("check-at-least", size=text)
+    elif not size:
+        text = say("check-under", size=Case(subject, beyond).size_text)
+    return Figure(size / SECOND, number is None, text)
+
+
+def _guaranteed(system: Lease, fault: str) -> Figure:
+    """Return the largest fault under which there is one leader. Runs can miss a rare case, so it uses none."""
+    if system.margin_ns is not None and fault not in DELAYS:
+        return Figure(BOUND_MAX_NS / SECOND, True, say("check-unlimited"))
+    margin_ns = (system.margin_ns or 0) // (100 * MS) * 100 * MS
+    return Figure(margin_ns / SECOND, False, Case(fault, margin_ns).size_text)

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from leadersim._checking import battery
-from leadersim._checking.measurements import Measurements, size_text
-from leadersim._checking.systems.base import System
+from leadersim._checking.measurements import HARMS, Measurement, Sample
+from leadersim._checking.systems.base import Case, System
+from leadersim._checking.systems.database import Database
+from protocols.api import SECOND
 from sim.scenario.model import VERSION
 
 _OUTCOMES = {
@@ -17,43 +18,57 @@ _OUTCOMES = {
 }
 
 
-def scenarios(system: System, measured: Measurements) -> Iterator[dict[str, Any]]:
-    """Yield the run that decided each figure, with its outcome as a precondition, and one for `year`."""
-    for probe in battery.probes(system):
-        label = f"{system.title}, {probe.label.format(system.coordinator)}"
-        if not probe.noun and (by_seed := measured.failover(system, probe.name).by_seed):
-            slowest = max(by_seed, key=by_seed.__getitem__)
-            head = {
-                "schema": VERSION,
-                "name": "",
-                "description": f"{label}: the slowest failover.",
-                "seed": slowest,
-            }
-            yield head | battery.scenario(system, probe)
-        for kind in battery.kinds(system, probe):
-            size, beyond, seed = measured.limit(system, probe.name, kind)
-            suffix, meaning, condition = _OUTCOMES[kind]
-            if seed is None and kind != "survives":
-                continue
-            if seed is None:
-                meaning, condition = "the largest that was tried", _OUTCOMES["always"][2]
-            values = battery.scenario(system, probe, size if seed is None else beyond)
-            description = f"{label}: {size_text(probe.name, beyond)}, {meaning}."
-            head = {"schema": VERSION, "name": "", "description": description, "seed": seed or 0}
-            values |= {"name": values["name"] + suffix, "preconditions": [condition]}
-            # The failed expectation is what `explain` explains.
-            yield head | values | ({"expect": {condition.split()[0]: 0}} if ">=" in condition else {})
-    yield year(battery.scenario(system, battery.probes(system)[0])["duration"], battery.environment(system))
+def scenarios(measured: Measurement) -> Iterator[dict[str, Any]]:
+    """Yield the worst run of each case, and the run that decided each limit."""
+    system = measured.system
+    for sample in measured.samples.values():
+        yield from _worst_runs(system, sample)
+    for (fault, kind), (_, beyond, number) in measured.limits.items():
+        case, (suffix, meaning, condition) = Case(fault, beyond), _OUTCOMES[kind]
+        if case in measured.samples or (number is None and kind != "survives"):
+            continue
+        if number is None:
+            meaning, condition = "the largest that was tried", _OUTCOMES["always"][2]
+        values = _scenario(system, case, number or 0, fault + suffix, f"{case.size_text}, {meaning}")
+        values["preconditions"] = [condition]
+        if number is not None and kind != "always":  # the failed expectation is what `explain` explains
+            values["expect"] = {condition.split()[0]: 0}
+        yield values
 
 
-def year(duration: str, environment: dict[str, Any]) -> dict[str, Any]:
+def _worst_runs(system: System, sample: Sample) -> Iterator[dict[str, Any]]:
+    """Yield the run behind each maximum. Any but the first is named after its measure."""
+    case, measures = sample.case, ["failover"]
+    if isinstance(system, Database):
+        measures = [sample.field(measure) for measure in HARMS]
+    name = f"{case.fault}-{case.size / SECOND:g}s" if case.size else case.fault
+    figures: dict[int, list[str]] = {}
+    for measure in measures:
+        by_run = sample.distribution(measure).by_seed
+        figures.setdefault(max([*figures, *by_run], key=by_run.__getitem__), []).append(measure)
+    for index, (number, shown) in enumerate(figures.items()):
+        listed = ", ".join(f"{measure} max = {sample.figure(measure).text}" for measure in shown)
+        yield _scenario(system, case, number, f"{name}-{shown[0]}" if index else name, listed)
+
+
+def _scenario(system: System, case: Case, number: int, name: str, outcome: str) -> dict[str, Any]:
+    return {
+        "schema": VERSION,
+        "name": name.replace("_", "-").replace(".", "-"),
+        "description": f"{system.title}, {system.label(case)}: {outcome}.",
+        "seed": system.seed(number),
+        **system.scenario(case, number),
+    }
+
+
+def year(system: System) -> dict[str, Any]:
     """Return a scenario with example fault rates."""
     return {
         "schema": VERSION,
         "name": "year",
         "description": "For `leadersim year`. The rates and durations are examples: put in your own.",
-        "duration": duration,
-        **environment,
+        "duration": system.scenario(system.cases()[0], 0)["duration"],
+        **system.environment(),
         "faults": [
             {"rate": "machine-fails", "power_off": "each contender", "restart_after": "10min"},
             {"rate": "12/year", "stop": "each contender", "restart_after": "30s"},

@@ -160,6 +160,13 @@ class KubernetesParameters:
         return self.retry_period + self.renew_deadline
 
     @property
+    def acting_with_release(self) -> int:
+        """Return `acting`, plus the time until a release that gets no reply is given up, in ns."""
+        if self.release_on_cancel:
+            return self.acting + min(self.timeout, self.renew_deadline)
+        return self.acting
+
+    @property
     def unnoticed(self) -> int:
         """Return for how long a standby may miss renewals, in ns, because it compares whole seconds."""
         return SECOND if self.retry_period < SECOND else 0
@@ -222,12 +229,12 @@ def notices(parameters: KubernetesParameters) -> Iterator[str]:
     takeover = f"a standby may take over after {seconds(parameters.waiting)}"
     if parameters.unnoticed:
         takeover += " (it compares renewal times in whole seconds)"
-    releasing = acting + min(timeout, parameters.renew_deadline)
+    releasing = parameters.acting_with_release
     if acting >= parameters.waiting:
         yield Hazard(
             f"these timers allow split brain: a partitioned leader acts for {seconds(acting)}, and {takeover}"
         )
-    elif parameters.release_on_cancel and releasing > parameters.waiting:
+    elif releasing > parameters.waiting:
         yield Hazard(
             f"release_on_cancel allows split brain: a partitioned leader acts until its release times "
             f"out, for up to {seconds(releasing)}, and {takeover}"

@@ -1,22 +1,77 @@
-"""What the battery must know about a system, and the configuration that it simulates."""
+"""What the battery must know about a system: its faults, their scenarios, and the figures that they give."""
 
 from __future__ import annotations
 
+import json
 from abc import ABC, abstractmethod
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields, replace
 from functools import cached_property
-from typing import Any, ClassVar, Self
+from string import Template
+from typing import Any, ClassVar, Literal, NamedTuple, Self
 
 from leadersim._checking.election import Setting
 from leadersim._loading import from_dict
 from protocols import registry
-from protocols.api import MS, ProtocolSpec
+from protocols.api import MS, SECOND, Hazard, ProtocolSpec
 from sim.rng.distributions import Histogram
 from sim.schema.quantities import written_duration
+from sim.trace.expectation import PERCENTILES
 
 Values = Mapping[str, int]
 """Settings by the names of the protocol's parameters. Durations are nanoseconds."""
+
+LimitKind = Literal["survives", "always", "stale"]
+"""The largest fault without a loss of leadership, the smallest that always causes one, and the largest
+without a stale leader."""
+
+PERIODS_MAX = 1000
+"""The most messages per timeout. A check of more would take many minutes."""
+ROUND_TRIPS_MIN = 10
+"""The fewest round trips in a timeout, as etcd's guide to tuning asks."""
+
+_SCALES_NS = (10 * MS, 100 * MS, SECOND, 10 * SECOND)
+ROUND_TIMEOUTS_NS = [step * scale for scale in _SCALES_NS for step in (10, 12, *range(15, 85, 5), 90)]
+FINE_TIMEOUTS_NS = [step * scale for scale in _SCALES_NS for step in range(10, 100)]
+
+
+class Fault(NamedTuple):
+    """A standard fault. In its texts, `$x` is its size and `$server` the coordinator.
+
+    Attributes:
+        label: Its row in a table.
+        entry: An entry of `faults:`, without a time. `$hold` outlasts any timeout.
+        noun: Its name in a sentence, if the largest size that a leader survives is measured.
+    """
+
+    label: str
+    entry: Mapping[str, Any]
+    noun: str = ""
+
+    def written(self, **durations_ns: int) -> dict[str, Any]:
+        """Return the entry with these durations in place of its variables."""
+        texts = {name: written_duration(value) for name, value in durations_ns.items()}
+        return dict(json.loads(Template(json.dumps(self.entry)).substitute(texts)))
+
+
+class Case(NamedTuple):
+    """The name of a fault, and its size if it has one: nanoseconds, or percent for a clock."""
+
+    fault: str
+    size: int = 0
+
+    @property
+    def size_text(self) -> str:
+        """The size. It is not rounded, because that could move a limit to its wrong side."""
+        return f"{self.size} %" if self.fault == "clock_drift" else f"{self.size / SECOND:g} s"
+
+
+class Alternative(NamedTuple):
+    """Another configuration, and the figures that show what it gains (the first) and what it costs."""
+
+    name: str
+    system: System
+    figures: tuple[str, ...]
 
 
 @dataclass(frozen=True)
@@ -40,29 +95,20 @@ class System(ABC):
     title: ClassVar[str]
     protocol: ClassVar[str]
     timers: ClassVar[tuple[str, ...]]
-    """The settings that `retimed` may change."""
+    """The settings that `retimed` may change. The first sets the timeout."""
     derived: ClassVar[tuple[str, ...]] = ()
     """The timers that the program computes from the others, so that a user cannot set them."""
     concerns: ClassVar[tuple[str, ...]]
-    """The probes that its operators ask about most."""
+    """The figures that its operators ask about most, after the failover time."""
     coordinator: ClassVar[str] = ""
-    """The name of the service that grants leases, if there is one."""
-    condition: ClassVar[str] = ""
-    """What the timers must satisfy for the protocol to guarantee a single leader."""
-    inapplicable: ClassVar[tuple[str, ...]] = ()
-    """The probes that its traits allow, but that would tell nothing."""
-    slowest_failover: ClassVar[str] = ""
-    """The probe that the headline reports, if it is not the death of the leader's machine."""
-    split_brain_advice: ClassVar[str] = "use a fencing token"
+    """The name of the service that chooses the leader, if there is one."""
+    leader_noun: ClassVar[str] = "leader"
     member_noun: ClassVar[str] = "member"
     usual_members: ClassVar[int] = 3
     client_settings: ClassVar[Mapping[str, Setting]] = {}
     """The usual values of the settings that are in the code of clients, and so in no file."""
 
-    @classmethod
-    def counted(cls, members: int) -> str:
-        """Return a number of members in the product's words, such as "2 replicas"."""
-        return f"{members} {cls.member_noun}{'s' * (members != 1)}"
+    # The configuration --------------------------------------------------------------------------------
 
     @property
     def values(self) -> dict[str, int]:
@@ -80,9 +126,33 @@ class System(ABC):
         return from_dict({"duration": "1s", "protocol": self.block()}).protocol.parameters
 
     @property
-    def traits(self) -> set[str]:
-        """What it has, which decides the probes that apply."""
-        return {"log", "standby"}
+    def size_text(self) -> str:
+        """The number of members in the product's words, such as "2 replicas"."""
+        return f"1 {self.member_noun}" if self.members == 1 else f"{self.members} {self.member_noun}s"
+
+    @property
+    def quorum(self) -> int | None:
+        """The number of members whose votes a failover needs, or None if they do not vote."""
+        return None
+
+    @property
+    def can_fail_over(self) -> bool:
+        """Whether there are enough members to replace a leader that has died."""
+        return True
+
+    @abstractmethod
+    def prerequisites(self) -> str:
+        """Return sentences on what a failover needs, and on how many members may be down."""
+
+    def assumptions(self) -> list[str]:
+        """Return what is assumed about the product beyond the files."""
+        return []
+
+    def unavailable(self) -> str:
+        """Return what this computer lacks to simulate it, if anything."""
+        return ""
+
+    # Scenarios ----------------------------------------------------------------------------------------
 
     @property
     @abstractmethod
@@ -104,6 +174,96 @@ class System(ABC):
     def window_ns(self) -> tuple[int, int]:
         """When faults strike: after the first election, and over all phases of the timers."""
 
+    @property
+    @abstractmethod
+    def faults(self) -> Mapping[str, Fault]:
+        """The faults that apply to it, by their names in requirements and files."""
+
+    @abstractmethod
+    def cases(self) -> list[Case]:
+        """Return the faults of fixed size. The first is the failure that `failover_time` is about."""
+
+    @abstractmethod
+    def runs(self, case: Case) -> int:
+        """Return the number of runs of a case."""
+
+    @abstractmethod
+    def scenario(self, case: Case, number: int) -> dict[str, Any]:
+        """Return one run of a case, without its seed."""
+
+    def seed(self, number: int) -> int:
+        """Return the seed of one run of a case."""
+        return number
+
+    def early_end(self, case: Case) -> dict[str, Any]:
+        """Return the keys that end a scenario as soon as its outcome is known. A replay goes on."""
+        return {}
+
+    def environment(self) -> dict[str, Any]:
+        """Return the keys of a scenario that describe the cluster, its network and its disks."""
+        if isinstance(self.fsync, int):
+            median, p99 = written_duration(max(1, self.fsync // 8)), written_duration(self.fsync)
+            fsync: dict[str, Any] = {"lognormal": {"median": median, "p99": p99}}
+        else:
+            edges = map(written_duration, self.fsync.edges[1:])
+            fsync = {"histogram": {"buckets": dict(zip(edges, self.fsync.counts[1:], strict=True))}}
+        latency = {"uniform": [written_duration(self.rtt_ns * percent // 100) for percent in (45, 55)]}
+        return {"protocol": self.block(), "network": {"latency": latency}, "disk": {"fsync": fsync}}
+
+    def block(self) -> dict[str, Any]:
+        """Return the `protocol:` of a scenario."""
+        units = {field.name: field.metadata["unit"] for field in fields(self.spec.parameters)}
+        forms: dict[str, Any] = {"duration": written_duration, "flag": bool, "count": int}
+        preset = {"preset": self.variant} if self.variant else {}
+        written = {key: forms[units[key]](value) for key, value in self.settings}
+        return {"name": self.protocol, **preset, "nodes": self.members, **written}
+
+    def label(self, case: Case) -> str:
+        """Return a case as the row of a table."""
+        words = {"leader": self.leader_noun, "server": self.coordinator, "x": case.size_text}
+        return Template(self.faults[case.fault].label).substitute(words)
+
+    def noun(self, fault: str) -> str:
+        """Return the name of a fault in a sentence."""
+        return Template(self.faults[fault].noun).substitute(server=self.coordinator)
+
+    # Figures ------------------------------------------------------------------------------------------
+
+    def statistics(self, case: Case) -> list[str]:
+        """Return the percentiles that the runs of a case support."""
+        return [name for name in ("p50", "p99", "max") if self.runs(case) >= PERCENTILES[name][1]]
+
+    def limit_kinds(self, fault: str) -> tuple[LimitKind, ...]:
+        """Return the limits that a fault has."""
+        return ("survives",) if self.faults[fault].noun else ()
+
+    def figure_names(self) -> list[str]:
+        """Return the figures that requirements and comparisons can name, such as `survives.pause`."""
+        return [
+            *(f"failover_time.{name}" for name in self.statistics(self.cases()[0])),
+            *(f"graceful_stop.{name}" for name in self.statistics(Case("graceful_stop"))),
+            *(f"survives.{fault}" for fault in self.faults if "survives" in self.limit_kinds(fault)),
+        ]
+
+    @property
+    def failover_figures(self) -> tuple[str, str]:
+        """The names of the typical failover time and of a slow one."""
+        return "failover_time.p50", f"failover_time.{self.statistics(self.cases()[0])[1]}"
+
+    def settings_behind(self, figure: str) -> Iterable[str]:
+        """Return the keys of the settings on which a figure depends."""
+        return self.values
+
+    def doubt(self, figure: str) -> str:
+        """Return a sentence on why a figure may not be that of the real system, if there is a reason."""
+        return ""
+
+    def explanation(self, figure: str) -> str:
+        """Return a sentence that explains a figure, or what improves it, if that is not obvious."""
+        return ""
+
+    # Other configurations -----------------------------------------------------------------------------
+
     @abstractmethod
     def retimed(self, timeout_ns: int) -> Values | None:
         """Return the timers that give another timeout, or None if the product has none for it."""
@@ -112,43 +272,27 @@ class System(ABC):
         """Return this configuration with other values of some settings."""
         return replace(self, settings=tuple((self.values | dict(values)).items()))
 
-    def shapes(self) -> list[System]:
-        """Return the configurations whose proportions a recommendation may keep, the preferred one first."""
-        return [self]
-
-    def unavailable(self) -> str:
-        """Return what this computer lacks to simulate it, if anything."""
-        return ""
-
-    def obstacle(self) -> str:
-        """Return why there can be no failover, if there cannot."""
-        if "log" not in self.traits or self.members > 2:
-            return ""
-        return (
-            f"with {self.counted(self.members)}, no majority outlives the leader, so the cluster is "
-            "down until it returns; to see what three would do, add --members 3"
-        )
-
-    def doubt(self, figure: str) -> str:
-        """Return why a figure of the simulation may not be that of the real system, if there is a reason."""
-        return ""
-
-    def faster_stop(self) -> str:
-        """Return what shortens a graceful stop other than the timers, if anything does."""
-        return ""
-
-    def assumptions(self) -> list[str]:
-        """Return what is assumed about the product beyond the files."""
+    def safeguards(self) -> list[Alternative]:
+        """Return the configuration with each of its safeguards that is off switched on."""
         return []
 
-    def block(self, of_service: bool = False) -> dict[str, Any]:
-        """Return the `protocol:` of a scenario; with `of_service`, that of the coordinator's own election."""
-        units = {field.name: field.metadata["unit"] for field in fields(self.spec.parameters)}
-        forms: dict[str, Any] = {"duration": written_duration, "flag": bool, "count": int}
-        preset = {"preset": self.variant} if self.variant else {}
-        written = {key: forms[units[key]](value) for key, value in self.settings}
-        return {"name": self.protocol, **preset, "nodes": self.members, **written}
+    def candidates(self, margin_ns: int) -> Iterator[list[System]]:
+        """Yield series of configurations with ascending timeouts to recommend, the preferred one first.
 
-    def start(self) -> dict[str, Any]:
-        """Return the keys of a scenario that describe how the cluster starts."""
-        return {}
+        Where the timers decide it, a single leader stays guaranteed under a pause of `margin_ns`.
+        """
+        for timeouts_ns in (ROUND_TIMEOUTS_NS, FINE_TIMEOUTS_NS):
+            yield self.recommendable(map(self.retimed, timeouts_ns))
+
+    def recommendable(self, timers: Iterable[Values | None]) -> list[System]:
+        """Return the configurations with those of the timers that are valid, safe and fit the network."""
+        found: dict[int, System] = {}
+        for values in filter(None, timers):
+            parameters = replace(self.parameters, **values)
+            is_unsafe = any(isinstance(notice, Hazard) for notice in self.spec.notices(parameters))
+            if is_unsafe or any(self.spec.check(parameters)):
+                continue
+            other = self.changed(values)
+            if ROUND_TRIPS_MIN * self.rtt_ns <= other.timeout_ns <= PERIODS_MAX * other.period_ns:
+                found.setdefault(other.timeout_ns, other)
+        return list(found.values())

@@ -1,31 +1,37 @@
-"""What the grid of faults must know about a primary with replicas."""
+"""A primary with replicas and clients, whose figures are its outage (RTO) and its lost writes (RPO).
+
+Its faults have a few fixed sizes, because a run of real Patroni is too slow for a search. The runs inject
+each at evenly spaced instants of the system's cycle, so that even five cover the range of the outcomes.
+"""
 
 from __future__ import annotations
 
 from abc import abstractmethod
 from dataclasses import dataclass
-from typing import Any, ClassVar, NamedTuple
+from typing import Any
 
-from leadersim._checking.systems.base import System, Values
-from protocols.api import SECOND
+from leadersim._checking.systems.base import Case, Fault, System
+from protocols.api import MS, SECOND
+from sim.schema.quantities import written_duration
+from sim.workloads.replicated_database import MISSED_CHECKS
 
-
-class Case(NamedTuple):
-    """A fault of `grid.FAULTS`, and its duration if it has one."""
-
-    name: str
-    size_ns: int = 0
-
-
+CLIENTS, WRITES_PER_SECOND = 2, 10
+FAULTS = {
+    "machine_dead": Fault("$leader's machine dead", {"power_off": "leader"}),
+    "replication_lag": Fault("same, replicas $x behind", {"power_off": "leader"}),
+    "shared_machine_dead": Fault("same, with one $server on it", {"power_off": ["leader", "s1"]}),
+    "graceful_stop": Fault("$leader stopped (SIGTERM)", {"stop": "leader"}),
+    "replicas_down": Fault("all replicas down for $x", {"power_off": "followers", "restart_after": "$x"}),
+    "partition": Fault(
+        "$leader partitioned for $x",
+        {"partition": [["leader", "c1"], ["others", "c2"]], "for": "$x"},
+        "partition",
+    ),
+}
 LAGGING = Case("replication_lag", SECOND)
-
-
-class Alternative(NamedTuple):
-    """Another configuration, and the faults that show what it gains and costs."""
-
-    name: str
-    system: Database
-    cases: tuple[Case, ...]
+WITHOUT_LAG = ("machine_dead", "shared_machine_dead")
+"""These lose nothing only because the simulated replicas keep up, so they have no figure for lost writes."""
+_FAILOVERS = (*WITHOUT_LAG, "replication_lag", "graceful_stop")
 
 
 @dataclass(frozen=True)
@@ -40,25 +46,6 @@ class Database(System):
     health_check_ns: int = 0
     config: str = ""
 
-    primary_noun: ClassVar[str]
-    own_faults: ClassVar[dict[str, tuple[str, dict[str, Any]]]]
-    """The entries that it adds to `grid.FAULTS`, or replaces there."""
-
-    @property
-    def traits(self) -> set[str]:
-        """None of the probes of the battery applies."""
-        return set()
-
-    @property
-    def runs(self) -> int:
-        """The number of runs of each fault."""
-        return 5
-
-    @property
-    def failover_runs(self) -> int:
-        """The number of runs in which the primary's machine dies: enough for a p99, if that is affordable."""
-        return 300 if self.timeout_ns <= 60 * SECOND else 30
-
     @property
     def long_ns(self) -> int:
         """The duration of a fault that outlasts a failover."""
@@ -70,30 +57,60 @@ class Database(System):
         """How long after the end of a fault a replaced primary may still confirm writes."""
 
     @property
-    @abstractmethod
-    def is_synchronous(self) -> bool:
-        """Whether a write is confirmed only when a replica has it."""
+    def _attempt_ns(self) -> int:
+        return max(300 * MS, 5 * self.rtt_ns)
 
-    def seed(self, number: int) -> int:
-        """Return the seed of one run of a fault."""
-        return number
+    @property
+    def _patience_ns(self) -> int:
+        return max(SECOND, 2 * self._attempt_ns)
 
-    @abstractmethod
-    def cases(self) -> list[Case]:
-        """Return the grid. The first is the death of the primary's machine."""
+    def assumptions(self) -> list[str]:
+        """Return what the clients do."""
+        routing = f"stay with the old {self.leader_noun} while it confirms writes"
+        if self.health_check_ns:
+            routing = f"follow a health check every {self.health_check_ns / SECOND:g} s"
+        return [
+            f"{CLIENTS} clients that write {WRITES_PER_SECOND // CLIENTS} times a second each",
+            f"they {routing} (--health-check)",
+            "replicas keep up unless a fault delays them",
+        ]
 
-    @abstractmethod
-    def alternatives(self) -> list[Alternative]:
-        """Return each safeguard switched on or off, and other timers."""
+    def environment(self) -> dict[str, Any]:
+        """Add the clients."""
+        patience = written_duration(self._patience_ns)
+        workload = {
+            "name": "database-primary",
+            "clients": CLIENTS,
+            "rate": f"{WRITES_PER_SECOND}/s",
+            "arrival": "steady",
+            "attempt_timeout": written_duration(self._attempt_ns),
+            "deadline": patience,
+            "health_check": written_duration(self.health_check_ns),
+        }
+        return super().environment() | {"workload": workload, "client_timeout": patience}
 
-    def caveat(self) -> str:
-        """Return a sentence about a major part of the user's system that is simulated by another."""
-        return ""
+    def scenario(self, case: Case, number: int) -> dict[str, Any]:
+        """Return a scenario whose fault strikes at the instant with this number."""
+        first_ns, last_ns = (at_ns + 50 * self.rtt_ns for at_ns in self.window_ns)
+        at_ns = round(first_ns + (last_ns - first_ns) * (2 * number + 1) // (2 * self.runs(case)), -6)
+        faults = [{"at": written_duration(at_ns), **self.faults[case.fault].written(x=case.size)}]
+        if case == LAGGING:
+            cut = {"cut": {"from": "leader", "to": "followers"}, "for": written_duration(case.size)}
+            faults.insert(0, {"at": written_duration(at_ns - case.size), **cut})
+        end: dict[str, Any] = {"duration": written_duration(at_ns + case.size + self.settling_ns)}
+        if case.fault in _FAILOVERS:
+            # The outage goes on until the clients have found the new primary.
+            finding_ns = 2 * self._patience_ns + (MISSED_CHECKS + 1) * self.health_check_ns
+            successor = {"event": "leader_serves", "nth": 2, "lasting": written_duration(finding_ns)}
+            end = {"duration": written_duration(at_ns + self.horizon_ns), "stop_when": successor}
+        return {**end, **self.environment(), "faults": faults}
 
-    def cause(self, name: str) -> str:
-        """Return a sentence that explains what the fault `name` does, if that is not obvious."""
-        return ""
-
-    def with_values(self, name: str, values: Values, *cases: Case) -> Alternative:
-        """Return the alternative that changes these settings."""
-        return Alternative(name, self.changed(values), cases)
+    def figure_names(self) -> list[str]:
+        """Add the outage and the lost writes of each fault, and of any."""
+        faults = [*self.faults, "any"]
+        lossy = [fault for fault in faults if fault not in WITHOUT_LAG]
+        return [
+            *super().figure_names(),
+            *(f"outage.{fault}" for fault in faults),
+            *(f"{measure}.{fault}" for measure in ("lost_writes", "lost_write_period") for fault in lossy),
+        ]

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Iterable
 
-from leadersim._checking.systems.base import System, Values
+from leadersim._checking.systems.base import Values
+from leadersim._checking.systems.coordination import Consensus
 from protocols.api import MS
 
 
-class Etcd(System):
+class Etcd(Consensus):
     """An etcd cluster."""
 
     title, protocol = "etcd", "etcd-cluster"
-    timers = ("heartbeat_interval", "election_timeout")
-    concerns = ("disk_stall", "peer_latency")
+    timers = ("election_timeout", "heartbeat_interval")
+    concerns = ("survives.disk_stall", "survives.peer_latency")
 
     @property
     def timeout_ns(self) -> int:
@@ -42,6 +43,6 @@ class Etcd(System):
         """Return the release."""
         return [f"the behaviour of {self.variant or 'etcd-3.5'}".replace("-", " ")]
 
-    def start(self) -> dict[str, Any]:
-        """Skip the wait for the first election."""
-        return {"faults": [{"at": "0s", "campaign": "n1"}]}
+    def settings_behind(self, figure: str) -> Iterable[str]:
+        """Return the timers. Pre-vote follows from the release, which is an assumption."""
+        return self.timers

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Mapping
 
-from leadersim._checking.systems.base import System, Values
+from analysis.answers import say
+from leadersim._checking.systems.base import Fault, Values
+from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_ENSEMBLE, OF_LEADER, Consensus, Lease
 from protocols.api import SECOND
 from protocols.lease.consul import TTL_MIN, TTL_MULTIPLIER
 from protocols.lease.consul_rpc import KEEP_ALIVE_INTERVAL
 
 
-class Consul(System):
+class Consul(Consensus):
     """The servers of a Consul datacenter."""
 
     title, protocol, member_noun = "Consul", "consul-cluster", "server"
     timers = ("raft_multiplier",)
-    concerns = ("pause", "peer_latency")
+    concerns = ("survives.pause", "survives.peer_latency")
     releases = "a release with pre-vote"
 
     @property
@@ -43,10 +45,6 @@ class Consul(System):
             return []
         return [f"{self.releases} (older ones have no pre-vote, and fail over more slowly)"]
 
-    def start(self) -> dict[str, Any]:
-        """Skip the wait for the first election."""
-        return {"faults": [{"at": "0s", "campaign": "n1"}]}
-
 
 class Nomad(Consul):
     """The servers of a Nomad region."""
@@ -68,21 +66,30 @@ class Vault(Consul):
         return [*super().assumptions(), setup]
 
 
-class VaultOnConsul(System):
+class VaultOnConsul(Lease):
     """The servers of Vault with Consul storage. The active one holds a lock in three servers of Consul."""
 
     title, protocol, coordinator, member_noun = "Vault on Consul", "consul-lock", "Consul", "server"
     timers = ("session_ttl",)
-    concerns = ("pause", "partition")
-    # The holder has no deadline that a clock could stretch, and Consul's own election has its own file.
-    inapplicable = ("clock_drift", "server_dead", "server_killed")
-    slowest_failover = "process_killed"  # a dead machine fails its health check sooner
-    split_brain_advice = "the old active node does not step down until it hears of its loss"
+    concerns = ("survives.pause", "survives.partition")
 
     @property
-    def traits(self) -> set[str]:
-        """A single server has no standby, and is restarted instead."""
-        return {"lease", "ensemble", "standby"} if self.members > 1 else {"lease", "ensemble"}
+    def faults(self) -> Mapping[str, Fault]:
+        """The killed process comes first, because a dead machine fails its health check sooner.
+
+        The holder has no deadline that a clock could stretch, and Consul's own election has its own file.
+        """
+        return self.faults_named("process_killed", *OF_LEADER, *OF_ENSEMBLE, *OF_COORDINATOR)
+
+    def prerequisites(self) -> str:
+        """Return the standby and Consul."""
+        if not self.has_standby:
+            return say("check-needs-restart")
+        return say("check-needs-consul", members=self.size_text, spare=self.members - 1)
+
+    def explanation(self, figure: str) -> str:
+        """Return why there is no guarantee."""
+        return say("check-why-vault") if figure.startswith("no_split_brain.") else ""
 
     @property
     def timeout_ns(self) -> int:

@@ -2,24 +2,34 @@
 
 from __future__ import annotations
 
-from leadersim._checking.systems.base import System, Values
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+
+from analysis.answers import say
+from leadersim._checking.systems.base import FINE_TIMEOUTS_NS, ROUND_TIMEOUTS_NS, Fault, System, Values
+from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_LEADER, Lease
 from protocols.api import SECOND
 from protocols.lease.kubernetes import READ_IDLE_TIMEOUT, KubernetesParameters
 
 
-class Kubernetes(System):
+class Kubernetes(Lease):
     """The replicas of a controller that uses client-go."""
 
     title, protocol, coordinator = "Kubernetes Lease", "kubernetes", "API server"
     member_noun, usual_members = "replica", 2
     timers = ("lease_duration", "renew_deadline", "retry_period")
-    concerns = ("coordinator_outage", "coordinator_latency")
-    condition = "renew_deadline + retry_period < lease_duration"
+    concerns = ("survives.coordinator_hang", "survives.coordinator_outage", "survives.coordinator_latency")
 
     @property
-    def traits(self) -> set[str]:
-        """A single replica has no standby, and is restarted instead."""
-        return {"lease", "standby"} if self.members > 1 else {"lease"}
+    def faults(self) -> Mapping[str, Fault]:
+        """Those of the leader, its clock and the API server."""
+        return self.faults_named(*OF_LEADER, *OF_COORDINATOR, "clock_drift")
+
+    @property
+    def margin_ns(self) -> int | None:
+        """The time from the last moment at which a leader acts to the first at which a standby may."""
+        margin_ns = int(self.parameters.waiting - self.parameters.acting_with_release - self.rtt_ns)
+        return margin_ns if margin_ns > 0 else None
 
     @property
     def timeout_ns(self) -> int:
@@ -41,31 +51,56 @@ class Kubernetes(System):
         """Six renewals, after the jitter has taken the standbys out of step with the leader."""
         return 4 * self.values["retry_period"], 10 * self.values["retry_period"]
 
-    def retimed(self, timeout_ns: int) -> Values | None:
-        """Keep the retry period and the margin between lease and deadline, where they fit and are safe."""
-        if timeout_ns % SECOND or timeout_ns < 4 * SECOND:
-            return None
-        lease, deadline, retry = (self.values[key] for key in self.timers)
-        seconds = timeout_ns // SECOND
-        retry = max(SECOND, min(retry, seconds // 5 * SECOND))
-        margin = max(retry // SECOND + 1, min((lease - deadline) // SECOND, seconds // 3))
-        return dict(zip(self.timers, (timeout_ns, timeout_ns - margin * SECOND, retry), strict=True))
-
-    def shapes(self) -> list[System]:
-        """Add the usual proportions, because a long retry period can hide a solution."""
-        return [self, self.changed({key: getattr(KubernetesParameters(), key) for key in self.timers})]
-
-    def faster_stop(self) -> str:
-        """Return the option that releases the Lease, unless it is on."""
-        hint = "With ReleaseOnCancel, a successor need not wait for the Lease of a stopped leader to expire."
-        return "" if self.parameters.release_on_cancel else hint
+    def prerequisites(self) -> str:
+        """Return the standby and the API server."""
+        if not self.has_standby:
+            return say("check-needs-restart")
+        return say("check-needs-api-server", members=self.size_text, spare=self.members - 1)
 
     def assumptions(self) -> list[str]:
-        """Return what the program does on SIGTERM, and what a single replica leaves out."""
-        release = "releases" if self.parameters.release_on_cancel else "does not release"
-        lines = [f"the leader {release} its Lease when it stops (ReleaseOnCancel)"]
-        lines += ["an API server that is down refuses connections"]
-        return lines + ["the only replica is restarted after 1 s"] * (self.members == 1)
+        """Return what the faults are."""
+        lines = ["an API server that is down refuses connections, and one that hangs accepts them"]
+        return lines if self.has_standby else [*lines, "the only replica is restarted after 1 s"]
+
+    def settings_behind(self, figure: str) -> Iterable[str]:
+        """A standby waits for the lease, and a leader gives up at its deadline."""
+        group, _, fault = figure.partition(".")
+        if group == "failover_time":
+            return "lease_duration", "retry_period"
+        if group == "graceful_stop":
+            return "lease_duration", "retry_period", "release_on_cancel"
+        if group == "survives":
+            return self.timers if fault == "pause" else ("renew_deadline", "retry_period")
+        return self.values
+
+    def explanation(self, figure: str) -> str:
+        """Return the option that shortens a graceful stop, unless it is on."""
+        if figure.startswith("graceful_stop.") and not self.parameters.release_on_cancel:
+            return say("check-why-release")
+        return ""
+
+    def retimed(self, timeout_ns: int) -> Values | None:
+        """Keep the retry period and the safety margin, where they fit."""
+        margin_ns = min(self.margin_ns or 0, timeout_ns // 5)
+        return self._timers(timeout_ns, self.values["retry_period"], margin_ns)
+
+    def candidates(self, margin_ns: int) -> Iterator[list[System]]:
+        """Then give up the margin and the retry period, since both lengthen a failover for no tolerance."""
+        yield self.recommendable(map(self.retimed, ROUND_TIMEOUTS_NS))
+        usual_ns = min(self.values["retry_period"], KubernetesParameters().retry_period)
+        yield self.recommendable(self._timers(lease, usual_ns, margin_ns) for lease in ROUND_TIMEOUTS_NS)
+        yield self.recommendable(self._timers(lease, SECOND, margin_ns) for lease in FINE_TIMEOUTS_NS)
+
+    def _timers(self, lease_ns: int, retry_ns: int, margin_ns: int) -> Values | None:
+        """Return timers in whole seconds, with the longest renew deadline that leaves this margin."""
+        if lease_ns % SECOND:
+            return None
+        retry_ns = max(SECOND, min(retry_ns, lease_ns // 5 // SECOND * SECOND))
+        for deadline_ns in range(lease_ns, 0, -SECOND):
+            timers = dict(zip(self.timers, (lease_ns, deadline_ns, retry_ns), strict=True))
+            if replace(self.parameters, **timers).acting_with_release + self.rtt_ns + margin_ns <= lease_ns:
+                return timers
+        return None
 
 
 class IngressNginx(Kubernetes):
@@ -73,15 +108,8 @@ class IngressNginx(Kubernetes):
 
     derived = ("renew_deadline", "retry_period")
 
-    def retimed(self, timeout_ns: int) -> Values | None:
+    def _timers(self, lease_ns: int, retry_ns: int, margin_ns: int) -> Values | None:
         """Return the TTL, with a half and a quarter of it."""
-        timers = dict(zip(self.timers, (timeout_ns, timeout_ns // 2, timeout_ns // 4), strict=True))
-        return super().retimed(timeout_ns) and timers
-
-    def shapes(self) -> list[System]:
-        """Return the only proportions that it has."""
-        return [self]
-
-    def faster_stop(self) -> str:
-        """Return nothing, because it has no option that releases the Lease."""
-        return ""
+        if lease_ns % SECOND or lease_ns < 4 * SECOND:
+            return None
+        return dict(zip(self.timers, (lease_ns, lease_ns // 2, lease_ns // 4), strict=True))

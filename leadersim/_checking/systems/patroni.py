@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import json
-from typing import Any, ClassVar
+from collections.abc import Iterable, Mapping
+from typing import Any
 
-from leadersim._checking.systems.base import Values
-from leadersim._checking.systems.database import LAGGING, Alternative, Case, Database
+from analysis.answers import say
+from leadersim._checking.systems.base import Alternative, Case, Fault, Values
+from leadersim._checking.systems.database import FAULTS, LAGGING, Database
 from protocols.api import SECOND
 from sim.errors import UserError, install_command
 from sim.schema.quantities import written_duration
 
+_TTL_MIN_NS = 20 * SECOND
 _REQUIRED = 2
 """The watchdog's mode in which a device is certain to exist. With `automatic`, there usually is none."""
 _OTHER_STORES = {
@@ -25,31 +28,46 @@ _OTHER_STORES = {
 class Patroni(Database):
     """A Patroni cluster. The members are the database machines, and the variant is the section of the DCS."""
 
-    title, protocol, primary_noun = "Patroni", "patroni", "primary"
+    title, protocol, leader_noun = "Patroni", "patroni", "primary"
     timers = ("ttl", "loop_wait", "retry_timeout")
-    concerns = ("coordinator_outage", "partition", "patroni_paused")
-    own_faults: ClassVar[dict[str, tuple[str, dict[str, Any]]]] = {
-        "shared_machine_dead": ("same, with $server's leader", {"power_off": ["leader", "service leader"]}),
-        "process_killed": ("PostgreSQL killed", {"crash": "leader", "process": "postgres"}),
-        "coordinator_outage": ("$server hangs for $x", {"pause": "servers", "for": "$x"}),
-        "patroni_paused": ("Patroni hangs for $x", {"pause": "leader", "process": "patroni", "for": "$x"}),
-        "machine_frozen": ("primary's VM frozen for $x", {"freeze": "leader", "for": "$x"}),
-    }
+    concerns = (
+        "lost_writes.replication_lag",
+        "survives.coordinator_outage",
+        "lost_writes.partition",
+        "lost_writes.patroni_paused",
+    )
+
+    @property
+    def faults(self) -> Mapping[str, Fault]:
+        """Those of any database, of each of the primary's processes, and of the DCS."""
+        return FAULTS | {
+            "shared_machine_dead": Fault(
+                "same, with $server's leader", {"power_off": ["leader", "service leader"]}
+            ),
+            "process_killed": Fault("PostgreSQL killed", {"crash": "leader", "process": "postgres"}),
+            "coordinator_outage": Fault(
+                "$server hangs for $x", {"pause": "servers", "for": "$x"}, "$server outage"
+            ),
+            "patroni_paused": Fault(
+                "Patroni hangs for $x", {"pause": "leader", "process": "patroni", "for": "$x"}
+            ),
+            "machine_frozen": Fault("primary's VM frozen for $x", {"freeze": "leader", "for": "$x"}),
+        }
+
+    @property
+    def can_fail_over(self) -> bool:
+        """Whether there is a replica."""
+        return self.members > 1
 
     @property
     def coordinator(self) -> str:  # type: ignore[override]
         """The DCS that is simulated."""
         return "ZooKeeper" if self.variant == "zookeeper" else "etcd"
 
-    @property
-    def runs(self) -> int:
-        """Fewer for a short cycle, whose phase matters less and whose runs take longer."""
-        return super().runs if self.period_ns > 5 * SECOND else 3
-
-    @property
-    def failover_runs(self) -> int:
-        """Twice as many."""
-        return 2 * self.runs
+    def runs(self, case: Case) -> int:
+        """Return fewer for a short cycle, whose phase matters less and whose runs take longer."""
+        count = 5 if self.period_ns > 5 * SECOND else 3
+        return 2 * count if case.fault == "machine_dead" else count
 
     @property
     def _timers_ns(self) -> list[int]:
@@ -82,23 +100,14 @@ class Patroni(Database):
         """A cycle whose requests were sent before the end of the fault, and the next one."""
         return self.period_ns + self._timers_ns[2] + 5 * SECOND
 
-    @property
-    def is_synchronous(self) -> bool:
-        """Whether `synchronous_mode` is on, and `synchronous_commit` does not defeat it."""
-        config = json.loads(self.config or "{}")
-        sections = config.get("bootstrap", {}).get("dcs", {}), config
-        commits = [
-            each.get("postgresql", {}).get("parameters", {}).get("synchronous_commit") for each in sections
-        ]
-        commit = next((each for each in reversed(commits) if each is not None), True)
-        return bool(self.values["synchronous_mode"]) and commit not in (False, "local")
-
     def seed(self, number: int) -> int:
         """Return one seed for all runs. It fixes the loop's phase, so the instants cover the cycle evenly."""
         return 0
 
-    def retimed(self, timeout_ns: int) -> Values:
+    def retimed(self, timeout_ns: int) -> Values | None:
         """Keep the loop if four fit, and give the rest to the retries."""
+        if timeout_ns < _TTL_MIN_NS:
+            return None
         loop_wait_ns = min(self.period_ns, timeout_ns // 4 // SECOND * SECOND)
         retry_timeout_ns = (timeout_ns - loop_wait_ns) // 2 // SECOND * SECOND
         return {"ttl": timeout_ns, "loop_wait": loop_wait_ns, "retry_timeout": retry_timeout_ns}
@@ -119,30 +128,35 @@ class Patroni(Database):
             *(Case(name, self.long_ns) for name in ("partition", "patroni_paused", "machine_frozen")),
         ]
 
-    def alternatives(self) -> list[Alternative]:
-        """Return each of the three safeguards switched over, the shortest timers, and twice the TTL."""
-        values, (_, usual, longest) = self.values, self._outages()
-        partition, paused, replicas = (
-            Case(name, self.long_ns) for name in ("partition", "patroni_paused", "replicas_down")
-        )
-        failsafe, synchronous = (
-            {name: int(not values[name])} for name in ("failsafe_mode", "synchronous_mode")
-        )
-        found = [
-            self.with_values("failsafe-mode", failsafe, longest),
-            self.with_values("synchronous-mode", synchronous, LAGGING, partition, replicas),
+    def safeguards(self) -> list[Alternative]:
+        """Return the failsafe mode, synchronous replication and the watchdog."""
+        switches = {
+            "failsafe_mode": (1, ("survives.coordinator_outage",)),
+            "synchronous_mode": (
+                1,
+                ("lost_writes.partition", "lost_writes.replication_lag", "outage.replicas_down"),
+            ),
+            "watchdog": (_REQUIRED, ("lost_writes.patroni_paused", "outage.patroni_paused")),
+        }
+        return [
+            Alternative(key.replace("_", "-"), self.changed({key: on}), figures)
+            for key, (on, figures) in switches.items()
+            if self.values.get(key, on) < on
         ]
-        if "watchdog" in values:
-            watchdog = {"watchdog": 0 if values["watchdog"] == _REQUIRED else _REQUIRED}
-            found.append(self.with_values("watchdog", watchdog, paused))
-        for name, ttl_ns in (("shorter-timers", 20 * SECOND), ("longer-timers", 2 * self.timeout_ns)):
-            if ttl_ns != self.timeout_ns:
-                found.append(self.with_values(name, self.retimed(ttl_ns), Case("machine_dead"), usual))
-        return found
 
-    def obstacle(self) -> str:
-        """Return why there is nothing to promote."""
-        return "" if self.members > 1 else "there is no replica; to see what two would do, add --members 3"
+    def prerequisites(self) -> str:
+        """Return the DCS and the standby."""
+        if not self.can_fail_over:
+            return say("check-needs-replica")
+        if self.values["synchronous_mode"]:
+            return say("check-needs-synchronous-standby")
+        lag, spare = self.values["maximum_lag_on_failover"], self.members - 1
+        return say("check-needs-standby", lag=lag, members=self.size_text, spare=spare)
+
+    def settings_behind(self, figure: str) -> Iterable[str]:
+        """The watchdog matters only while Patroni does not run."""
+        is_watched = figure.partition(".")[2] in ("patroni_paused", "machine_frozen", "any")
+        return [key for key in self.values if is_watched or key != "watchdog"]
 
     def unavailable(self) -> str:
         """Return how to get Patroni, or why this platform cannot run it."""
@@ -159,15 +173,6 @@ class Patroni(Database):
             else f"this check runs Patroni, which is not installed: {install_command('patroni')}"
         )
 
-    def caveat(self) -> str:
-        """Return which DCS stands in for the user's."""
-        if self.variant not in _OTHER_STORES:
-            return ""
-        return (
-            f"This cluster uses {_OTHER_STORES[self.variant]} as its DCS, which is not simulated. The "
-            "figures are for the same settings on etcd v3, and most of them may differ on the real one."
-        )
-
     def doubt(self, figure: str) -> str:
         """Return the DCS that is not simulated, unless the figure is independent of it.
 
@@ -176,19 +181,20 @@ class Patroni(Database):
         """
         measure, _, fault = figure.partition(".")
         is_restart = fault == "process_killed" and self.values["primary_start_timeout"]
-        if self.variant not in _OTHER_STORES or is_restart or (fault == LAGGING.name and measure != "outage"):
+        if (
+            self.variant not in _OTHER_STORES
+            or is_restart
+            or (fault == LAGGING.fault and measure != "outage")
+        ):
             return ""
-        return f"it depends on the DCS, and etcd v3 was simulated in place of {_OTHER_STORES[self.variant]}"
+        return say("check-other-dcs", store=_OTHER_STORES[self.variant])
 
-    def cause(self, name: str) -> str:
+    def explanation(self, figure: str) -> str:
         """Return why an outage that is shorter than the TTL demotes the primary."""
-        if name != "coordinator_outage":
+        if figure != "survives.coordinator_outage" or self.values["failsafe_mode"]:
             return ""
         _, loop_wait_ns, retry_ns = self._timers_ns
-        return (
-            f"Patroni renews its leader key every {loop_wait_ns // SECOND} s, and demotes the primary if it "
-            f"cannot within retry_timeout ({retry_ns // SECOND} s), without waiting for the TTL."
-        )
+        return say("check-why-demoted", loop_wait=loop_wait_ns // SECOND, retry=retry_ns // SECOND)
 
     def assumptions(self) -> list[str]:
         """Return the release, the DCS, and whether there is a watchdog."""
@@ -196,9 +202,11 @@ class Patroni(Database):
 
         found = [f"Patroni {version('patroni')}", f"3 {self.coordinator} servers on machines of their own"]
         found += ["a promotion or a crash recovery takes under a second"]
-        return found + ["no watchdog device unless its mode is required"] * (self.values.get("watchdog") == 1)
+        if self.values.get("watchdog") == 1:
+            found.append("no watchdog device unless its mode is required")
+        return [*super().assumptions(), *found]
 
-    def block(self, of_service: bool = False) -> dict[str, Any]:
+    def block(self) -> dict[str, Any]:
         """Return the protocol. The settings of the screen override `config`, which has the others."""
         values, config = self.values, json.loads(self.config or "{}")
         has_watchdog = values.get("watchdog") == _REQUIRED

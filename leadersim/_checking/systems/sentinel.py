@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Any, ClassVar
+from typing import Any
 
-from leadersim._checking.systems.base import Values
-from leadersim._checking.systems.database import LAGGING, Alternative, Case, Database
+from analysis.answers import say
+from leadersim._checking.systems.base import Alternative, Case, Fault, Values
+from leadersim._checking.systems.database import FAULTS, LAGGING, Database
 from protocols.api import MS, SECOND
 
 _PERSISTENCE = ("rdb", "none", "aof-everysec", "aof-always")
+_APPEND_ONLY = _PERSISTENCE.index("aof-everysec")
 _RESTART = Case("process_killed", SECOND)
 
 
@@ -17,13 +20,34 @@ class Sentinel(Database):
     """Redis with Sentinel. The members are the sentinels."""
 
     title, protocol, coordinator = "Redis Sentinel", "redis-sentinel", "sentinel"
-    member_noun, primary_noun = "sentinel", "master"
+    member_noun, leader_noun = "sentinel", "master"
     timers = ("down_after_milliseconds", "failover_timeout")
-    concerns = ("pause", "partition", "process_killed")
-    own_faults: ClassVar[dict[str, tuple[str, dict[str, Any]]]] = {
-        "process_killed": ("master killed, back after $x", {"crash": "leader", "restart_after": "$x"}),
-        "pause": ("master blocked for $x", {"pause": "leader", "for": "$x"}),
-    }
+    concerns = (
+        "lost_writes.replication_lag",
+        "survives.pause",
+        "lost_writes.partition",
+        "lost_writes.process_killed",
+    )
+
+    @property
+    def faults(self) -> Mapping[str, Fault]:
+        """Those of any database, a restart, and a command that blocks."""
+        return FAULTS | {
+            "process_killed": Fault(
+                "master killed, back after $x", {"crash": "leader", "restart_after": "$x"}
+            ),
+            "pause": Fault("master blocked for $x", {"pause": "leader", "for": "$x"}, "being blocked"),
+        }
+
+    @property
+    def quorum(self) -> int:
+        """The configured quorum, but at least a majority."""
+        return max(self.values["quorum"], self.members // 2 + 1)
+
+    @property
+    def can_fail_over(self) -> bool:
+        """Whether there is a quorum, and a replica to promote."""
+        return self.quorum <= self.members and self.values["replicas"] > 0
 
     @property
     def timeout_ns(self) -> int:
@@ -50,10 +74,11 @@ class Sentinel(Database):
         """A sentinel sees the old master at its next INFO, and waits 8 s before it makes it a replica."""
         return 25 * SECOND
 
-    @property
-    def is_synchronous(self) -> bool:
-        """Redis never waits for a replica unless a client sends WAIT."""
-        return False
+    def runs(self, case: Case) -> int:
+        """Return enough for a p99 of the failover time, if that is affordable."""
+        if case.fault != "machine_dead":
+            return 5
+        return 300 if self.timeout_ns <= 60 * SECOND else 30
 
     def retimed(self, timeout_ns: int) -> Values:
         """Change only the failure detector."""
@@ -69,46 +94,51 @@ class Sentinel(Database):
             *(Case("partition", size_ns) for size_ns in (short_ns, self.long_ns)),
         ]
 
-    def alternatives(self) -> list[Alternative]:
-        """Return the guard of min-replicas, the append-only file, and half and twice the timeout."""
-        values, partition = self.values, Case("partition", self.long_ns)
-        is_guarded = values["min_replicas_to_write"] and values["min_replicas_max_lag"]
-        guard = {
-            "min_replicas_to_write": int(not is_guarded),
-            "min_replicas_max_lag": values["min_replicas_max_lag"] or 10 * SECOND,
-        }
-        found = [self.with_values("min-replicas", guard, partition, Case("replicas_down", 30 * SECOND))]
-        if values["replicas"] == 1:  # the guard then also blocks the new master
-            found[0] = found[0]._replace(cases=(*found[0].cases, Case("graceful_stop")))
-        if values["persistence"] < 2:
-            found.append(self.with_values("appendonly", {"persistence": 2}, _RESTART))
-        pause = Case("pause", self.timeout_ns + 3 * SECOND)
-        longer = self.retimed(max(2 * self.timeout_ns, self.timeout_ns + 5 * SECOND))
-        return [*found, self.with_values("longer-timeout", longer, LAGGING, pause)]
+    def safeguards(self) -> list[Alternative]:
+        """Return the guard of min-replicas, and the append-only file."""
+        values, found = self.values, []
+        if not (values["min_replicas_to_write"] and values["min_replicas_max_lag"]):
+            lag_ns = values["min_replicas_max_lag"] or 10 * SECOND
+            guarded = self.changed({"min_replicas_to_write": 1, "min_replicas_max_lag": lag_ns})
+            # With one replica, the guard also blocks the new master after any failover.
+            cost = "outage.graceful_stop" if values["replicas"] == 1 else "outage.replicas_down"
+            found.append(Alternative("min-replicas", guarded, ("lost_writes.partition", cost)))
+        if values["persistence"] < _APPEND_ONLY:
+            persistent = self.changed({"persistence": _APPEND_ONLY})
+            found.append(Alternative("appendonly", persistent, ("lost_writes.process_killed",)))
+        return found
 
-    def obstacle(self) -> str:
-        """Return why no sentinel can promote a replica."""
-        if self.values["quorum"] > self.members:
-            quorum = f"a quorum of {self.values['quorum']}"
-            return f"{self.counted(self.members)} cannot reach {quorum}; if there are more, add --members"
-        return (
-            ""
-            if self.values["replicas"]
-            else "there is no replica; to see what two would do, add --replicas 2"
-        )
+    def prerequisites(self) -> str:
+        """Return the votes and the replica."""
+        if not self.values["replicas"]:
+            return say("check-needs-replica")
+        if self.quorum > self.members:
+            return say("check-needs-more-sentinels", quorum=self.quorum, members=self.size_text)
+        spare = self.members - self.quorum
+        return say("check-needs-sentinels", quorum=self.quorum, members=self.size_text, spare=spare)
 
-    def cause(self, name: str) -> str:
+    def settings_behind(self, figure: str) -> Iterable[str]:
+        """The sentinels decide on a failover, and the servers on what it loses."""
+        group, _, fault = figure.partition(".")
+        keys = ["quorum", *self.timers]
+        if group in ("outage", "lost_writes", "lost_write_period"):
+            keys += ["min_replicas_to_write", "min_replicas_max_lag"]
+        if fault in (_RESTART.fault, "any"):
+            keys.append("persistence")
+        return keys
+
+    def explanation(self, figure: str) -> str:
         """Return why a quick restart loses more than a run of a few seconds can show."""
-        if name != _RESTART.name or self.values["persistence"] > 1:
+        if figure != "lost_writes.process_killed" or self.values["persistence"] >= _APPEND_ONLY:
             return ""
-        state = "without any data" if self.values["persistence"] else "with its last snapshot, however old"
-        return f"Unless it is replaced first, it returns {state}, and the replicas copy that."
+        return say("check-why-empty" if self.values["persistence"] else "check-why-snapshot")
 
     def assumptions(self) -> list[str]:
-        """Return where the processes run, and how much data there is."""
-        return ["each process has a machine of its own", "the data loads at once", "clients do not send WAIT"]
+        """Add where the processes run, and how much data there is."""
+        own = ["each process has a machine of its own", "the data loads at once", "clients do not send WAIT"]
+        return [*super().assumptions(), *own]
 
-    def block(self, of_service: bool = False) -> dict[str, Any]:
+    def block(self) -> dict[str, Any]:
         """Return the protocol, which counts sentinels and replicas instead of nodes."""
         numbers = tuple(item for item in self.settings if item[0] != "persistence")
         block = Database.block(replace(self, settings=numbers))

@@ -2,34 +2,48 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, ClassVar
 
+from analysis.answers import say
 from leadersim._checking.election import Setting
-from leadersim._checking.systems.base import System, Values
+from leadersim._checking.systems.base import Case, Fault, Values
+from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_ENSEMBLE, OF_LEADER, Lease
 from protocols.api import SECOND
 from protocols.zookeeper.parameters import CURATOR
 from sim.schema.quantities import written_duration
 
 CLIENTS = 2
+_OF_SERVERS = ("server_dead", "server_killed")
+"""The faults that measure the election among the servers themselves."""
 
 
-class ZooKeeper(System):
+class ZooKeeper(Lease):
     """An ensemble, and clients that use Curator's LeaderLatch. The members are the servers."""
 
     title, protocol, coordinator = "ZooKeeper client", "zookeeper-election", "ZooKeeper"
     member_noun = "server"
     timers = ("session_timeout", "max_session_timeout")
-    concerns = ("pause", "coordinator_outage")
-    condition = "a session of at least (max(2 x sync_limit, init_limit) + 3) x tick_time"
+    concerns = ("survives.pause", "survives.coordinator_outage")
     client_settings: ClassVar[Mapping[str, Setting]] = {
         "session_timeout": Setting("sessionTimeout", CURATOR.values()["session_timeout"], "ms", "guessed")
     }
 
     @property
-    def traits(self) -> set[str]:
-        """An ensemble of fewer than three servers tolerates no failure."""
-        return {"lease", "standby", "ensemble"} if self.members > 2 else {"lease", "standby"}
+    def has_standby(self) -> bool:
+        """The candidates are the clients."""
+        return True
+
+    @property
+    def quorum(self) -> int:
+        """A majority of the servers."""
+        return self.members // 2 + 1
+
+    @property
+    def faults(self) -> Mapping[str, Fault]:
+        """Those of the elected client and of the service, and of single servers if it tolerates them."""
+        partial = (*_OF_SERVERS, *OF_ENSEMBLE) if self.members > self.quorum else ()
+        return self.faults_named(*OF_LEADER, *partial, *OF_COORDINATOR, "clock_drift")
 
     @property
     def timeout_ns(self) -> int:
@@ -57,19 +71,30 @@ class ZooKeeper(System):
         """Return what the clients do."""
         return [f"{CLIENTS} clients with Curator's LeaderLatch, which close their session when they stop"]
 
-    def block(self, of_service: bool = False) -> dict[str, Any]:
-        """Return the ensemble with its clients, or alone."""
-        block = super().block()
-        if of_service:
-            servers = {key: value for key, value in block.items() if "session" not in key}
-            return servers | {"name": "zookeeper-ensemble"}
-        return block | {
-            "preset": CURATOR.name,
-            "nodes": CLIENTS,
-            "servers": self.members,
-            "close_on_stop": True,
-        }
+    def prerequisites(self) -> str:
+        """Return the majority."""
+        spare = self.members - self.quorum
+        return say("check-needs-ensemble", quorum=self.quorum, members=self.size_text, spare=spare)
 
-    def start(self) -> dict[str, Any]:
+    def settings_behind(self, figure: str) -> Iterable[str]:
+        """The limits concern only the traffic between servers, so one server needs none."""
+        return [key for key in self.values if self.members > 1 or key not in ("init_limit", "sync_limit")]
+
+    def explanation(self, figure: str) -> str:
+        """Return what a guarantee needs, if there is none."""
+        if figure.startswith("no_split_brain.") and self.margin_ns is None:
+            return say("check-why-session")
+        return ""
+
+    def block(self) -> dict[str, Any]:
+        """Return the ensemble with its clients."""
+        clients = {"preset": CURATOR.name, "nodes": CLIENTS, "close_on_stop": True}
+        return super().block() | clients | {"servers": self.members}
+
+    def scenario(self, case: Case, number: int) -> dict[str, Any]:
         """Start the processes at different times, so that pings and ticks are not in phase."""
-        return {"nodes": {"start": {"uniform": ["0s", written_duration(self.values["tick_time"])]}}}
+        values = super().scenario(case, number)
+        if case.fault in _OF_SERVERS:
+            servers = {key: value for key, value in super().block().items() if "session" not in key}
+            values["protocol"] = servers | {"name": "zookeeper-ensemble"}
+        return values | {"nodes": {"start": {"uniform": ["0s", written_duration(self.values["tick_time"])]}}}

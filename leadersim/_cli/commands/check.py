@@ -1,32 +1,50 @@
-"""`leadersim check`: a verdict on the configuration files of a real system."""
+"""`leadersim check`: a linter for the configuration files of a real system."""
 
 from __future__ import annotations
 
 import sys
 from contextlib import closing
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import click
 
-from leadersim._cli.output.console import OF_VERDICT, Exit, color_option, json_of, read_duration, say, warn
+from leadersim._cli.output.console import (
+    OF_VERDICT,
+    Exit,
+    color_option,
+    current_look,
+    import_matplotlib,
+    json_of,
+    read_duration,
+    say,
+)
+from leadersim._cli.output.documents import check_out, is_document
 from leadersim._cli.output.progress import Line
 from sim.errors import UserError
 from sim.files import check_writable, write_text
 
+if TYPE_CHECKING:
+    from leadersim._checking.election import Diagnostic
+    from leadersim._checking.results import Check
 
-def _duration(text: str) -> str:
+
+def _duration(text: str) -> int:
     if not read_duration(text):
         raise click.BadParameter(f"found {text!r}, expected a duration above zero")
-    return text
+    return read_duration(text)
 
 
 @click.command()
-@click.argument("files", metavar="FILE...", nargs=-1, required=True)
+@click.argument("files", metavar="PATH...", nargs=-1, required=True)
 @click.option(
     "--require", metavar="CONDITION", multiple=True,
     help="Fail unless this holds, and recommend timers: 'failover_time.p99 < 20s', 'survives.pause >= 5s' or "
     "'lost_writes.partition <= 0'. May be repeated.",
 )  # fmt: skip
+@click.option("--project", metavar="FILE", help="What the files do not say. Default: .leadersim.yaml.")
+@click.option("--findings-only", is_flag=True, help="Show no figures, and simulate only for requirements.")
+@click.option("--full", is_flag=True, help="Measure every fault, and other settings.")
 @click.option(
     "--before", metavar="FILE", multiple=True, help="Compare with this earlier file. May be repeated."
 )
@@ -47,15 +65,14 @@ def _duration(text: str) -> str:
     help="How often a database's clients ask for the primary. Default: they stay with the old one.",
 )  # fmt: skip
 @click.option(
-    "--out",
-    "-o",
-    metavar="DIR",
-    type=click.Path(path_type=Path),
-    help="Write a scenario that replays each row.",
-)
-@click.option("--html", metavar="FILE", type=click.Path(path_type=Path), help="Write an HTML report.")
-@click.option("--markdown", is_flag=True, help="Print Markdown, for a pull request.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+    "--out", "-o", metavar="PATH", type=click.Path(path_type=Path),
+    help="Write a report (.html or .md), or scenarios that replay the figures (a directory).",
+)  # fmt: skip
+@click.option(
+    "--format", "form", type=click.Choice(["text", "markdown", "json", "sarif", "github"]), metavar="FORMAT",
+    help="Print text, markdown, json, sarif, or github (annotations for GitHub Actions).",
+)  # fmt: skip
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, like --format json.")
 @click.option("--quiet", "-q", is_flag=True, help="Show no progress.")
 @click.option(
     "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes. Default: one per core."
@@ -63,62 +80,91 @@ def _duration(text: str) -> str:
 @color_option
 def check(
     files: tuple[str, ...],
-    require: tuple[str, ...],
+    project: str | None,
+    findings_only: bool,
+    full: bool,
     before: tuple[str, ...],
-    members: int | None,
-    rtt: str | None,
-    fsync: str | None,
-    session_timeout: str | None,
-    replicas: int | None,
-    health_check: str | None,
     out: Path | None,
-    html: Path | None,
-    markdown: bool,
+    form: str | None,
     as_json: bool,
     quiet: bool,
     jobs: int | None,
+    **options: Any,
 ) -> Exit:
-    """Measure the failover time of your configuration, and find the faults that it survives.
+    """Find mistakes in the configuration of your elections, and measure their failover time.
 
     \b
+    leadersim check deploy/
     leadersim check etcd.conf.yml metrics.txt
-    kubectl get deploy -o yaml | leadersim check -
-    leadersim check manager.yaml --require 'failover_time.p99 < 20s'
+    helm template . | leadersim check - --require 'failover_time.p99 < 20s'
 
-    FILE is a manifest or configuration of a Kubernetes controller, etcd, ZooKeeper, Consul, Vault, Nomad,
-    Patroni or Redis Sentinel, or a scrape of etcd's /metrics. The exit code is 1 if a requirement is not met
-    or the program would not start, 2 if a file or an election could not be read, and 3 if a requirement
-    depends on something that is not simulated.
+    PATH is a directory, or a manifest or configuration of a Kubernetes controller, etcd, ZooKeeper, Consul,
+    Vault, Nomad, Patroni or Redis Sentinel, or a scrape of etcd's /metrics. The exit code is 1 for an error
+    or an unmet requirement, 2 if input cannot be read, and 3 if a requirement rests on a guess or on a
+    workload that was skipped.
     """
-    from leadersim._checking.judging import Options, assess
-    from leadersim._checking.measurements import Measurements
+    from leadersim._checking import formats
+    from leadersim._checking.assessment import Detail
+    from leadersim._checking.election import Options
     from leadersim._checking.results import Check
+    from leadersim._checking.runner import Runner
 
-    if markdown and as_json:
-        raise UserError("--markdown and --json exclude each other")
+    if as_json and form not in (None, "json"):
+        raise UserError(f"--json and --format {form} exclude each other")
+    if full and findings_only:
+        raise UserError("--full and --findings-only exclude each other")
     if "-" in files and "-" in before:
         raise UserError("standard input can be read only once; pass a file to --before")
-    for path in filter(None, (html, out and out / "year.yaml")):
-        check_writable(path)
-    options, measured = (
-        Options(members, rtt, fsync, session_timeout, replicas, health_check),
-        Measurements(jobs),
-    )
+    check_out(out)
+    if out and not is_document(out):
+        check_writable(out / "year.yaml")
+    form = "json" if as_json else form or "text"
+    detail: Detail = "full" if full else "summary"
+    if findings_only or (form in ("sarif", "github") and not (full or out)):
+        detail = "findings"
+
+    linted = Check._of(files, before, Options(**options), project, detail)
+    shown = linted._diagnostics if form == "text" else []
+    sys.stdout.write(formats.lines(shown, current_look()))
+    sys.stdout.flush()
+    runner = Runner(jobs)
 
     def progress(elapsed_s: float) -> str:
-        return f"checking: {len(measured.answers)}/{measured.asked} measurements, {elapsed_s:.0f}s"
+        return f"checking: {len(runner.results)}/{runner.asked} measurements, {elapsed_s:.0f}s"
 
-    with closing(measured), Line(progress, quiet):
-        result = Check(*assess(files, before, require, options, measured))
-    if as_json or markdown:
-        sys.stdout.write(json_of(result.as_dict()) if as_json else result.to_markdown())
-    elif text := str(result):
-        sys.stdout.write(f"{text}\n")
+    with closing(runner), Line(progress, quiet):
+        result = linted._simulated(runner)
+    sys.stdout.write(_text(result, form, [each for each in result._diagnostics if each not in shown]))
     sys.stdout.flush()
-    for problem in result.problems:
-        warn(problem)
-    if html:
-        write_text(html, result.to_html())
-    if out and (paths := result.save(out)):
-        say(f"Wrote {len(paths)} scenarios. Replay one: leadersim run {paths[0]}")
+    if out:
+        _write(result, out)
     return OF_VERDICT.get(result.status, Exit.BAD_INPUT)
+
+
+def _text(result: Check, form: str, unseen: list[Diagnostic]) -> str:
+    from leadersim._checking import formats
+
+    match form:
+        case "json":
+            return json_of(result.as_dict())
+        case "sarif":
+            return json_of(result.as_sarif())
+        case "markdown":
+            return result.as_markdown()
+        case "github":
+            return "".join(f"{formats.github(each)}\n" for each in unseen) + result._after_findings()
+    return formats.lines(unseen, current_look()) + result._after_findings(current_look())
+
+
+def _write(result: Check, out: Path) -> None:
+    if not is_document(out):
+        paths = result.save(out)
+        if paths:
+            say(f"Wrote the scenarios to {out}. Replay one: leadersim run {paths[0]}")
+        else:
+            say("Nothing was simulated, so no scenario was written.")
+    elif out.suffix.lower() == ".html":
+        import_matplotlib()
+        write_text(out, result.as_html())
+    else:
+        write_text(out, result.as_markdown())

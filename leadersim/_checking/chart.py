@@ -1,0 +1,42 @@
+"""The chart of an HTML page: how the failover times of each fault are distributed."""
+
+from __future__ import annotations
+
+from io import BytesIO
+from typing import TYPE_CHECKING
+
+from analysis.answers import Plot, say
+from analysis.plots.style import axes_or_new, legend_below, line_style, save, styled
+from leadersim._checking.measurements import Measurement, Sample
+
+if TYPE_CHECKING:
+    from matplotlib.axes import Axes
+
+
+def charts(measurements: dict[str, Measurement | None]) -> list[Plot]:
+    """Return one chart of the configurations, which are given by their labels, or none without failovers."""
+    samples = {
+        f"{measured.system.label(case)} ({label}, {len(sample.outcomes)} runs)": sample
+        for label, measured in measurements.items()
+        if measured
+        for case, sample in measured.samples.items()
+        if not case.size and any(each.failover for each in sample.outcomes)
+    }
+    if not samples:
+        return []
+    file = BytesIO()
+    save(_draw(samples), file, kind="svg")
+    return [Plot(say("check-chart"), file.getvalue())]
+
+
+@styled
+def _draw(samples: dict[str, Sample]) -> Axes:
+    ax, lines = axes_or_new(None), []
+    for index, (label, sample) in enumerate(samples.items()):
+        # A failover that did not finish keeps its line below 100 %.
+        times = [value for value, censored in sample.distribution("failover").observations if not censored]
+        shares = [100 * count / len(sample.outcomes) for count in range(len(times) + 1)]
+        lines += ax.step([0, *times], shares, where="post", label=label, **line_style(index))
+    ax.set(xlabel="time since the fault (s)", ylabel="failovers finished (%)", xlim=(0, None), ylim=(0, 102))
+    legend_below(ax, lines)
+    return ax

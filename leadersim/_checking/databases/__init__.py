@@ -1,1 +1,0 @@
-"""The check of a primary with replicas: its outage (RTO) and its lost writes (RPO) under a grid of faults."""

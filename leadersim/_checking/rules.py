@@ -1,0 +1,146 @@
+"""The findings that follow from the values of a configuration, without a simulation.
+
+A rule reports only what is true of this configuration and can be changed. None rests on a guessed value.
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left
+from collections.abc import Iterator
+from dataclasses import replace
+
+from leadersim._checking.deployment import Deployment
+from leadersim._checking.election import Diagnostic
+from leadersim._checking.systems.base import ROUND_TRIPS_MIN
+from leadersim._checking.systems.kubernetes import Kubernetes
+from leadersim._checking.systems.patroni import Patroni
+from leadersim._checking.systems.sentinel import Sentinel
+from protocols.api import SECOND
+
+LAG_LIMIT_MIN = 1_000_000
+"""About Patroni's default for `maximum_lag_on_failover`, in bytes."""
+_PERCENT_ABOVE_P99 = 0.01
+
+
+def lint(deployment: Deployment) -> list[Diagnostic]:
+    """Return the findings of all rules."""
+    rules = [_voters, _patroni, _min_replicas, _obstacle]
+    if deployment.is_simulated:
+        rules += [_guesses, _lease_timers, _release_on_cancel, _round_trips, _fsyncs]
+    return [replace(each, election=deployment.election.name) for rule in rules for each in rule(deployment)]
+
+
+def _obstacle(deployment: Deployment) -> Iterator[Diagnostic]:
+    if deployment.obstacle:
+        yield Diagnostic("not-simulated", deployment.location(), {"reason": deployment.obstacle})
+
+
+def _guesses(deployment: Deployment) -> Iterator[Diagnostic]:
+    """Report guessed timers. Other guesses are named beside the figures that rest on them."""
+    system = deployment.system
+    timers = [key for key in deployment.guessed if key in system.timers]
+    if timers:
+        yield Diagnostic(
+            "guessed-timers", deployment.location(), {"keys": timers}, missing=deployment.guessed
+        )
+
+
+def _voters(deployment: Deployment) -> Iterator[Diagnostic]:
+    """Report sizes that cannot be meant. A single server can be, as in a test environment."""
+    system, where = deployment.system, deployment.location("quorum")
+    count, quorum = system.members, system.quorum
+    if quorum is None or "members" in deployment.guessed:
+        return
+    fields = {"members": system.size_text, "quorum": quorum, "majority": count // 2 + 1}
+    if quorum > count:
+        yield Diagnostic("quorum-unreachable", where, fields)
+    elif count == 2:
+        yield Diagnostic("two-voters", where, fields)
+    elif quorum == count > 1:
+        yield Diagnostic("quorum-of-all", where, fields)
+    elif count % 2 == 0:
+        yield Diagnostic("even-voters", where, fields | {"fewer": count - 1, "more": count + 1})
+
+
+def _lease_timers(deployment: Deployment) -> Iterator[Diagnostic]:
+    """Report a Lease that a standby may take while its partitioned leader still acts."""
+    system = deployment.system
+    if not isinstance(system, Kubernetes) or system.margin_ns is not None:
+        return
+    parameters = system.parameters
+    acting_ns = parameters.acting
+    if "release_on_cancel" not in deployment.guessed:
+        acting_ns = parameters.acting_with_release
+    if acting_ns < parameters.waiting or set(system.timers) & set(deployment.guessed):
+        return
+    lease_ns = (math.floor((acting_ns + parameters.unnoticed + system.rtt_ns) / SECOND) + 1) * SECOND
+    fields = {
+        "acting": acting_ns / SECOND,
+        "waiting": parameters.waiting / SECOND,
+        "fix": deployment.settings["lease_duration"].spelled(lease_ns),
+    }
+    is_chosen = any(deployment.settings[key].origin == "written" for key in system.timers)
+    if is_chosen and system.has_standby and parameters.acting > parameters.waiting:
+        yield Diagnostic("unsafe-timers", deployment.location(*system.timers), fields)
+    elif acting_ns > parameters.waiting:
+        yield Diagnostic("stale-leader-after-partition", deployment.location(*system.timers), fields)
+    else:
+        yield Diagnostic("no-safety-margin", deployment.location(*system.timers), fields)
+
+
+def _release_on_cancel(deployment: Deployment) -> Iterator[Diagnostic]:
+    system, key = deployment.system, "release_on_cancel"
+    if system.values.get(key) and key not in deployment.guessed and system.members > 1:
+        yield Diagnostic("release-of-successor", deployment.location(key))
+
+
+def _round_trips(deployment: Deployment) -> Iterator[Diagnostic]:
+    system = deployment.system
+    key, least_ns = system.timers[0], ROUND_TRIPS_MIN * system.rtt_ns
+    if system.timeout_ns < least_ns and key not in deployment.guessed:
+        times = {"timeout": system.timeout_ns / SECOND, "rtt": system.rtt_ns / SECOND}
+        fields = {**times, "least": least_ns / SECOND, "name": deployment.settings[key].name}
+        yield Diagnostic("timeout-below-ten-round-trips", deployment.location(key), fields)
+
+
+def _fsyncs(deployment: Deployment) -> Iterator[Diagnostic]:
+    """Report fsyncs that outlast etcd's election timeout. Its leader sends no heartbeat during one."""
+    system = deployment.system
+    key, fsync = system.timers[0], system.fsync
+    if deployment.election.system != "etcd" or key in deployment.guessed:
+        return
+    # The last heartbeat may be an interval old, and a follower's first tick may come at once.
+    survived_ns = system.timeout_ns - 2 * system.period_ns
+    if isinstance(fsync, int):
+        share = _PERCENT_ABOVE_P99 if fsync > survived_ns else 0
+    else:
+        below = fsync.counts[bisect_left(fsync.edges, survived_ns, hi=len(fsync.edges) - 1)]
+        share = 1 - below / fsync.counts[-1]
+    if share:
+        fields = {"one_in": round(1 / share), "limit": survived_ns / SECOND}
+        yield Diagnostic(
+            "slow-fsyncs", deployment.location(key), fields | {"name": deployment.settings[key].name}
+        )
+
+
+def _patroni(deployment: Deployment) -> Iterator[Diagnostic]:
+    system, settings = deployment.system, deployment.settings
+    if not isinstance(system, Patroni):
+        return
+    adjusted = [key for key in system.timers if settings[key].adjusted is not None]
+    if adjusted and set(system.timers).isdisjoint(deployment.guessed):
+        used = [settings[key].spelled(settings[key].adjusted) for key in adjusted]
+        yield Diagnostic("timers-adjusted", deployment.location(*adjusted, *system.timers), {"used": used})
+    key = "maximum_lag_on_failover"
+    if settings[key].value < LAG_LIMIT_MIN and system.can_fail_over:
+        yield Diagnostic("lag-limit-too-small", deployment.location(key), {"lag": settings[key].value})
+
+
+def _min_replicas(deployment: Deployment) -> Iterator[Diagnostic]:
+    values, replicas = deployment.system.values, deployment.election.replicas
+    if not isinstance(deployment.system, Sentinel) or not replicas or not values["min_replicas_max_lag"]:
+        return
+    if values["min_replicas_to_write"] >= replicas:
+        fields = {"needed": values["min_replicas_to_write"], "left": replicas - 1}
+        yield Diagnostic("min-replicas-too-high", deployment.location("min_replicas_to_write"), fields)

@@ -1,0 +1,108 @@
+"""Runs experiments on all cores, each once, and keeps their results in the user's cache folder.
+
+A result depends only on its experiment and on the code, so an entry never expires. Entries are JSON, so a
+cache that a CI job restores cannot run code. They contain nothing from the user's files.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterable, Iterator
+from concurrent.futures import BrokenExecutor, as_completed
+from contextlib import suppress
+from functools import cache
+from hashlib import blake2b
+from importlib.metadata import PackageNotFoundError, version
+from pathlib import Path
+from typing import Any
+
+from platformdirs import user_cache_path
+from pydantic import TypeAdapter
+
+from leadersim._checking.battery import Experiment, Limit, Outcome, Search, Trials
+from leadersim._sweeps.pools import LocalPool, cores
+from leadersim._sweeps.worker import CODE
+from leadersim.errors import SweepLost
+from sim.errors import UserError
+from sim.files import read_file, write_text
+
+_RESULTS: dict[type, TypeAdapter[Any]] = {Trials: TypeAdapter(list[Outcome]), Search: TypeAdapter(Limit)}
+_HOSTED = ("patroni", "python-etcd", "urllib3", "kazoo")
+"""The installed packages that run inside a simulation of Patroni."""
+_ENTRY_MAX = 1 << 20
+
+
+@cache
+def _versions() -> list[str]:
+    found = []
+    for name in _HOSTED:
+        with suppress(PackageNotFoundError):
+            found.append(f"{name} {version(name)}")
+    return found
+
+
+def _digest(*parts: object) -> str:
+    return blake2b(repr(parts).encode(), digest_size=16).hexdigest()
+
+
+def _path(experiment: Experiment) -> Path:
+    folder = os.environ.get("LEADERSIM_CACHE_DIR") or user_cache_path("leadersim")
+    return Path(folder, CODE, f"{_digest(experiment, _versions())}.json")
+
+
+def _load(experiment: Experiment) -> Any:
+    """Return the cached result, or None if it is missing or damaged."""
+    with suppress(OSError, ValueError, LookupError, TypeError, RecursionError):
+        entry = json.loads(read_file(_path(experiment), _ENTRY_MAX))
+        if entry["checksum"] == _digest(experiment, json.dumps(entry["result"])):
+            return _RESULTS[type(experiment)].validate_python(entry["result"])
+    return None
+
+
+def _store(experiment: Experiment, result: Any) -> None:
+    entry = {"checksum": _digest(experiment, json.dumps(result)), "result": result}
+    with suppress(OSError, UserError):  # without a cache, a check is only slower
+        write_text(_path(experiment), json.dumps(entry))
+
+
+class Runner:
+    """The results so far. Call `close` to end the worker processes.
+
+    Attributes:
+        asked: The number of experiments so far, for showing progress.
+        results: The results by experiment.
+    """
+
+    def __init__(self, jobs: int | None = None) -> None:
+        self.asked = 0
+        self.results: dict[Experiment, Any] = {}
+        self._workers = jobs or cores()
+        self._pool: LocalPool | None = None
+
+    def close(self) -> None:
+        """End the worker processes."""
+        if self._pool is not None:
+            self._pool.close()
+
+    def run(self, experiments: Iterable[Experiment]) -> list[Any]:
+        """Return the results in the same order. Raise SweepLost if a worker process dies."""
+        wanted = list(experiments)
+        cached = {each: _load(each) for each in wanted if each not in self.results}
+        self.asked += len(cached)
+        self.results |= {each: result for each, result in cached.items() if result is not None}
+        for experiment, result in self._computed([each for each in cached if each not in self.results]):
+            self.results[experiment] = result
+            _store(experiment, result)
+        return [self.results[each] for each in wanted]
+
+    def _computed(self, experiments: list[Experiment]) -> Iterator[tuple[Experiment, Any]]:
+        if min(self._workers, len(experiments)) < 2:
+            yield from ((each, each.run()) for each in experiments)
+            return
+        self._pool = self._pool or LocalPool(self._workers)
+        try:
+            futures = {self._pool.call(type(each).run, each): each for each in experiments}
+            yield from ((futures[future], future.result()) for future in as_completed(futures))
+        except BrokenExecutor as error:
+            raise SweepLost("a worker process died; try again with fewer --jobs") from error

@@ -1,0 +1,173 @@
+"""Systems that are simulated without clients. Their runs are so cheap that limits are found by search."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from analysis.answers import say
+from leadersim._checking.systems.base import Case, Fault, LimitKind, System
+from protocols.api import SECOND
+from sim.schema.quantities import written_duration
+from sim.trace.expectation import PERCENTILES
+
+FAILOVER_RUNS = PERCENTILES["p99"][1]
+LIMIT_RUNS = 100
+
+_CUT_OFF = {"partition": [["leader"], ["others"]]}
+# A stalled disk matters only once a write waits for it.
+_DURING_A_WRITE = {"event": "saving", "node": "leader", "nth": 4}
+FAULTS = {
+    "machine_dead": Fault("leader's machine dead", {"power_off": "leader"}),
+    "process_killed": Fault("leader killed", {"crash": "leader"}),
+    "graceful_stop": Fault("leader stopped (SIGTERM)", {"stop": "leader"}),
+    "server_dead": Fault("$server's own leader: machine dead", {"power_off": "leader"}),
+    "server_killed": Fault("$server's own leader: killed", {"crash": "leader"}),
+    "pause": Fault("leader paused (GC)", {"pause": "leader", "for": "$x"}, "pause"),
+    "partition": Fault("leader partitioned", {**_CUT_OFF, "for": "$x"}, "partition"),
+    "zone_partition": Fault(
+        "same, with a $server minority",
+        {"partition": [["leader", "minority"], ["others"]], "for": "$x"},
+        "zone partition",
+    ),
+    "coordinator_failover": Fault(
+        "$server's own leader down",
+        {"crash": "service leader", "restart_after": "$x"},
+        "outage of $server's leader",
+    ),
+    "coordinator_outage": Fault(
+        "$server down", {"crash": "servers", "restart_after": "$x"}, "$server outage"
+    ),
+    "coordinator_hang": Fault("$server hangs", {"pause": "servers", "for": "$x"}, "$server hang"),
+    "coordinator_latency": Fault(
+        "$server slow (per reply)",
+        {"degrade": {"from": "servers", "to": "contenders", "latency": "$x"}, "for": "$hold"},
+        "$server latency",
+    ),
+    "peer_latency": Fault(
+        "network slow (one way)", {"degrade": {"latency": "$x"}, "for": "$hold"}, "one-way latency"
+    ),
+    "disk_stall": Fault(
+        "leader's disk stalled (fsync)",
+        {"when": _DURING_A_WRITE, "disk": {"of": "leader", "stall": True}, "for": "$x"},
+        "disk stall",
+    ),
+    "clock_drift": Fault("partitioned with a slow clock", {**_CUT_OFF, "for": "$hold"}, "clock drift"),
+}
+OF_LEADER = ("machine_dead", "process_killed", "graceful_stop", "pause", "partition")
+OF_COORDINATOR = ("coordinator_outage", "coordinator_hang", "coordinator_latency")
+OF_ENSEMBLE = ("zone_partition", "coordinator_failover")
+
+
+class Coordination(System):
+    """A system whose only concern here is who leads. A seed decides when a fault strikes."""
+
+    @property
+    def has_standby(self) -> bool:
+        """Whether another process can take over. Otherwise the leader is restarted."""
+        return self.members > 1
+
+    def faults_named(self, *names: str) -> dict[str, Fault]:
+        """Return some of `FAULTS`. Without a standby, the death of a machine leads to no failover."""
+        return {name: FAULTS[name] for name in names if self.has_standby or name != "machine_dead"}
+
+    def cases(self) -> list[Case]:
+        """Return the ways to lose the leader."""
+        return [Case(name) for name, fault in self.faults.items() if not fault.noun]
+
+    def runs(self, case: Case) -> int:
+        """Return enough runs for a p99, or for a limit."""
+        return LIMIT_RUNS if FAULTS[case.fault].noun else FAILOVER_RUNS
+
+    def limit_kinds(self, fault: str) -> tuple[LimitKind, ...]:
+        """Return both limits of the loss of leadership."""
+        return ("survives", "always") if FAULTS[fault].noun else ()
+
+    def scenario(self, case: Case, number: int) -> dict[str, Any]:
+        """Return a scenario that lasts until well after the fault."""
+        is_drift = case.fault == "clock_drift"
+        hold_ns = (4 if is_drift else 2) * self.timeout_ns
+        slow_ns = self.fsync if isinstance(self.fsync, int) else 0
+        first_ns, last_ns = (at_ns + 10 * self.rtt_ns + 4 * slow_ns for at_ns in self.window_ns)
+        fault, values = FAULTS[case.fault].written(x=case.size, hold=hold_ns), self.environment()
+        if "when" in fault:
+            rate = f"{4 * SECOND / self.timeout_ns:.3f}/s"
+            values["workload"] = {"name": "database-primary", "rate": rate, "clients": 1}
+            last_ns += 3 * self.timeout_ns
+        else:
+            fault = {"at": f"{written_duration(first_ns)}..{written_duration(last_ns)}", **fault}
+        if not FAULTS[case.fault].noun and not self.has_standby:
+            fault["restart_after"] = "1s"
+        faults = [fault]
+        if is_drift:
+            clock = {"of": "leader", "rate": f"-{case.size}%"}
+            faults.append({"at": written_duration(first_ns), "clock": clock})
+        duration = written_duration(last_ns + max(case.size, hold_ns) + 3 * self.timeout_ns)
+        return {"duration": duration, **values, "faults": faults}
+
+    def early_end(self, case: Case) -> dict[str, Any]:
+        """Stop when the leader is replaced or, if a limit is sought, when it has lost or survived."""
+        fault = FAULTS[case.fault]
+        # Without `lasting`, the run would end at the instant of the recovery, which then would not count.
+        successor = {"event": "leader_serves", "nth": 2, "lasting": "1ms"}
+        if not fault.noun:
+            return {"stop_when": successor}
+        lasts_ns = self.timeout_ns if fault.entry.get("for") == "$hold" else case.size
+        return {
+            # A paused leader learns of its loss long after its successor was elected.
+            "stop_when": successor if case.fault == "pause" else {"event": "leader_lost"},
+            "stop_after_faults": written_duration(max(self.horizon_ns - lasts_ns, self.timeout_ns // 2)),
+        }
+
+
+class Consensus(Coordination):
+    """Servers that elect one of themselves by Raft. A stale leader cannot commit, so none is sought."""
+
+    @property
+    def faults(self) -> Mapping[str, Fault]:
+        """Those of the leader, its network and its disk."""
+        return self.faults_named(*OF_LEADER, "peer_latency", "disk_stall")
+
+    @property
+    def quorum(self) -> int:
+        """A majority."""
+        return self.members // 2 + 1
+
+    @property
+    def can_fail_over(self) -> bool:
+        """Whether a majority outlives the leader."""
+        return self.members > self.quorum
+
+    def prerequisites(self) -> str:
+        """Return the majority."""
+        if not self.can_fail_over:
+            return say("check-needs-three", members=self.size_text)
+        spare = self.members - self.quorum
+        return say("check-needs-majority", quorum=self.quorum, members=self.size_text, spare=spare)
+
+    def scenario(self, case: Case, number: int) -> dict[str, Any]:
+        """Return a scenario that skips the wait for the first election."""
+        values = super().scenario(case, number)
+        return values | {"faults": [*values["faults"], {"at": "0s", "campaign": "n1"}]}
+
+
+class Lease(Coordination):
+    """Candidates that compete for a lease or a lock in a coordinator."""
+
+    @property
+    def margin_ns(self) -> int | None:
+        """The longest pause or late reply under which a single leader is guaranteed, with accurate clocks.
+
+        It is None if even a partition can leave a stale leader.
+        """
+        return 0 if "exclusive_leadership" in self.spec.guarantees_for(self.parameters) else None
+
+    def limit_kinds(self, fault: str) -> tuple[LimitKind, ...]:
+        """Add the limit of a stale leader, which is the only one that a slow clock moves."""
+        lost = () if fault == "clock_drift" else super().limit_kinds(fault)
+        return (*lost, "stale") if FAULTS[fault].noun and self.has_standby else lost
+
+    def figure_names(self) -> list[str]:
+        """Add the guaranteed bounds."""
+        faults = [fault for fault in self.faults if "survives" in self.limit_kinds(fault)]
+        return [*super().figure_names(), *(f"no_split_brain.{fault}" for fault in faults)]
