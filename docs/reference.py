@@ -46,7 +46,7 @@ LINKS = {  # from where the repository has a page to where the site has it
 def setup(app: Sphinx) -> dict[str, bool]:
     """Write the pages, and copy the notebooks beside them. Sphinx calls this before it looks for pages."""
     pages = {"commands": commands, "scenarios": scenarios, "protocols": protocols, "metrics": metrics}
-    for name, lines in (pages | {"findings": findings, "python": python}).items():
+    for name, lines in (pages | {"findings": findings, "symptoms": symptoms, "python": python}).items():
         _write(HERE / "reference" / f"{name}.md", "\n".join(lines()).encode() + b"\n")
     for copy in (HERE / "notebooks").glob("*.ipynb"):
         if not (HERE.parent / "notebooks" / copy.name).exists():  # renamed or deleted since the last build
@@ -276,6 +276,41 @@ def findings() -> Iterator[str]:
         yield f"\n## Severity: {severity}"
         for each in group:
             yield f"\n### {each['name']}\n\n{each['doc']}"
+
+
+def symptoms() -> Iterator[str]:
+    """Yield the known log messages and their causes, by system."""
+    yield "# What does this message mean?\n"
+    yield "Search this page for a message from your log, or run `leadersim show 'LOG LINE'`. The likeliest"
+    yield "cause stands first, but the order is an estimate. A cause that does no harm in a simulation can"
+    yield "still be the real one."
+    for system, group in groupby(TOPICS["symptoms"].items(), itemgetter("system")):
+        yield f"\n## {system}"
+        for each in group:
+            # Typographic dashes would turn an option such as --pre-vote into something else.
+            yield re.sub(r"(?<= )--[a-z-]+(?!.*`)", r"`\g<0>`", "\n".join(_symptom(each)))
+
+
+def _symptom(symptom: dict[str, Any]) -> Iterator[str]:
+    yield f"\n### {symptom['name']}\n"
+    yield from ("```text", *symptom["messages"], "```")
+    if symptom["context"]:
+        yield f"\nThis applies to errors of the election, such as those after `{symptom['context'][0]}`."
+    yield f"\n{symptom['meaning']}\n"
+    if symptom["causes"]:
+        yield "Possible causes:\n"
+        yield from (f"1. {cause}" for cause in symptom["causes"])
+    yield f"\n{symptom['remedy']}"
+    if symptom["table"]:
+        headings, *rows = symptom["table"]
+        yield _header(*headings)
+        yield from (f"| {' | '.join(row)} |" for row in rows)
+    if symptom["see"]:
+        yield f"\nRelated: {', '.join(f'[{name}](#{name})' for name in symptom['see'])}."
+    if symptom["example"]:
+        yield f"\nExample: `leadersim run {symptom['example']}`"
+    if symptom["check"]:
+        yield f"\nTo test your own timers: `leadersim check {symptom['check']}`"
 
 
 # Python ---------------------------------------------------------------------------------------------

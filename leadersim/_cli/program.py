@@ -38,7 +38,7 @@ COMMANDS = {
         "play": "Watch a run in the browser and edit its faults.",
     },
     "Look up and share": {
-        "show": "Look up examples, protocols, faults, metrics and invariants.",
+        "show": "Look up examples, protocols, faults, metrics and log messages.",
         "report": "Export results as HTML, a plot, CSV or a Perfetto trace.",
     },
 }

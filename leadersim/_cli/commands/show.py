@@ -1,4 +1,4 @@
-"""`leadersim show`: list a topic, describe one item by name, or search all of them.
+"""`leadersim show`: list a topic, describe one item by name, explain a log message, or search all items.
 
 Each topic is a list of plain dictionaries, which is what --json prints and what the reference pages are
 built from, together with the functions that turn them into the blocks of an `Answer`.
@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import MISSING, Field
+from dataclasses import MISSING, Field, asdict
 from difflib import get_close_matches
 from inspect import cleandoc
 from pathlib import Path
@@ -31,23 +31,34 @@ Item = dict[str, Any]
 Row = tuple[str, str]
 
 MATCHES_MAX = 8
+SEARCH_LENGTH_MAX = 200
+LISTS_HINT = "`leadersim show` lists the topics, and `leadersim show symptoms` the known log messages"
 NODE_COUNTS = ("nodes", "servers", "contenders")
 TOPIC_ALIASES = {"examples": "scenarios", "invariants": "properties", "property": "properties"}
 EXAMPLES = (
     ("leadersim show leader-crash", "an example file, to copy and edit"),
     ("leadersim show kubernetes", "the settings of a protocol"),
-    ("leadersim show crash", "the keys of a fault, with an example"),
     ("leadersim show split brain", "search names and descriptions"),
 )
 
 
-@click.command()
+class _Show(click.Command):
+    """A command that takes a log message for a word even if it starts with a dash, as Sentinel's do."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        messages = [arg for arg in args if arg.startswith("-") and (" " in arg or "-failover-" in arg)]
+        if messages and "--" not in args:
+            args = [*(arg for arg in args if arg not in messages), "--", *messages]
+        return super().parse_args(ctx, args)
+
+
+@click.command(cls=_Show)
 @click.argument("words", metavar="[TOPIC] [NAME]", nargs=-1)
 @click.option("--verbose", "-v", is_flag=True, help="Print every setting, preset source or match.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @color_option
 def show(words: tuple[str, ...], verbose: bool, as_json: bool) -> Exit:
-    """Look up examples, protocols, faults, workloads, metrics and findings.
+    """Look up examples, protocols, faults, metrics, findings and log messages.
 
     \b
     leadersim show                  list the topics
@@ -56,6 +67,7 @@ def show(words: tuple[str, ...], verbose: bool, as_json: bool) -> Exit:
     leadersim show crash            the keys of a fault, with an example
     leadersim show leader-crash     an example file, to copy and edit
     leadersim show stale-write      what a finding means
+    leadersim show 'LOG LINE'       what a message means, and its causes
     leadersim show faults ring      a name within one topic
     leadersim show split brain      search names and descriptions
     """
@@ -70,10 +82,10 @@ def show(words: tuple[str, ...], verbose: bool, as_json: bool) -> Exit:
         sys.stdout.write(json_of(json_schema()))
     elif topic and len(words) == 1:
         _list(TOPICS[topic], verbose, as_json)
-    elif not _describe(
-        " ".join(words[1:] if topic else words), [topic] if topic else TOPICS, verbose, as_json
-    ):
-        _search(words, verbose, as_json)
+    elif not _explain_log(" ".join(words), as_json):
+        name = " ".join(words[1:] if topic else words)
+        if not _describe(name, [topic] if topic else TOPICS, verbose, as_json):
+            _search(words, verbose, as_json)
     return Exit.PASS
 
 
@@ -129,15 +141,29 @@ def _describe(name: str, topics: Iterable[str], verbose: bool, as_json: bool) ->
     return True
 
 
+def _explain_log(text: str, as_json: bool) -> bool:
+    """Print the symptoms in one or more lines of a log. Return whether there are any."""
+    from leadersim._symptoms import find_symptoms
+
+    items = [asdict(symptom) for _, symptom in find_symptoms(text)]
+    if items:
+        screens = (rendered(_symptom_details(item, verbose=False)) for item in items)
+        sys.stdout.write(json_of(items) if as_json else "\n".join(screens))
+    return bool(items)
+
+
 def _search(words: Sequence[str], verbose: bool, as_json: bool) -> None:
     """Print every item whose name or description contains each of the words, or a synonym of it.
 
     Raises:
-        UserError: Nothing matches, or the words name a product of which there is no model.
+        UserError: Nothing matches, or the words name a product of which there is no model. The message
+            does not repeat the words, which may be a log line with a secret.
     """
     from protocols.registry import no_model
     from sim.schema.base import synonyms
 
+    if len(" ".join(words)) > SEARCH_LENGTH_MAX:
+        raise UserError(f"nothing matches; {LISTS_HINT}")
     if missing := next(filter(None, (no_model(" ".join(words[i:])) for i in range(len(words)))), ""):
         raise UserError(missing)
 
@@ -153,8 +179,8 @@ def _search(words: Sequence[str], verbose: bool, as_json: bool) -> None:
     ]
     if not matches:
         near = get_close_matches(words[-1], [*TOPICS, *(name.rpartition("/")[2] for _, name, _ in index)], 1)
-        hint = f"did you mean {near[0]}?" if near else "`leadersim show` lists the topics"
-        raise UserError(f"nothing matches {' '.join(words)!r}; {hint}")
+        hint = f"did you mean {near[0]}?" if near else LISTS_HINT
+        raise UserError(f"nothing matches; {hint}")
     if as_json:
         sys.stdout.write(
             json_of([{"kind": topic, "name": name, "doc": text} for topic, name, text in matches])
@@ -176,7 +202,10 @@ def _search_index() -> Iterator[tuple[str, str, str]]:
     nested: dict[tuple[str, str, str], list[str]] = {}
     for name in sorted(TOPICS, key=lambda name: (name != "faults", name == "scenarios")):  # examples last
         for item in TOPICS[name].items():
-            yield name, *TOPICS[name].row(item)
+            label, text = TOPICS[name].row(item)
+            if "messages" in item:
+                text += f" ({item['system']}: {_quoted(item['messages'])})"
+            yield name, label, text
             for setting in item.get("parameters", ()):
                 nested.setdefault(("settings", setting["name"], setting["doc"]), []).append(item["name"])
             for preset in item.get("presets", ()):
@@ -439,6 +468,37 @@ def _faults_footer() -> list[Block]:
     ]
 
 
+# Symptoms -------------------------------------------------------------------------------------------
+
+
+def _symptoms() -> list[Item]:
+    from leadersim._symptoms import symptoms
+
+    return [*map(asdict, symptoms())]
+
+
+def _quoted(phrases: Iterable[str]) -> str:
+    return ", ".join(f'"{phrase}"' for phrase in phrases)
+
+
+def _symptom_details(symptom: Item, verbose: bool) -> Answer:
+    blocks: list[Block] = [Paragraph(symptom["meaning"])]
+    if causes := [(f"{number}.", cause) for number, cause in enumerate(symptom["causes"], 1)]:
+        blocks.append(Section("Possible causes", [_table(causes)]))
+    if symptom["remedy"]:
+        blocks.append(Paragraph(symptom["remedy"]))
+    if symptom["table"]:
+        (first, *others), *rows = symptom["table"]
+        blocks.append(Table([Column(first), *(Column(title, "number") for title in others)], rows))
+    steps = [Step("related", command=f"leadersim show {name}") for name in symptom["see"]]
+    if symptom["example"]:
+        steps.append(Step("example", command=f"leadersim run {symptom['example']}"))
+    if symptom["check"]:
+        steps.append(Step("test", command=f"leadersim check {symptom['check']}"))
+    subject = [Paragraph(f"Messages: {_quoted(symptom['messages'])}", minor=True)]
+    return Answer(f"{symptom['name']} ({symptom['system']})", subject, blocks=blocks, steps=steps)
+
+
 # Other topics ---------------------------------------------------------------------------------------
 
 
@@ -564,6 +624,17 @@ TOPICS = {
         _finding_details,
         [Step("what one means", command="leadersim show stale-write")],
         heading=lambda finding: f"Severity: {finding['severity']}",
+    ),
+    "symptoms": Topic(
+        "{count} log messages and their causes; try leadersim show 'LOG LINE'",
+        _symptoms,
+        _summary_row,
+        _symptom_details,
+        [
+            Step("the causes of one", command="leadersim show lease-lost"),
+            Step("look up a line", command="leadersim show 'leader election lost'"),
+        ],
+        heading=lambda symptom: symptom["system"],
     ),
     "properties": Topic(
         "{count} invariants and liveness properties",

@@ -193,7 +193,7 @@ def test_any_other_word_searches(capsys: Capture) -> None:
     assert status(["show", "how", "often"]) == 0
     assert "settings\n  gap  How often. (toy)\n" in capsys.readouterr().out
     assert status(["show", "xyzzy"]) == 2
-    assert "nothing matches 'xyzzy'" in capsys.readouterr().err
+    assert "nothing matches" in capsys.readouterr().err
 
 
 def test_show_alone_says_what_there_is(capsys: Capture) -> None:
