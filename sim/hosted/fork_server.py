@@ -31,6 +31,7 @@ from typing import Any, Generic, NoReturn, TypeVar, cast
 from protocols import registry
 from protocols.api import ProtocolSpec
 from sim.engine import run_limits
+from sim.engine.forks import die_with
 from sim.errors import BusyLoop, NotSimulated, SimulatorError, UserError, install_command, is_our_module
 from sim.run import simulate
 from sim.scenario import Scenario
@@ -211,10 +212,11 @@ def serve() -> None:
     channel.send(("ready", ""))
     gc.collect()
     gc.freeze()
-    status = 0
+    status, server = 0, os.getpid()
     while status != EXIT_DISCONNECTED and select.select([channel], [], []):
         child = os.fork()  # the fork reads the request, so that the server's memory never changes
         if not child:
+            die_with(server)
             _run_once(channel)
         status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
         if status not in (0, EXIT_DISCONNECTED):
@@ -283,7 +285,8 @@ def _run_once(channel: Connection) -> NoReturn:
     code = 1
     try:
         outcome = _outcome(channel.recv())
-        channel.send((*outcome, STARTUP_COST + EVENT_COST * run_limits.events(), time.process_time()))
+        cpu_s = time.process_time() + run_limits.RunLimits.elsewhere_s
+        channel.send((*outcome, STARTUP_COST + EVENT_COST * run_limits.events(), cpu_s))
         code = 0
     except (BrokenPipeError, EOFError):
         code = EXIT_DISCONNECTED
