@@ -20,7 +20,7 @@ from sim.errors import UserError
 from sim.schema.base import nearest
 
 Detail = Literal["findings", "summary", "full"]
-"""What is measured beyond the requirements: nothing, the main figures unless there are requirements, or all."""
+"""What is measured beyond the requirements: nothing, the main figures if there are none, or everything."""
 
 LATENCY_MAX_NS = 10 * SECOND
 _USERS_OF_OPTIONS = {

@@ -1,4 +1,4 @@
-"""Findings as a linter writes them: one line each, SARIF 2.1.0, or the workflow commands of GitHub Actions."""
+"""Findings as a linter writes them: one line each, SARIF 2.1.0, or annotations for GitHub Actions."""
 
 from __future__ import annotations
 

@@ -83,7 +83,7 @@ class Measurement:
         figures: The figures by name.
         samples: The runs of each case.
         limits: The limits by fault and kind.
-        is_stable: Whether nine runs in ten kept their first leader until the fault. If not, all else is empty.
+        is_stable: Whether nine runs in ten kept their first leader until the fault. If not, it is empty.
     """
 
     system: System
@@ -195,7 +195,7 @@ def _figure(system: System, name: str, samples: Sequence[Sample], limits: Mappin
 
 
 def _guaranteed(system: Lease, fault: str) -> Figure:
-    """Return the largest fault under which there is one leader. Runs can miss a rare case, so it uses none."""
+    """Return the largest fault under which there is one leader. Runs could miss a rare case."""
     if system.margin_ns is not None and fault not in DELAYS:
         return Figure(BOUND_MAX_NS / SECOND, True, say("check-unlimited"))
     margin_ns = (system.margin_ns or 0) // (100 * MS) * 100 * MS

@@ -338,7 +338,7 @@ def check(
         hide the others.
 
     Raises:
-        UserError: An argument or the project file is invalid, or a requirement applies to none of the elections.
+        UserError: An argument or the project file is invalid, or a requirement applies to no election.
 
     Example:
         >>> import leadersim, pathlib, tempfile
