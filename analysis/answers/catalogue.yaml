@@ -572,6 +572,125 @@ findings:
     one: A leader also counts as down while a write waits for over {timeout:seconds} (client_timeout).
     about: A leader that does not answer in time is of no use to its clients. Set `client_timeout` to theirs.
 
+  # Reading configuration files -------------------------------------------------------------------------
+
+  unreadable-file:
+    severity: error
+    title: unreadable files
+    one: "{reason:sentence}."
+    about: >-
+      A file that was named has no election, or a file that mentions one cannot be parsed. To leave out a file
+      of a directory, list it under `exclude` in the project file.
+  would-not-start:
+    severity: error
+    title: settings that the program rejects
+    one: "The program would not start: {reason}."
+    about: The real program checks its settings when it starts, and exits if they break one of its rules.
+  value-unresolved:
+    severity: error
+    title: values that are not in the files
+    one: "{reason:sentence}."
+    about: >-
+      A setting comes from a variable, a template or a file that cannot be seen, so a default would be wrong.
+      Pass what is missing, or state the value in the project file.
+  election-off:
+    severity: error
+    title: replicas without an election
+    one: >-
+      Several replicas run with leader election off, so all act at once. Set {switch}, or run one replica.
+    about: >-
+      Without an election, every replica of a controller works on the same objects all the time. If the
+      program is made for that, ignore this code for it in the project file.
+  required-election-missing:
+    severity: inconclusive
+    title: requirements without an election
+    one: >-
+      No election is named {name}, so its requirements were not checked. Correct the name, or remove the
+      entry.
+    about: An entry of the project file has requirements, but its election is misspelled, renamed or gone.
+  not-supported:
+    severity: warning
+    title: configurations that cannot be simulated
+    one: "This is not checked: {reason}."
+    about: >-
+      No model describes this system or setting. To accept that, write `skip: true` for the election in the
+      project file.
+  workload-skipped:
+    severity: warning
+    title: skipped workloads
+    one: "This is not checked: {reason}."
+    about: >-
+      A workload may elect a leader, but the files do not show how. Pass its rendered manifest, or state its
+      timers or `skip: true` in the project file.
+  cluster-paused:
+    severity: warning
+    title: a paused cluster
+    one: The cluster is paused, so Patroni never fails over. Run `patronictl resume`.
+    about: In maintenance mode there is no failover to measure, so the cluster is not checked.
+  setting-without-effect:
+    severity: warning
+    title: settings without effect
+    one: "{setting} has no effect, because {reason}. Correct or remove it."
+    about: The program does not read this setting where or as it is written, so another value applies.
+  unit-ignored:
+    severity: warning
+    title: ignored units
+    one: Sentinel ignores the unit of {setting}. Write a number of milliseconds.
+    about: Sentinel reads the digits and drops the rest, so `5s` is five milliseconds.
+  members-differ:
+    severity: warning
+    title: members with different settings
+    one: This member has {setting}, but all are simulated with {usual}. Give all the same value.
+    about: >-
+      The time of a failover then depends on which member leads. The value of most members is simulated.
+  wal-archiving:
+    severity: warning
+    title: WAL archiving with a small lag limit
+    one: >-
+      WAL archiving is not simulated. After a shutdown it can leave the standbys a segment (16 MiB) behind, so
+      that none is promoted. Set `{setting}`.
+    about: >-
+      A primary that archives switches to a new WAL segment when it shuts down. A standby that misses the
+      switch seems to lag by up to a segment (patroni/patroni#1849). A higher limit also allows a failover to
+      lose more writes.
+  leaves-on-terminate:
+    severity: warning
+    title: servers that leave when they stop
+    one: >-
+      With leave_on_terminate, a server that stops leaves the cluster, which is not simulated. Remove it from
+      servers that come back.
+    about: >-
+      Each server that leaves makes the quorum smaller. In the simulation, a stopped server remains a voter.
+  unused-entry:
+    severity: warning
+    title: entries without an election
+    one: No election is named {name}. Correct the name, or remove the entry.
+    about: >-
+      An entry of the project file matches no election of the project, so what it states has no effect.
+  entry-overridden:
+    severity: warning
+    title: outdated entries
+    one: The stated {key} is not used, because {where} gives {value}. Remove this line.
+    about: >-
+      What a configuration writes wins over the project file, so that an old entry cannot hide a change.
+  no-election:
+    severity: note
+    title: no election
+    one: "{reason:sentence}."
+    about: The program takes part in no election as it is configured, so there is nothing to simulate.
+  setting-not-simulated:
+    severity: note
+    title: settings that are not simulated
+    one: "{setting} is simulated as {value}."
+    about: The model has only the default of this setting, so the real system may behave differently.
+  member-tagged:
+    severity: note
+    title: tagged members
+    one: This member has the tag {tag}. At most one simulated member has it.
+    about: >-
+      Patroni never promotes a member with `nofailover`, and never makes one with `nosync` synchronous. If all
+      standbys have such a tag, there may be no failover.
+
   # Baselines, pytest and the command line ---------------------------------------------------------------
 
   regression:

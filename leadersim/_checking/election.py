@@ -15,7 +15,7 @@ durations are nanoseconds. An election with the status `ok` has all the keys of 
 | patroni | patroni | the dynamic configuration, and watchdog | the section of the DCS, or empty |
 | sentinel | redis-sentinel | quorum, its timers, min_replicas_to_write and _max_lag, persistence | |
 
-Kubernetes also has `release_on_cancel` if the file or the program decides it; it overrides the preset.
+Kubernetes also has `release_on_cancel`, which overrides the preset.
 Consul also has `raft_prevote_disabled` if the file sets it.
 
 No field contains text from a file other than the names of objects and settings, so all may be printed.
@@ -145,21 +145,21 @@ class Election:
 
     Attributes:
         system: A system of the table above.
-        name: What distinguishes it in its file, such as `namespace/deployment/container`. It may be empty.
+        name: Its name in the project file, such as `namespace/deployment/container` or the path of its file.
         location: Where its configuration begins.
         program: The program, such as `kube-scheduler` or `k3s`. It is empty if that is not known.
         variant: The preset of the protocol that describes the program. It is empty if there is none.
         settings: The settings by key. Unless the status is `ok`, some may be missing.
-        members: The number of voters or candidates, or None if the files do not say.
+        members: The number of voters or candidates, or None if neither the files nor the options say.
         members_at_least: A lower bound, for when `members` is None. 0 if there is none.
         status: Whether it can be simulated.
-        reason: Unless the status is `ok`, one line with the reason and the fix, without the location.
-        notes: Lines that the user should see: settings that are written but not read, members that differ.
+        notes: Background that asks for no action.
         replicas: For Sentinel, whose members are the sentinels, the number of replicas, if the files say.
         config: For Patroni, the other settings that the simulation uses, as JSON. All are numbers, flags or
             words that the reader knows.
         diagnostics: What the reader found, including the reason for a status other than `ok`.
         options: Those of the command line over those of the project file. Their lists are joined.
+        qualified_name: `path:name`, if an election of another system or status has the same name.
     """
 
     system: str
@@ -171,12 +171,12 @@ class Election:
     members: int | None = None
     members_at_least: int = 0
     status: Status = "ok"
-    reason: str = ""
     notes: tuple[str, ...] = ()
     replicas: int | None = None
     config: str = ""
     diagnostics: tuple[Diagnostic, ...] = ()
     options: Options = Options()
+    qualified_name: str = ""
 
     @property
     def values(self) -> dict[str, int]:
@@ -211,9 +211,13 @@ class Configuration:
     Attributes:
         elections: The elections of every status, in the order of the files.
         metrics: One entry for each file of etcd's metrics.
-        errors: One line for each file that gave neither, with the file, the reason and the fix.
+        diagnostics: The findings about whole files, and about entries of the project file.
+        options: Those of the command line over those at the top level of the project file.
+        project: The path of the project file, which may not exist yet.
     """
 
     elections: tuple[Election, ...] = ()
     metrics: tuple[Metrics, ...] = ()
-    errors: tuple[str, ...] = ()
+    diagnostics: tuple[Diagnostic, ...] = ()
+    options: Options = Options()
+    project: str = ""

@@ -1,8 +1,8 @@
 """Readers of the configuration files of real systems.
 
-`documents` parses the syntax and `processes` finds the programs that the files start. Each module in
-`reading.READERS` then finds the elections of its systems in both. No file is opened unless the user has named
-it.
+`files` finds the files, `documents` parses their syntax, and `deployments` decides which belong together.
+`processes` finds the programs that they start. Each module in `reading.READERS` then drafts the elections of
+its systems, and `completion` adds the project file. A path inside a file is never opened.
 """
 
 from leadersim._checking.readers.reading import read

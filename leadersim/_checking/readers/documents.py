@@ -1,6 +1,6 @@
 """The syntax of configuration files: YAML, JSON and HCL become trees of text with line numbers.
 
-The format is recognised by content. Configuration inside a string, a here-document or a code fence is a
+The format is recognised by content. Configuration inside a string or a here-document is a
 document of its own. The files are untrusted: tags construct nothing, no file is opened here, the work is
 limited, and no message quotes the text or a parser.
 """
@@ -11,6 +11,7 @@ import re
 import textwrap
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 from typing import Any, Literal
 
 import yaml
@@ -41,11 +42,11 @@ _RELEVANT = re.compile(
     r"|containers:|ETCD_|sentinel (monitor|down-after)"
     r"|min-(replicas|slaves)-|appendonly |\bdcs\W*:|restapi:|loop_wait"
 )
-_OPENING = re.compile(r"^ *(```)|^[^#<]*<<-? *['\"]?([A-Z_]\w*)")
+_OPENING = re.compile(r"^[^#<]*<<-? *['\"]?([A-Z_]\w*)")
 
 
 class Unreadable(Exception):
-    """A file cannot be read. The message has the place, the reason and the fix."""
+    """A file cannot be read. Its arguments are the `Location`, and the reason with the fix."""
 
 
 @dataclass(slots=True)
@@ -59,7 +60,9 @@ class Budget:
         """Raise Unreadable if the file has caused too much work."""
         self.steps -= steps
         if self.steps < 0:
-            raise Unreadable(f"{self.file}: too large to read; pass only the part with the election")
+            raise Unreadable(
+                Location(self.file), "this is too large to read; pass only the part with the election"
+            )
 
 
 @dataclass(eq=False, slots=True)
@@ -75,7 +78,7 @@ class Node:
     items: list[Node] = field(default_factory=list)
     source: Sequence[str] = ()
     problem: str = ""
-    written: str = ""  # the text that it is a part of, if variables were expanded in that
+    is_expanded: bool = False  # whether it may have the value of a variable, which may be a secret
 
     def __bool__(self) -> bool:
         return bool(self.text or self.keys or self.items)
@@ -103,7 +106,9 @@ class Node:
 
     def saying(self, text: str) -> Node:
         """Return a scalar with another text at the same place."""
-        return Node(text, self.location, source=self.source, problem=self.problem, written=self.written)
+        return Node(
+            text, self.location, source=self.source, problem=self.problem, is_expanded=self.is_expanded
+        )
 
     def place_of(self, word: str) -> Location:
         """Return the last line of this scalar that has the word outside a comment."""
@@ -130,6 +135,12 @@ class Document:
         has_lines: False inside a string that writes its line breaks as escapes.
         used: Whether it has been read as part of another election, so that it is not one of its own.
         trails: The way to each mapping of a tree.
+        path: The path of its file, as the project file writes it.
+        folder: The folder of the deployment that it belongs to.
+        is_named: Whether the user has named its file, and not only a directory.
+        is_template: Whether its file has template expressions.
+        overlay: The path of the kustomization that has built it, if any.
+        doubt: Why what is deployed may differ from it, with the fix.
     """
 
     name: str
@@ -142,6 +153,12 @@ class Document:
     has_lines: bool = True
     used: bool = False
     trails: list[Trail] = field(default_factory=list)
+    path: str = ""
+    folder: Path = Path()
+    is_named: bool = True
+    is_template: bool = False
+    overlay: str = ""
+    doubt: str = ""
 
     def at(self, index: int) -> Location:
         """Return the location of the line with this index."""
@@ -153,9 +170,31 @@ class Document:
         return next((name for _, node in reversed(self.outer) if (name := node["metadata"]["name"].text)), "")
 
     @property
+    def namespace(self) -> str:
+        """The namespace of the Kubernetes object that it is, or that contains it."""
+        nodes = (self.root, *(node for _, node in self.outer))
+        return next((name for node in nodes if (name := node["metadata"]["namespace"].text)), "")
+
+    @property
     def label(self) -> str:
-        """What distinguishes it in its file."""
-        return self.owner or dotted(self.outer)
+        """The name of an election that it configures as a whole."""
+        return self.label_at(())
+
+    def label_at(self, trail: Trail) -> str:
+        """Return the name of the object around a mapping, or else the path of the file with its keys."""
+        names = (printable(node["metadata"]["name"].text) for _, node in reversed(self.outer + trail))
+        keys = dotted(self.outer + trail)
+        return next((name for name in names if name.strip(".")), f"{self.path}:{keys}".removesuffix(":"))
+
+    def nearest(self, others: list[Document]) -> list[Document]:
+        """Return those of the others that are in its file, or else in its folder, or else all.
+
+        Those of another namespace are left out.
+        """
+        others = [each for each in others if len({each.namespace, self.namespace} - {""}) < 2]
+        folder = Path(self.location.file).parent
+        beside = [each for each in others if Path(each.location.file).parent == folder]
+        return [each for each in beside if each.location.file == self.location.file] or beside or others
 
 
 def printable(name: str) -> str:
@@ -168,23 +207,19 @@ def dotted(trail: Trail) -> str:
     return ".".join(dict.fromkeys(printable(key) for key, _ in trail if key))
 
 
-def written_replicas(trail: Trail) -> Node:
-    """Return the replica count that is nearest to the end of a trail, as in Helm values."""
+def replicas(trail: Trail) -> int | None:
+    """Return the replica count nearest to the end of a trail, as in Helm values, if it is a number."""
     nodes = [node for _, node in reversed(trail)]
     if any(key == "sidecars" for key, _ in trail):  # those of a CSI driver run in its controller's pod
         nodes += [node["controller"] for node in nodes]
-    return next(filter(None, (node[key] for node in nodes for key in ("replicas", "replicaCount"))), Node())
+    written = (node[key] for node in nodes for key in ("replicas", "replicaCount"))
+    return next(filter(None, written), Node()).count
 
 
-def replicas(trail: Trail) -> int | None:
-    """Return that count, if it is a number."""
-    return written_replicas(trail).count
-
-
-def parse(document: Document, errors: list[str], depth: int = 0) -> Iterator[Document]:
+def parse(document: Document, errors: list[Unreadable], depth: int = 0) -> Iterator[Document]:
     """Yield the documents in a text. A part that is broken adds to `errors` and does not hide the others."""
     significant = (line.strip() for line in document.lines if not re.match(r"\s*(#|//|\{[{%#]|$)", line))
-    is_yaml = _YAML.match(next(significant, "")) and not any(x.startswith("```") for x in document.lines)
+    is_yaml = _YAML.match(next(significant, ""))
     starts = [n for n, line in enumerate(document.lines) if is_yaml and n and re.match(r"---(\s|$)", line)]
     for start, end in zip([0, *starts], [*starts, None], strict=True):
         document.budget.spend(200)
@@ -194,14 +229,25 @@ def parse(document: Document, errors: list[str], depth: int = 0) -> Iterator[Doc
         try:
             inner = _as_yaml(part) if is_yaml else _as_text(part)
         except Unreadable as error:
-            errors.append(str(error))
+            errors.append(error)
             continue
         yield part
-        for child in inner if depth < 3 else ():
-            document.budget.spend(sum(map(len, child.lines)) // 10)
-            if _RELEVANT.search("\n".join(child.lines)):
-                is_file = re.search(r"(?i)conf|\.(ya?ml|json|hcl)$", child.name)  # and not prose
-                yield from parse(child, errors if is_file else [], depth + 1)
+        if depth < 3:
+            yield from _parse_inner(inner, errors, depth + 1)
+
+
+def _parse_inner(inner: list[Document], errors: list[Unreadable], depth: int) -> Iterator[Document]:
+    for child in inner:
+        child.budget.spend(sum(map(len, child.lines)) // 10)
+        if _RELEVANT.search("\n".join(child.lines)):
+            is_file = re.search(r"(?i)conf|\.(ya?ml|json|hcl)$", child.name)  # and not prose
+            yield from parse(child, errors if is_file else [], depth)
+
+
+def with_root(document: Document) -> list[Document]:
+    """Return a document whose root has been replaced, and the documents that are now inside it."""
+    document = replace(document, trails=[], budget=Budget(document.location.file))
+    return [document, *_parse_inner(_index(document), [], 1)]
 
 
 def _masked(lines: list[str]) -> list[str]:
@@ -219,7 +265,7 @@ def _masked(lines: list[str]) -> list[str]:
 
 
 def _as_text(document: Document) -> list[Document]:
-    """Parse HCL. From other text, cut out the here-documents and code fences, and return them."""
+    """Parse HCL. From other text, cut out the here-documents, and return them."""
     document.budget.spend(4 * sum(len(line) + 1 for line in document.lines))
     lines, inner, end = document.lines, list[Document](), ""
     for index, line in enumerate(lines):
@@ -230,7 +276,7 @@ def _as_text(document: Document) -> list[Document]:
             else:
                 inner[-1].lines.append(line)
         elif opening := _OPENING.match(line):
-            end, target = opening[1] or opening[2], re.search(r"(?:>|tee) *(\S+)", line)
+            end, target = opening[1], re.search(r"(?:>|tee) *(\S+)", line)
             name = target[1].strip("\"'").rpartition("/")[2] if target else ""
             inner.append(replace(document, name=name, location=document.at(index + 1), lines=[]))
     document.lines = _masked(lines)
@@ -248,7 +294,7 @@ def _as_yaml(document: Document) -> list[Document]:
     except Unreadable as error:
         masked = _masked(document.lines)
         if masked != document.lines:
-            error.args = (f"{document.location.file}: this is an unrendered template; {RENDER}",)
+            error.args = (Location(document.location.file), f"this is an unrendered template; {RENDER}")
         if any(line.strip() == UNKNOWN for line in masked):  # such an expression can add any setting
             raise
         document.lines = [_VARIABLE.sub(UNKNOWN, line) for line in masked]
@@ -256,6 +302,11 @@ def _as_yaml(document: Document) -> list[Document]:
             document.root = _yaml(document)
         except Unreadable:
             raise error from None
+    return _index(document)
+
+
+def _index(document: Document) -> list[Document]:
+    """Record the way to each mapping, and return the strings that may be documents."""
     inner = []
     for trail in _walk((("", document.root),), set()):
         key, node = trail[-1]
@@ -271,9 +322,11 @@ def _as_yaml(document: Document) -> list[Document]:
             location = replace(node.location, line=node.location.line + is_block)
             parent = trail[max(0, len(trail) - 2)][1]
             name = parent["path"].text.rpartition("/")[2] or key  # cloud-init's write_files
-            child = Document(name, location, text.split("\n"), document.budget, has_lines=is_block)
+            child = replace(
+                document, name=name, location=location, lines=text.split("\n"), has_lines=is_block
+            )
             if parent["enabled"].text != "false":
-                inner.append(replace(child, outer=document.outer + trail))
+                inner.append(replace(child, syntax="text", root=Node(), outer=document.outer + trail))
     return inner
 
 
@@ -301,14 +354,13 @@ def _yaml(document: Document) -> Node:
         first, last = event.start_mark.line, event.end_mark.line
         node = Node(location=document.at(first))
         if depth > DEPTH_MAX:
-            raise Unreadable(f"{node.location}: nested too deeply to be a configuration file")
+            raise Unreadable(node.location, "this is nested too deeply to be a configuration file")
         if isinstance(event, yaml.AliasEvent):
             node, steps = anchors.get(event.anchor, (node.saying(UNKNOWN), 0))
             document.budget.spend(steps)
             return node
         if isinstance(event, yaml.ScalarEvent):
-            is_null = event.implicit[0] and event.value in ("~", "null")
-            node.text = UNKNOWN if re.match(r"![^!]", event.tag or "") else "" if is_null else event.value
+            node.text = _scalar(event)
             node.source = document.lines[first : last + 1] if last > first and document.has_lines else ()
         else:
             while not isinstance(child := next(events), yaml.CollectionEndEvent):
@@ -322,8 +374,14 @@ def _yaml(document: Document) -> Node:
         roots = [build(event, 0) for event in events if isinstance(event, yaml.NodeEvent)]
     except yaml.YAMLError as error:
         index = getattr(getattr(error, "problem_mark", None), "line", 0)
-        raise Unreadable(f"{document.at(index)}: not valid YAML or JSON; correct this line") from None
+        raise Unreadable(document.at(index), "this is not valid YAML or JSON; correct this line") from None
     return roots[0] if roots else Node()
+
+
+def _scalar(event: Any) -> str:
+    if re.match(r"![^!]", event.tag or ""):
+        return UNKNOWN
+    return "" if event.implicit[0] and event.value in ("~", "null") else str(event.value)
 
 
 def _pair_up(node: Node) -> None:
@@ -331,12 +389,14 @@ def _pair_up(node: Node) -> None:
     items, node.items = node.items, []
     for key, value in zip(items[::2], items[1::2], strict=True):
         if key.keys:  # YAML's reading of {{ name }}
-            raise Unreadable(f"{key.location}: a key is not text; correct this line")
+            raise Unreadable(key.location, "a key is not text; correct this line")
         if key.text != "<<":
             node.keys[key.text] = value
         for merged in value.each if key.text == "<<" else ():
             if merged.text:  # it could add any setting
-                raise Unreadable(f"{key.location}: what is merged here is not in the file; write it out")
+                raise Unreadable(
+                    key.location, "the mapping that is merged here is not in the file; write it out"
+                )
             for name, inherited in merged.keys.items():
                 node.keys.setdefault(name, inherited)
 
@@ -360,7 +420,7 @@ def _hcl(document: Document) -> Node:
     except (ValueError, StopIteration, IndexError, RecursionError):
         fix = RENDER if UNKNOWN in "".join(document.lines) else "correct this line"
         line = lexer.lex.lineno if lexer.lex.lineno < len(document.lines) else line  # not past the end
-        raise Unreadable(f"{document.at(line - 1)}: not valid HCL; {fix}") from None
+        raise Unreadable(document.at(line - 1), f"this is not valid HCL; {fix}") from None
     return root
 
 

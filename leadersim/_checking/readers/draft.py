@@ -1,19 +1,28 @@
-"""What all readers do alike: parse values, apply defaults and the protocol's rules, and merge members."""
+"""What all readers do alike: parse values, and apply defaults and the protocol's rules."""
 
 from __future__ import annotations
 
 import re
-from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
+from itertools import product
 from typing import Any
 
-from leadersim._checking.election import Election, Location, Origin, Setting, Status, Unit
-from leadersim._checking.readers.documents import RENDER, Node, printable
-from leadersim._checking.readers.processes import Entry
+from leadersim._checking.election import Diagnostic, Location, Origin, Setting, Status, Unit
+from leadersim._checking.project import SKIP
+from leadersim._checking.readers.documents import RENDER, Document, Node, printable
+from leadersim._checking.readers.processes import Entry, Process
 from protocols.api import MS, SECOND
 
+SCALES = {"ms": MS, "s": SECOND, "count": 1}
+_CODES = {
+    "invalid": "would-not-start",
+    "unresolved": "value-unresolved",
+    "unsupported": "not-supported",
+    "skipped": "workload-skipped",
+    "disabled": "no-election",
+}
 _GO_UNITS = {"ns": 1, "us": 1000, "µs": 1000, "ms": MS, "s": SECOND, "m": 60 * SECOND, "h": 3600 * SECOND}
 _GO_PART = rf"([0-9]{{1,12}}(?:\.[0-9]{{0,9}})?|\.[0-9]{{1,9}})({'|'.join(_GO_UNITS)})"
 _FLAGS = dict.fromkeys(("true", "t", "1", "yes", "on"), 1) | dict.fromkeys(
@@ -35,11 +44,7 @@ def value_of(entry: Entry, unit: Unit) -> int | None:
     if unit == "flag":
         return 1 if entry.is_bare else _FLAGS.get(text.lower())
     if unit != "duration":
-        return (
-            int(text) * {"ms": MS, "s": SECOND, "count": 1}[unit]
-            if re.fullmatch("[0-9]{1,12}", text)
-            else None
-        )
+        return int(text) * SCALES[unit] if re.fullmatch("[0-9]{1,12}", text) else None
     if not re.fullmatch(f"(?:{_GO_PART}){{1,7}}", text):
         return None
     return int(sum(Fraction(number) * _GO_UNITS[name] for number, name in re.findall(_GO_PART, text)))
@@ -57,9 +62,22 @@ def place(entry: Entry) -> Location:
 
 @dataclass(slots=True)
 class Draft:
-    """An election while it is read. Those with the same `cluster`, unless it is None, are its members."""
+    """An election while it is read. Most attributes are those of `Election`.
+
+    Attributes:
+        source: What it is read from.
+        cluster: Drafts with the same value, unless it is None, are the members of one election.
+        optional: The settings that it has only if they are written.
+        refusals: Why it cannot be simulated. The project file answers one by stating its missing keys.
+        verify: Applies the program's rules, once the project file has completed the settings.
+        may_have_more_members: Whether `members` is only what applies if nothing else sets it.
+        most_replicas: How many may run at once, if that is more than `members`.
+        switch: The setting that turns the election on, if several replicas need it.
+        is_latent: Whether it is an election only if the project file says so.
+    """
 
     system: str
+    source: Document | Process
     name: str
     location: Location
     program: str = ""
@@ -71,46 +89,76 @@ class Draft:
     cluster: Hashable = None
     settings: dict[str, Setting] = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)
-    status: Status = "ok"
-    reason: str = ""
+    optional: dict[str, Setting] = field(default_factory=dict)
+    diagnostics: list[Diagnostic] = field(default_factory=list)
+    refusals: list[tuple[Status, Diagnostic]] = field(default_factory=list)
+    verify: Callable[[Draft], None] | None = None
+    may_have_more_members: bool = False
+    most_replicas: int = 0
+    switch: str = ""
+    is_latent: bool = False
+
+    @property
+    def document(self) -> Document:
+        """The document that it is in."""
+        return self.source.document if isinstance(self.source, Process) else self.source
+
+    @property
+    def paths(self) -> list[str]:
+        """The paths by which the project file can tell it from another of its name."""
+        return [path for path in (self.document.overlay, self.document.path) if path]
+
+    @property
+    def status(self) -> Status:
+        """That of the first refusal."""
+        return self.refusals[0][0] if self.refusals else "ok"
 
     @property
     def values(self) -> dict[str, Any]:
         """The values so far, as arguments for the protocol's parameters."""
         return {key: setting.value for key, setting in self.settings.items()}
 
-    def refuse(self, status: Status, reason: str) -> Draft:
-        """Record why it cannot be simulated. The first reason stands."""
-        if self.status == "ok":
-            self.status, self.reason = status, reason
+    def refuse(
+        self, status: Status, reason: str, at: Location | None = None, missing: Iterable[str] = (SKIP,)
+    ) -> Draft:
+        """Record why it cannot be simulated, and the keys of the project file that would answer that."""
+        keys = () if status in ("invalid", "disabled") else tuple(missing)
+        self.refusals.append(
+            (status, Diagnostic(_CODES[status], at or self.location, {"reason": reason}, "", keys))
+        )
         return self
 
-    def parsed(self, entry: Entry, unit: Unit, may_be_zero: bool = False) -> int | None:
-        """Return a written value, or record why there is none."""
+    def report(self, code: str, at: Location, **fields: Any) -> None:
+        """Record a finding that does not prevent a simulation."""
+        self.diagnostics.append(Diagnostic(code, at, fields))
+
+    def parsed(self, entry: Entry, unit: Unit, keys: Iterable[str], may_be_zero: bool = False) -> int | None:
+        """Return a written value, or record why there is none, and that these keys can stand for it."""
         value = value_of(entry, unit)
         if value or (value is not None and (unit == "flag" or may_be_zero)):
             return value
-        what = f"{printable(entry.name)} (line {place(entry).line})"
-        node = (entry.node.each or [entry.node])[-1]
+        name, node = printable(entry.name), (entry.node.each or [entry.node])[-1]
         if is_placeholder(node):
-            problem = (
-                node.problem or f"is a template or an undefined variable; write the value out, or {RENDER}"
-            )
-            self.refuse("unresolved", f"{what} {problem}")
+            problem = node.problem or f"is a template or an undefined variable; write it out, or {RENDER}"
+            self.refuse("unresolved", f"{name} {problem}", place(entry), keys)
         else:
-            self.refuse("invalid", f"{what} must be {_EXPECTED[unit]}")
+            self.refuse("invalid", f"{name} must be {_EXPECTED[unit]}", place(entry))
         return None
 
     def take(
         self, key: str, entry: Entry | None, default: Setting, elsewhere: str = "", may_be_zero: bool = False
     ) -> None:
-        """Add a setting as it is written, or else its default, unless it may be set `elsewhere`."""
+        """Add a setting as it is written, or else its default: a guess, if it may be set `elsewhere`."""
         if entry is None and elsewhere:
-            self.refuse("unresolved", f"{default.name} {elsewhere}")
+            self.settings[key] = replace(default, origin="guessed")
+            self.refuse("unresolved", f"{default.name} {elsewhere}", missing=[key])
         elif entry is None:
             self.settings[key] = default
-        elif (value := self.parsed(entry, default.unit, may_be_zero)) is not None:
+        elif (value := self.parsed(entry, default.unit, [key], may_be_zero)) is not None:
             self.choose(key, entry, default, value)
+        else:
+            name = printable(entry.name)
+            self.settings[key] = replace(default, name=name, origin="guessed", template=entry.template)
 
     def choose(self, key: str, entry: Entry, default: Setting, value: int) -> None:
         """Add a written setting whose value has been parsed."""
@@ -126,28 +174,37 @@ class Draft:
         )
 
     def ignore(self, entry: Entry, why: str) -> None:
-        """Note a setting that is written but not read."""
-        self.notes.append(f"{printable(entry.name)} (line {place(entry).line}) has no effect, because {why}")
+        """Report a setting that is written but not read."""
+        self.report("setting-without-effect", place(entry), setting=printable(entry.name), reason=why)
 
-    def uncounted(self, source: Entry | str) -> None:
-        """Note that the file sets the number of members in a way that cannot be read."""
-        what = source if isinstance(source, str) else f"{printable(source.name)} (line {place(source).line})"
-        self.notes.append(f"the number of members in {what} could not be read; give it with --members")
-
-    def validate(self, check: Callable[..., Iterable[str]]) -> Draft:
+    def validate(self, check: Callable[..., Iterable[str]]) -> None:
         """Apply the protocol's rules to the values, and report the first broken one in the file's names."""
-        for problem in check(**self.values) if self.status == "ok" else ():
-            named = [setting for key, setting in self.settings.items() if key in problem]
-            for key, setting in self.settings.items():
-                problem = problem.replace(key, setting.name)
-            if guessed := [setting.spelled() for setting in named if setting.origin == "guessed"]:
-                why = f"the usual {' and '.join(guessed)} does not fit the other timers"
-                return self.refuse("unresolved", f"{why}; pass a file with the real value")
-            timers = named or [setting for setting in self.settings.values() if setting.unit != "flag"]
-            problem = re.sub(r"^etcd requires", "it requires", re.split(", or |; ", problem)[0])
-            names = " or ".join(f"{setting.name} ({setting.source})" for setting in timers)
-            return self.refuse("invalid", f"{problem}; change {names}")
-        return self
+        problem = next(iter(check(**self.values)), None)
+        if problem is None:
+            return
+        timers = [key for key, setting in self.settings.items() if setting.unit != "flag"]
+        guessed = [key for key in timers if self.settings[key].origin == "guessed"]
+        if fitting := self._fitting([key for key in guessed if self.settings[key].unit != "count"], check):
+            self.settings |= {key: replace(self.settings[key], value=value) for key, value in fitting.items()}
+            reason = (
+                "the usual values of the timers that are not written do not fit the others; write them out"
+            )
+            self.refuse("unresolved", reason, missing=guessed)
+            return
+        culprits = [self.settings[key] for key in [k for k in timers if self._fitting([k], check)] or timers]
+        problem = re.sub(r"\w+", lambda word: getattr(self.settings.get(word[0]), "name", word[0]), problem)
+        self.refuse("invalid", problem, next((each.location for each in culprits if each.location), None))
+
+    def _fitting(self, keys: list[str], check: Callable[..., Iterable[str]]) -> dict[str, int]:
+        """Return other values for these settings with which all rules hold, if some multiples do."""
+        for percentages in product((100, 50, 200, 20, 500, 10, 1000, 1, 10_000), repeat=len(keys)):
+            values = {}
+            for key, percentage in zip(keys, percentages, strict=True):
+                step = SCALES.get(self.settings[key].unit, MS)
+                values[key] = max(1, self.settings[key].value * percentage // 100 // step) * step
+            if not any(check(**self.values | values)):
+                return values
+        return {}
 
     def adjust(self, key: str, used: int) -> None:
         """Record the value that the program really uses."""
@@ -159,26 +216,3 @@ def unwritten(name: str, value: int, unit: Unit, template: str, is_known: bool =
     """Return the setting that applies if the file has none."""
     origin: Origin = "default" if is_known else "guessed"
     return Setting(name, value, unit, origin, template=template)
-
-
-def merged(drafts: Iterable[Draft]) -> Iterator[Election]:
-    """Yield one election for each cluster, with the values of most of its members."""
-    clusters: dict[Hashable, list[Draft]] = {}
-    for number, draft in enumerate(drafts):
-        key = number if draft.cluster is None else (draft.system, draft.cluster, draft.status)
-        clusters.setdefault(key, []).append(draft)
-    for members in clusters.values():
-        values = [tuple(setting.value for setting in member.settings.values()) for member in members]
-        usual = members[values.index(Counter(values).most_common(1)[0][0])]
-        notes = list(usual.notes)
-        for member in members:
-            other = [s for key, s in member.settings.items() if s.value != usual.settings.get(key, s).value]
-            if other:
-                listed = ", ".join(f"{setting.spelled()} ({setting.source})" for setting in other)
-                notes.append(f"{member.name or member.location} differs, which is not simulated: {listed}")
-        names = list(dict.fromkeys(member.name for member in members if member.name))
-        yield Election(
-            usual.system, ", ".join(names[:5]), members[0].location, usual.program, usual.variant,
-            usual.settings, usual.members, usual.members_at_least, usual.status, usual.reason, tuple(notes),
-            usual.replicas, usual.config,
-        )  # fmt: skip

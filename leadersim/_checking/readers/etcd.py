@@ -33,11 +33,13 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
             yield _of_process(process, files)
     for document in files:
         if not document.used:
-            yield _read(Draft("etcd", document.label, document.location), _keys(document), "{}", KEYED)
+            yield _read(
+                Draft("etcd", document, document.label, document.location), _keys(document), "{}", KEYED
+            )
     for document in documents:
         for trail in document.trails:
             if entries := _ansible(trail[-1][1].keys):
-                draft = Draft("etcd", document.label, trail[-1][1].location, "ansible")
+                draft = Draft("etcd", document, document.label, trail[-1][1].location, "ansible")
                 yield _read(draft, entries, "etcd_{}", KEYED)
 
 
@@ -62,9 +64,8 @@ def _variable(name: str) -> str:
 
 
 def _of_process(process: Process, files: list[Document]) -> Draft:
-    draft = Draft(
-        "etcd", process.name, process.location, process.installer * (process.installer in INSTALLERS)
-    )
+    draft = Draft("etcd", process, process.name, process.location)
+    draft.program = process.installer if process.installer in INSTALLERS else ""
     flags = {name: entry for name in NAMES if (entry := process.flag(name))}
     variables = {name: entry for name in NAMES if (entry := process.variable(_variable(name)))}
     if (proxy := process.flag("proxy") or process.variable("ETCD_PROXY")) and proxy.node.text != "off":
@@ -83,7 +84,7 @@ def _of_process(process: Process, files: list[Document]) -> Draft:
         # a script may not export its variables.
         is_certain = process.version >= (3, 4) if process.version else name in UNITS
         if is_certain and not process.is_in_script:
-            draft.refuse("invalid", f"both {both} are set; remove one")
+            draft.refuse("invalid", f"both {both} are set; remove one", place(flags[name]))
         else:
             draft.notes.append(f"etcd 3.4 and later do not start with both {both}")
     draft.notes += process.notes
@@ -114,9 +115,9 @@ def _read(
     draft.variant, draft.program = preset.name, draft.program if is_known and draft.program else "etcd"
     for (name, unit), value in zip(UNITS.items(), (*timers, stock.pre_vote), strict=True):
         key = name.replace("-", "_")
-        spelled = pattern.format(
-            key.upper() if pattern.startswith("ETCD") else key if "_" in pattern else name
-        )
+        spelled = pattern.format(key if "_" in pattern else name)
+        if pattern.startswith("ETCD"):
+            spelled = spelled.upper()
         if unit == "flag":
             draft.take(
                 key,
@@ -128,11 +129,15 @@ def _read(
     if version and not releases:
         draft.notes.append("etcd {}.{} is simulated as {}".format(*version, preset.name))
     _count_members(draft, entries, process)
+    draft.verify = _verify
+    return draft
+
+
+def _verify(draft: Draft) -> None:
     draft.validate(lambda **values: SPEC.check(ClusterParameters(**values)))
     if draft.status == "ok":
         raft = ClusterParameters(**draft.values).raft
         draft.adjust("election_timeout", raft.election_ticks * raft.tick)
-    return draft
 
 
 def _count_members(draft: Draft, entries: dict[str, Entry], process: Process | None) -> None:
@@ -147,15 +152,14 @@ def _count_members(draft: Draft, entries: dict[str, Entry], process: Process | N
         "kube-system/etcd"
     )  # as kubeadm writes it
     if len(pairs) > 1:
-        draft.cluster = frozenset(pairs)
+        is_service = process and process.image and not process.workload  # each Compose file is a cluster
+        draft.cluster = frozenset(pairs), draft.location.file if is_service else draft.document.namespace
     if names and is_plain and (state == "existing" or is_static_pod):
         draft.members, draft.members_at_least = process.replicas if process else None, len(names)
     elif names and is_plain:
         draft.members = len(names)
     elif process:
         draft.members = process.replicas
-    if names and not is_plain and not draft.members:
-        draft.uncounted(entries["initial-cluster"])
 
 
 def metrics(text: str, file: str) -> Metrics | None:
@@ -176,7 +180,7 @@ def metrics(text: str, file: str) -> Metrics | None:
             return histograms.from_buckets(buckets, None, notices) if any(buckets.values()) else None
         except ValueError as error:
             problem = str(error).removeprefix(f"{file} ")
-            raise Unreadable(f"{file}: {problem}; pass the whole output of etcd's /metrics") from None
+            raise Unreadable(Location(file), f"{problem}; pass the whole output of etcd's /metrics") from None
 
     samples = lines.get(histograms.ETCD_FSYNC)
     fsync = observed(histograms.ETCD_FSYNC, samples, notes) if samples else None
@@ -185,7 +189,7 @@ def metrics(text: str, file: str) -> Metrics | None:
     }
     if fsync is None and not trips:
         raise Unreadable(
-            f"{file}: the histograms are empty; scrape a member that has been running for a while"
+            Location(file), "the histograms are empty; scrape a member that has been running for a while"
         )
     # A scrape of several members lists each peer more than once, and may list all members.
     is_one_member = peers and all(sum('"+Inf"' in line for line in found) == 1 for found in peers.values())

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import replace
-from pathlib import PurePath
 
 from leadersim._checking.readers.documents import Document, replicas
 from leadersim._checking.readers.draft import Draft, place, unwritten, value_of
@@ -60,7 +59,9 @@ def _is_json(document: Document) -> bool:
 
 
 def _template(document: Document) -> str:
-    return _HCL if document.syntax == "hcl" else '"{name}": {value}' if _is_json(document) else KEYED
+    if document.syntax == "hcl":
+        return _HCL
+    return '"{name}": {value}' if _is_json(document) else KEYED
 
 
 def _read(draft: Draft, documents: list[Document], *block: str, elsewhere: str = "") -> Draft:
@@ -73,24 +74,27 @@ def _read(draft: Draft, documents: list[Document], *block: str, elsewhere: str =
         elsewhere = f"may be set by the value of {whole.name} (line {place(whole).line}); write the block out"
     template = _template(documents[0]) if documents else _HCL
     draft.take(key, entry, unwritten(key, getattr(spec.parameters(), key), "count", template), elsewhere)
-    if draft.system == "consul" and (disabled := _last(documents, _NO_PRE_VOTE)):
-        draft.take(_NO_PRE_VOTE, disabled, unwritten(_NO_PRE_VOTE, False, "flag", template))
+    if draft.system == "consul":
+        draft.optional[_NO_PRE_VOTE] = unwritten(_NO_PRE_VOTE, False, "flag", template)
+        if disabled := _last(documents, _NO_PRE_VOTE):
+            draft.take(_NO_PRE_VOTE, disabled, draft.optional[_NO_PRE_VOTE])
     if (leaves := _last(documents, "leave_on_terminate")) and value_of(leaves, "flag"):
-        draft.notes.append("leave_on_terminate is not simulated: a stopped server stays in the cluster")
+        draft.report("leaves-on-terminate", place(leaves))
     if misplaced := _last(documents, key):
         draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
     draft.cluster = (
         draft.members,
         draft.members_at_least,
-        _folder(documents[0]) if documents else draft.location.file,
+        draft.document.owner,
+        draft.location.file if isinstance(draft.source, Process) else _folder(draft.source),
     )
-    return draft.validate(lambda **values: spec.check(spec.parameters(**values)))
+    draft.verify = lambda draft: draft.validate(lambda **values: spec.check(spec.parameters(**values)))
+    return draft
 
 
 def _folder(document: Document) -> str:
     """Return what the files of one cluster have in common."""
-    file = document.location.file
-    return file if document.outer else str(PurePath(file).parent)
+    return f"{document.location.file} {document.namespace}" if document.outer else str(document.folder)
 
 
 def _vault(document: Document, files: list[Document]) -> Iterator[Draft]:
@@ -98,7 +102,9 @@ def _vault(document: Document, files: list[Document]) -> Iterator[Draft]:
     found = [(key, kind) for key in ("ha_storage", "ha_backend", "storage", "backend") for kind in kinds]
     for key, kind in [path for path in found if document.root.all(*path)][:1]:
         block = document.root.all(key, kind)[0]
-        draft = Draft("vault", document.label, block.location, "Vault", members=replicas(document.outer))
+        draft = Draft(
+            "vault", document, document.label, block.location, "Vault", members=replicas(document.outer)
+        )
         for _, owner in document.outer[:1]:
             if owner["kind"].text == "Vault" and owner["spec"]["size"]:  # the operator of Bank-Vaults
                 _count(draft, Entry("size", owner["spec"]["size"]))
@@ -116,7 +122,7 @@ def _vault(document: Document, files: list[Document]) -> Iterator[Draft]:
 def _vault_on_consul(draft: Draft, document: Document, key: str, files: list[Document]) -> Draft:
     """Read the options of the lock, and the multiplier of Consul's servers if another file has it."""
     draft.program, draft.variant = "Vault on Consul", "vault"
-    draft.cluster = draft.members, key, _folder(document)
+    draft.cluster = draft.members, key, document.owner, _folder(document)
     usual, template = lock.ConsulLockParameters(), _template(document)
     for name in ("session_ttl", "lock_wait_time"):
         entry = _last([document], key, "consul", name)
@@ -127,14 +133,16 @@ def _vault_on_consul(draft: Draft, document: Document, key: str, files: list[Doc
         )
         if misplaced := _last([document], name):
             draft.ignore(misplaced, f"it is outside the {key} consul block")
+    draft.optional["raft_multiplier"] = unwritten("raft_multiplier", usual.raft_multiplier, "count", template)
     if multiplier := _last(files, "performance", "raft_multiplier"):
-        draft.take("raft_multiplier", multiplier, unwritten("raft_multiplier", 0, "count", template))
-    return draft.validate(lambda **values: lock.check(replace(usual, **values)))
+        draft.take("raft_multiplier", multiplier, draft.optional["raft_multiplier"])
+    draft.verify = lambda draft: draft.validate(lambda **values: lock.check(replace(usual, **values)))
+    return draft
 
 
 def _nomad(document: Document) -> Draft:
     expected, enabled = (_last([document], "server", key) for key in ("bootstrap_expect", "enabled"))
-    draft = Draft("nomad", document.label, document.location, "Nomad")
+    draft = Draft("nomad", document, document.label, document.location, "Nomad")
     _count(draft, expected)
     if enabled and enabled.node.text == "false":
         return draft.refuse("disabled", _CLIENT)
@@ -150,7 +158,7 @@ def _consul(files: list[Document], processes: list[Process]) -> Iterator[Draft]:
         if process.runs("consul") or (process.executable == "agent" and "consul" in process.image):
             yield from _consul_process(process, files)
     for document in sorted(files, key=parts.__contains__):
-        draft = Draft("consul", document.label, document.location, "Consul")
+        draft = Draft("consul", document, document.label, document.location, "Consul")
         role = _last([document], "server")
         if role and role.node.text == "false" and not document.used:
             yield draft.refuse("disabled", _CLIENT)
@@ -170,7 +178,7 @@ def _consul_process(process: Process, files: list[Document]) -> Iterator[Draft]:
     beside = [
         file
         for file in files
-        if is_folder and _folder(file) in (_folder(process.document), process.location.file)
+        if is_folder and file.folder == process.document.folder and not file.outer and not process.volumes
     ]
     documents = process.files(files, path) + inline or beside
     role, expected = _last(documents, "server"), process.flag("bootstrap-expect")
@@ -179,7 +187,9 @@ def _consul_process(process: Process, files: list[Document]) -> Iterator[Draft]:
         elsewhere = "is set by -hcl; pass that text as a file"
     is_server = process.flag("server") or expected or (role and role.node.text != "false")
     if is_server or (elsewhere and not process.image):
-        yield _consul_server(Draft("consul", process.name, process.location), documents, expected, elsewhere)
+        yield _consul_server(
+            Draft("consul", process, process.name, process.location), documents, expected, elsewhere
+        )
 
 
 def _consul_server(
@@ -193,5 +203,4 @@ def _consul_server(
 
 def _count(draft: Draft, entry: Entry | None) -> None:
     draft.members = entry.node.count or None if entry else None
-    if entry and entry.node.count is None:
-        draft.uncounted(entry)
+    draft.may_have_more_members = draft.system != "vault"  # more servers can join than a bootstrap expects

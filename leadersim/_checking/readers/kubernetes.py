@@ -3,69 +3,28 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Iterator
+from dataclasses import replace
 
-from leadersim._checking.election import Unit
-from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, dotted, printable, replicas
+from leadersim._checking.election import Setting, Unit
+from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, printable, replicas
 from leadersim._checking.readers.draft import Draft, place, unwritten, value_of
-from leadersim._checking.readers.processes import KEYED, Entry, Process, basename, image_of, in_file
+from leadersim._checking.readers.processes import (
+    KEYED,
+    Entry,
+    Process,
+    basename,
+    image_of,
+    in_file,
+    version_of,
+)
+from leadersim._checking.readers.programs import Program, Version, known
 from protocols.api import SECOND
-from protocols.lease.kubernetes import PRESETS, KubernetesParameters, check
+from protocols.lease.kubernetes import KubernetesParameters, check
 
 TIMERS = ("lease_duration", "renew_deadline", "retry_period")
-_ELECT = tuple(f"leader-elect-{key.replace('_', '-')}" for key in TIMERS)
-_ELECTION = tuple(name.replace("elect", "election") for name in _ELECT)
-_KEYS = (("leaseDuration", KEYED), ("renewDeadline", KEYED), ("retryPeriod", KEYED))
-WRITE_OUT = "pass a file with a leaderElection block that has leaseDuration, renewDeadline and retryPeriod"
 
 Blocks = dict[Document, list[tuple[Trail, str, list[Entry]]]]
-
-
-class Program(NamedTuple):
-    """A known program. `pattern` is searched in its executable or image. `timers` override the preset's."""
-
-    name: str
-    pattern: str
-    preset: str
-    switch: str = "leader-elect"
-    is_on: bool = True
-    flags: tuple[str, ...] = _ELECT
-    timers: tuple[int, ...] = ()
-    releases: bool | None = None
-
-
-PROGRAMS = (
-    Program("kube-scheduler", r"kube.?scheduler", "kube-scheduler"),
-    Program("kube-controller-manager", r"kube.?controller.?manager", "kube-controller-manager"),
-    Program("cloud-controller-manager", r"cloud-controller-manager|cloud-provider-\w+(:|$)",
-            "kube-controller-manager"),
-    # cert-manager: internal/apis/config/shared/v1alpha1/defaults.go and cmd/*/app/controller.go
-    Program("cert-manager", r"cert-manager-controller|controller\.config\.cert-manager",
-            "client-go", flags=_ELECTION, timers=(60, 40, 15)),
-    Program("cainjector", r"cainjector",
-            "controller-runtime", flags=_ELECTION, timers=(60, 40, 15), releases=True),
-    # kubernetes-csi/csi-lib-utils: standardflags/flags.go and leaderelection/leader_election.go
-    Program("CSI sidecar", r"(csi|external)-(provisioner|attacher|resizer|snapshotter)|snapshot-controller"
-            r"|external-health-monitor-controller",
-            "client-go", "leader-election", False, _ELECTION, (15, 10, 5), False),
-    # fluxcd/pkg: runtime/leaderelection/leaderelection.go
-    Program("Flux", r"fluxcd/([\w-]+-controller|source-watcher)",
-            "controller-runtime", "enable-leader-election", False, _ELECTION, (35, 30, 5), True),
-    # kubernetes/ingress-nginx: pkg/flags/flags.go and internal/ingress/controller/status.go
-    Program("ingress-nginx", r"ingress-nginx/controller",
-            "client-go", flags=("election-ttl",), timers=(30,), releases=False),
-    # kube-vip: cmd/kube-vip.go and pkg/election/election.go
-    Program("kube-vip", r"kube-vip(-iptables)?($|[:@])", "client-go", "leaderElection", False,
-            timers=(15, 10, 2)),
-    # karmada-io/karmada: cmd/scheduler/app/options/options.go
-    Program("karmada-scheduler", r"karmada-scheduler($|[:@])", "client-go", timers=(15, 10, 2)),
-    # knative/pkg: leaderelection/config.go and context.go. The pattern is a ConfigMap and its namespace.
-    Program("Knative", r"config-leader-election knative", "client-go", timers=(60, 40, 10), releases=True),
-)  # fmt: skip
-_OTHER = Program("", "", "controller-runtime", flags=())
-_VIP_BEFORE_1_1 = (5, 3, 1)
-_VIP_VARIABLES = ("vip_leaseduration", "vip_renewdeadline", "vip_retryperiod")
 
 # Authors name these freely, so the patterns apply to names in lower case and without separators.
 _START = r"(.*(leader|elect|election)|vip)?"
@@ -77,9 +36,10 @@ _NAMES = {
     "retry_period": rf"{_START}((lease)?retryperiod|leaseretry){_END}",
     "release_on_cancel": rf"{_START}releaseoncancel",
     "switch": r"(.*enable|use)?leaderelect(ion)?(enabled?)?|.*leaderelect(ion)?enabled?|vipleaderelection",
-    "off": r"(disable|no)leaderelect(ion)?",
+    "off": r"(disable|no)leaderelect(ion)?|leaderelect(ion)?disabled?",
 }
 _READ_AS_PROCESSES = ("extraArgs", "extra_args", "args", "environment", "env", "extraEnv", "containers")
+_SWITCHES_OF_BLOCKS = ("enable", "enabled", "disable", "disabled")
 _ABOUT_ELECTION = re.compile("leaderelect|renewdeadline")
 _BLOCK = re.compile("leaderelect(ion)?(config|configuration)?")
 _LIKE_A_TIMER = re.compile(
@@ -92,27 +52,64 @@ def _plain(name: str) -> str:
     return re.sub("[^a-z]", "", name[:100].lower())
 
 
-def _known(text: str) -> Program:
-    return next(
-        (program for program in PROGRAMS if re.search(program.pattern, text[:1000], re.IGNORECASE)), _OTHER
-    )
-
-
 def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
     """Yield the elections of processes, then those of the blocks that no process reads, and of Leases."""
     blocks = {document: found for document in documents if (found := list(_blocks(document)))}
-    for process in processes:
-        yield from _of_process(process, blocks, documents)
+    drafts = [draft for process in processes if (draft := _of_process(process, blocks, documents))]
+    yield from drafts
+    variables = {node for process in processes for node in process.variables.values()}
     for document, found in blocks.items():
         for trail, prefix, entries in found[document.used :]:  # a process reads only the first
-            root = trail[0][1]
-            image = next(filter(None, (image_of(node) for _, node in reversed(trail))), "")
-            program = _known(f"{prefix} {root['apiVersion'].text} {root['kind'].text} {image} {_map(trail)}")
-            name = document.owner or printable(root["metadata"]["name"].text) or dotted(trail) or program.name
-            draft = Draft("kubernetes", name, trail[-1][1].location, members=replicas(document.outer + trail))
-            yield _read(draft, program._replace(is_on=True), entries)
+            if variables.isdisjoint(entry.node for entry in entries):
+                draft = _of_block(document, trail, prefix, entries)
+                if not _completes(draft, drafts):
+                    yield draft
     for document in documents:
         yield from _leases(document)
+
+
+def other_workloads(processes: list[Process], drafts: list[Draft]) -> list[Draft]:
+    """Return a draft for each container that shows no election, for the project file to complete.
+
+    The first container of a workload that may write Leases is reported as skipped.
+    """
+    hosts = [process for process in processes if any(process.hosts(draft.source) for draft in drafts)]
+    places, accounted = {process.location for process in hosts}, {process.workload for process in hosts}
+    found = []
+    for process in sorted(processes, key=lambda process: "proxy" in process.name.rpartition("/")[2]):
+        if process.workload and not process.workload.is_job and process.location not in places:
+            draft = _draft(process)
+            draft.is_latent = process.workload in accounted or not process.workload.may_write_leases
+            reason = "it may hold a Lease, but shows no election; state its timers, or skip it"
+            found.append(_read(draft.refuse("skipped", reason, missing=TIMERS), known(""), []))
+            places.add(process.location)
+            accounted.add(process.workload)
+    return found
+
+
+def _of_block(document: Document, trail: Trail, prefix: str, entries: list[Entry]) -> Draft:
+    image = next(filter(None, (image_of(node) for _, node in reversed(trail))), "")
+    program = known(image, version=version_of(image), block=f"{prefix} {_kind(document)} {_map(trail)}")
+    name = f"{document.label_at(trail)}:{printable(prefix)}".removesuffix(":")
+    draft = Draft(
+        "kubernetes", document, name, trail[-1][1].location, members=replicas(document.outer + trail)
+    )
+    return _read(draft, program, entries, version_of(image), has_block=not prefix)
+
+
+def _completes(block: Draft, drafts: list[Draft]) -> bool:
+    """Apply a named file that has nothing but timers to the only controller whose timers are all guesses."""
+    guessed = [each for each in drafts if {each.settings[key].origin for key in TIMERS} == {"guessed"}]
+    is_bare = block.document.is_named and list(block.document.root.keys) == ["leaderElection"]
+    if not is_bare or block.document.outer or block.refusals or len(guessed) != 1 or guessed[0].refusals:
+        return False
+    guessed[0].settings |= {key: each for key, each in block.settings.items() if each.location}
+    block.document.used = True
+    return True
+
+
+def _kind(document: Document) -> str:
+    return f"{document.root['apiVersion'].text} {document.root['kind'].text}"
 
 
 def _map(trail: Trail) -> str:
@@ -126,6 +123,8 @@ def _blocks(document: Document) -> Iterator[tuple[Trail, str, list[Entry]]]:
     has_block = False
     for trail in document.trails:
         key, node = trail[-1]
+        if not re.search("lea[ds]e|renew", f"{key} {_map(trail)} {' '.join(node.keys)}".lower()):
+            continue
         if any(name in _READ_AS_PROCESSES for name, _ in trail):
             continue
         is_block = bool(_BLOCK.fullmatch(_plain(key)) or "leader-election" in _map(trail))
@@ -134,19 +133,22 @@ def _blocks(document: Document) -> Iterator[tuple[Trail, str, list[Entry]]]:
             prefix = entry.name.partition("_leader_elect")[0] if "_leader_elect" in entry.name else ""
             groups.setdefault(prefix, []).append(entry)
         for prefix, entries in groups.items():
-            timers, switch = [e for e in entries if _is_like_a_timer(e)], _last(entries, "switch")
+            timers, switch = [e for e in entries if _is_like_a_timer(e)], _switch(entries)
             if (
                 (is_block and (timers or switch or node["resourceName"] or node["namespace"]))
                 or (switch and (timers or re.search(rf"\$|{{{{|{UNKNOWN}", switch.node.text)))
                 or any(_ABOUT_ELECTION.search(_plain(timer.name)) for timer in timers)
-                or (is_block and _known(_map(trail)).name == "Knative")
+                or (is_block and known("", block=_map(trail)).name)
             ):
                 has_block = True
                 yield trail, prefix, entries
     root = document.root
-    is_known = _known(f"{root['apiVersion'].text} {root['kind'].text}") is not _OTHER
     has_block |= any("leaderElect" in key and root[key].text for key in root.keys)
-    if is_known and root["kind"].text.endswith("Configuration") and not has_block:
+    if (
+        root["kind"].text.endswith("Configuration")
+        and not has_block
+        and known("", block=_kind(document)).name
+    ):
         yield (("", root),), "", []
 
 
@@ -163,7 +165,9 @@ def _entries(node: Node, is_block: bool) -> Iterator[Entry]:
                 yield from timers
                 continue
         if value and not value.keys and value.text != "0s":  # Kubernetes replaces zero with the default
-            yield Entry("leaderElect" if is_block and name in ("enabled", "enable") else name, value, KEYED)
+            yield Entry(
+                f"leaderElection.{name}" if is_block and name in _SWITCHES_OF_BLOCKS else name, value, KEYED
+            )
 
 
 def _is_like_a_timer(entry: Entry) -> bool:
@@ -187,148 +191,172 @@ def _last(entries: list[Entry], key: str, prefix: str = "") -> Entry | None:
     return max(reversed(found), key=lambda entry: "leader" in entry.name.lower(), default=None)
 
 
-def _of_process(process: Process, blocks: Blocks, documents: list[Document]) -> Iterator[Draft]:
-    program = _known(process.executable)
+def _switch(entries: list[Entry]) -> Entry | None:
+    return _last(entries, "off") or _last(entries, "switch")
+
+
+def _program(process: Process) -> Program:
+    """Return the program of a process. A job, a chart or a command of a script must show that it elects."""
     is_helper = process.is_in_script and not basename(process.image).startswith(f"{process.executable}:")
-    if program is _OTHER and (not is_helper or any("leader" in flag.name for flag in process.flags)):
-        program = _known(process.image)
-    config = process.flag("config", "config-file")
-    path = config.node.text if config else ""
-    files = process.files(list(blocks), path) if config or (program is _OTHER and not is_helper) else []
-    entries = [entry for document in files for entry in blocks[document][0][2]]
+    is_job = process.workload and process.workload.is_job
+    is_shown = any("elect" in flag.name.lower().replace("select", "") for flag in process.flags)
+    if (is_job or process.installer == "chart") and not is_shown:
+        return known("")
+    program = known(process.executable, process.subcommand, process.version)
+    if not program.name and (is_shown or not is_helper):
+        return known(process.image, process.subcommand, process.version)
+    return program
+
+
+def _draft(process: Process) -> Draft:
+    draft = Draft("kubernetes", process, process.name, process.location, members=process.replicas)
+    draft.notes += process.notes
+    if process.workload:
+        draft.may_have_more_members = not process.workload.written_replicas
+        draft.most_replicas = process.workload.autoscaler["maxReplicas"].count or 0
+    return draft
+
+
+def _of_process(process: Process, blocks: Blocks, documents: list[Document]) -> Draft | None:
+    program, config = _program(process), process.flag("config", "config-file", "config-path")
+    files = []
+    if config or program.has_config_file or not (program.name or process.is_in_script):
+        files = process.files(list(blocks), config.node.text if config else "")
     for document in files:
         document.used = True
-        program = _known(document.root["kind"].text) if program is _OTHER else program
-    variables = [entry for name in process.variables if (entry := process.variable(name))]
-    entries += (variables if program is _OTHER else []) + process.flags
-    if program is _OTHER and not files and not any(_ABOUT_ELECTION.search(_plain(e.name)) for e in entries):
-        return
-    prefix, template = process.flag_style
-    names = _KEYS if files or program is _OTHER else [(prefix + name, template) for name in program.flags]
-    elsewhere = process.more_flags or (process.more_variables if program is _OTHER else "")
-    if program.name == "kube-vip":
-        program, entries = _kube_vip(program, process, entries + variables)
-        names = [(name, process.variable_template) for name in _VIP_VARIABLES]
-        elsewhere = elsewhere or process.more_variables
-    draft = Draft("kubernetes", process.name, process.location, members=process.replicas)
-    draft.notes += process.notes
+        program = program if program.name else known("", block=_kind(document))
+    entries = [entry for document in files for entry in blocks[document][0][2]] + _arguments(process, program)
+    is_shown = files or _switch(entries) or any(_ABOUT_ELECTION.search(_plain(each.name)) for each in entries)
+    if not (is_shown or program.covers(process.version) or (program.name and program.elects_by_default)):
+        return None
+    draft = _draft(process)
     # The pods of one ReplicaSet have the same name here.
-    draft.cluster = (
-        process.name,
-        process.location.file,
-        program.name,
-        *(entry.node.text for entry in entries),
-    )
-    if config and not files:
+    draft.cluster = (process.name, process.location.file, program.name, *(each.node.text for each in entries))
+    elsewhere = _elsewhere(process, program, None if files else config, documents)
+    is_complete = process.installer != "chart" and not (elsewhere or config or files)
+    if is_complete and not program.elects_by_default and not _switch(entries):
+        _turn_off(draft, program, Entry(program.switch[0], Node(location=process.location)))
+    _read(draft, program, entries, process.version, bool(files), elsewhere)
+    used = [entry.node.text for entry in entries]  # as in --leader-elect-retry-period=$(RETRY_PERIOD)
+    for entry in _timers([each for name in process.variables if (each := process.variable(name))]).values():
+        if entry and entry.node.text not in used and program.covers(process.version):
+            draft.ignore(entry, f"{program.name} does not read this variable")
+    return draft
+
+
+def _arguments(process: Process, program: Program) -> list[Entry]:
+    """Return the variables and flags that a program reads. Later ones override earlier ones."""
+    names = program.variables if program.name else list(process.variables)
+    variables = [entry for name in names if (entry := process.variable(name))]
+    if program.name != "kube-vip":
+        return variables + process.flags
+    # It prefers its variables, and has modes that elect without the switch.
+    modes = (process.variable(name) for name in ("svc_election", "vip_arp"))
+    switches = [mode._replace(name="leaderElection") for mode in modes if mode and value_of(mode, "flag")]
+    return process.flags + variables + switches
+
+
+def _elsewhere(process: Process, program: Program, config: Entry | None, documents: list[Document]) -> str:
+    """Return where a process may have settings that cannot be seen, with the fix."""
+    if config and (program.has_config_file or not program.name):
         # A file without timers may have been passed. In a ConfigMap, it is not a document.
         passed = (name for found in documents for name in (found.name, found.root["metadata"]["name"].text))
-        if program.name or {basename(path), *process.mounts}.isdisjoint(filter(None, passed)):
-            elsewhere = in_file(config)
+        if {basename(config.node.text), *process.mounts}.isdisjoint(filter(None, passed)):
+            return in_file(config)
+    return process.more_flags or (process.more_variables if program.variables or not program.name else "")
+
+
+def _turn_off(draft: Draft, program: Program, switch: Entry) -> None:
+    name, value = printable(switch.name), "false" if _last([switch], "off") else "true"
+    draft.switch = switch.template.format(name=name, value=value)
+    draft.refuse(
+        "disabled", f"the election is off; set {draft.switch} before you add replicas", place(switch)
+    )
+    workload = draft.source.workload if isinstance(draft.source, Process) else None
+    if workload and workload.kind == "DaemonSet":
+        # Most programs in a DaemonSet serve only their own node, but the control plane never does.
+        if program.preset in ("kube-scheduler", "kube-controller-manager"):
+            draft.most_replicas = 2
         else:
-            draft.notes.append(f"no timer was found in the file of {config.name}")
-    _read(draft, program, entries, names, elsewhere)
-    if program.name and draft.status == "ok":
-        used = [entry.node.text for entry in entries]  # as in --leader-elect-retry-period=$(RETRY_PERIOD)
-        for entry in variables:
-            if _is_like_a_timer(entry) and entry.node.text not in used:
-                draft.ignore(entry, f"{program.name} does not read this variable")
-    yield draft
-
-
-def _kube_vip(program: Program, process: Process, entries: list[Entry]) -> tuple[Program, list[Entry]]:
-    """Apply the defaults of old releases, and the modes that elect without the switch."""
-    if process.version and process.version < (1, 1):
-        program = program._replace(timers=_VIP_BEFORE_1_1)
-    modes = (process.variable(name) for name in ("svc_election", "vip_arp"))
-    if any(mode and value_of(mode, "flag") for mode in modes):
-        return program._replace(is_on=True), [entry for entry in entries if not _last([entry], "switch")]
-    return program, entries
+            draft.switch = ""
 
 
 def _read(
     draft: Draft,
     program: Program,
     entries: list[Entry],
-    names: Sequence[tuple[str, str]] = _KEYS,
+    version: Version | None = None,
+    has_block: bool = False,
     elsewhere: str = "",
 ) -> Draft:
-    """Read the entries. `names` has the name and template of each timer, for those that are not written."""
+    """Read the entries. Only a known program is refused for what may be `elsewhere`: others are guesses."""
     draft.program, draft.variant = program.name, program.preset
-    switch, off = _last(entries, "switch"), _last(entries, "off")
-    is_off = draft.parsed(switch, "flag") == 0 if switch else not program.is_on and not elsewhere
-    if is_off or (off and draft.parsed(off, "flag")):
-        name = printable((off or switch or Entry(f"--{program.switch}", Node())).name)
-        return draft.refuse("disabled", f"leader election is off; change {name} to run more than one replica")
-    _read_timers(draft, program, entries, [*names, *_KEYS[len(names) :]], elsewhere)
-    release = _last(entries, "release_on_cancel")
-    if release or program.releases is not None:
-        default = unwritten("ReleaseOnCancel", bool(program.releases), "flag", KEYED)
-        draft.take("release_on_cancel", release, default)
-    origins = {draft.settings[key].origin for key in TIMERS if key in draft.settings}
-    if "guessed" in origins:
-        draft.notes.append("the guessed timers are the usual defaults; the program's code may set others")
-    used = _timers(entries).values()
+    switch = _switch(entries)
+    if switch and draft.parsed(switch, "flag", TIMERS) == bool(_last([switch], "off")):
+        _turn_off(draft, program, switch)
+    written = _timers(entries) | {"release_on_cancel": _last(entries, "release_on_cancel")}
+    for key, entry in written.items():
+        default = _default(draft, program, key, has_block)
+        if not program.covers(version):
+            default = replace(default, origin="guessed")
+        if entry and key in TIMERS:
+            default = replace(default, unit=_unit(draft, program, key, entry))
+        can_be_set = key in TIMERS and (key in program.names or program.has_config_file)
+        draft.take(key, entry, default, elsewhere if can_be_set else "")
+    if elsewhere and not program.name and not all(written[key] for key in TIMERS):
+        draft.notes.append(f"the timers {elsewhere}")
     for entry in filter(_is_like_a_timer, entries):
-        if entry not in used and not any(_last([entry], key) for key in TIMERS):
+        if entry not in written.values() and not any(_last([entry], key) for key in TIMERS):
             what = f"{printable(entry.name)} (line {place(entry).line})"
-            if "guessed" in origins:
-                draft.refuse("unresolved", f"{what} may be a timer of the election; instead, {WRITE_OUT}")
-            else:
-                draft.notes.append(f"{what} is not read, because it is not known as a timer of this election")
-    draft.validate(lambda **values: check(KubernetesParameters(**values)))
-    if draft.status == "ok":
-        draft.adjust("lease_duration", draft.settings["lease_duration"].value // SECOND * SECOND)
+            draft.notes.append(f"{what} is not read, because it is not known as a timer of this election")
+    draft.verify = lambda draft: _verify(draft, program)
     return draft
 
 
-def _read_timers(
-    draft: Draft, program: Program, entries: list[Entry], names: list[tuple[str, str]], elsewhere: str
-) -> None:
-    written = _timers(entries)
-    preset = next(preset for preset in PRESETS if preset.name == program.preset).values()
-    defaults = [length * SECOND for length in program.timers] or [preset[key] for key in TIMERS]
-    if program.name == "ingress-nginx":
-        ttl = next(
-            filter(None, (value_of(entry, "duration") for entry in written.values() if entry)), defaults[0]
-        )
-        defaults = [ttl, ttl // 2, ttl // 4]
-        draft.notes.append(
-            "ingress-nginx has only --election-ttl; the other timers are a half and a quarter of it"
-        )
-    for number, (key, entry) in enumerate(written.items()):
-        name, template = (program.name != "kube-vip" and _name_like(written, key)) or names[number]
-        unit = "s" if program.name == "kube-vip" else _unit(entry or Entry(name, Node()))
-        if entry and unit == "duration" and not program.name and (count := value_of(entry, "count")):
-            unit, what = "s", f"{printable(entry.name)} (line {place(entry).line}) has no unit"
-            if count >= 1000:
-                draft.refuse("unresolved", f"{what}, and may be milliseconds; write it with one, such as 15s")
-            else:
-                draft.notes.append(f"{what} and is read as seconds; a Go duration flag would reject it")
-        draft.take(
-            key, entry, unwritten(name, defaults[number], unit, template, bool(program.name)), elsewhere
-        )
+def _default(draft: Draft, program: Program, key: str, has_block: bool) -> Setting:
+    """Return a setting that is not written. Unless its name is known, it has that of client-go's field."""
+    name, template = key.title().replace("_", ""), KEYED
+    unit: Unit = "duration" if key in TIMERS else "flag"
+    if has_block and key in TIMERS:
+        name = name[0].lower() + name[1:]
+    elif key in program.names and isinstance(draft.source, Process):
+        name, template = program.names[key][-1], draft.source.variable_template
+        unit = program.unit if key in TIMERS else unit
+        if name.startswith("--"):
+            prefix, template = draft.source.flag_style
+            name = prefix + name.removeprefix("--")
+    return unwritten(name, program.values[key], unit, template)
 
 
-def _unit(entry: Entry) -> Unit:
-    """Return the unit that ends the name, unless the value has its own."""
-    match = re.search(f"({_MS})$|({_S})$", _plain(entry.name))
-    return "duration" if not match or value_of(entry, "duration") else "ms" if match[1] else "s"
+def _unit(draft: Draft, program: Program, key: str, entry: Entry) -> Unit:
+    """Return the unit of a written timer: that of its program, of its value, or of the end of its name."""
+    if program.name and isinstance(draft.source, Process):
+        return program.unit
+    count = value_of(entry, "count")
+    if count is None:
+        return "duration"
+    if suffix := re.search(f"({_MS})$|({_S})$", _plain(entry.name)):
+        return "ms" if suffix[1] else "s"
+    if program.name:
+        return program.unit
+    if count < 1000:
+        draft.notes.append(f"{printable(entry.name)} has no unit, and is read as seconds")
+        return "s"
+    reason = f"{printable(entry.name)} has no unit, and may be milliseconds; write one, as in 15s"
+    draft.refuse("unresolved", reason, place(entry), [key])
+    return "ms"
 
 
-def _name_like(written: dict[str, Entry | None], key: str) -> tuple[str, str] | None:
-    """Return the name and template that a timer would have, judging by another timer that is written."""
-    for other, entry in written.items():
-        match = entry and re.fullmatch(
-            rf"(.*)({other.replace('_', ')([-_]?)(')})(?!.?duration)(.*)", entry.name, re.IGNORECASE
-        )
-        if entry and match:
-            cases = [
-                next(case for case in (str.upper, str.title, str.lower, str) if case(word) == word)
-                for word in (match[2], match[4])
-            ]
-            words = (case(word) for case, word in zip(cases, key.split("_"), strict=True))
-            return printable(match[1] + match[3].join(words) + match[5]), entry.template
-    return None
+def _verify(draft: Draft, program: Program) -> None:
+    if leading := draft.settings.get(program.scales_with):
+        for key in TIMERS:
+            if draft.settings[key].origin != "written":
+                value = program.values[key] * leading.value // program.values[program.scales_with]
+                draft.settings[key] = replace(draft.settings[key], value=value)
+        draft.notes.append(f"{program.name} has only {leading.name}; the other timers are proportional to it")
+    draft.validate(lambda **values: check(KubernetesParameters(**values)))
+    if draft.status == "ok":
+        draft.adjust("lease_duration", draft.settings["lease_duration"].value // SECOND * SECOND)
 
 
 def _leases(document: Document) -> Iterator[Draft]:
@@ -339,7 +367,6 @@ def _leases(document: Document) -> Iterator[Draft]:
         # Nodes and API servers hold Leases as heartbeats.
         is_heartbeat = namespace == "kube-node-lease" or re.match("(kube-)?apiserver-", name)
         if duration and node["kind"].text in ("Lease", "") and not is_heartbeat:
-            draft = Draft("kubernetes", printable(f"{namespace}/{name}".lstrip("/")), node.location)
-            known = _known(name)
+            draft = Draft("kubernetes", document, printable(f"{namespace}/{name}".lstrip("/")), node.location)
             entries = [Entry("leaseDurationSeconds", duration, KEYED)]
-            yield _read(draft, known._replace(name="", is_on=True), entries)
+            yield _read(draft, known(name).model_copy(update={"name": ""}), entries)

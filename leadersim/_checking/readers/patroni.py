@@ -13,8 +13,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from leadersim._checking.election import Setting
-from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, dotted, printable, replicas
+from leadersim._checking.election import Diagnostic, Setting
+from leadersim._checking.project import SKIP
+from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, printable, replicas
 from leadersim._checking.readers.draft import Draft, is_placeholder
 from leadersim._checking.readers.processes import KEYED, Entry, Process
 from protocols.api import SECOND
@@ -41,6 +42,7 @@ _TIMERS = ("ttl", "loop_wait", "retry_timeout")
 _WORDS = dict.fromkeys(("on", "true", "yes", "1"), 1) | dict.fromkeys(("off", "false", "no", "0"), 0)
 _WATCHDOG_WORDS = {"auto": 1, "automatic": 1, "require": 2, "required": 2}
 _GUESSES = {key: replace(usual, origin="guessed") for key, usual in DEFAULTS.items()}
+_WAL_SEGMENT = 16 << 20
 _STANDBY = Node(keys={"host": Node("primary")})
 _SHOW_CONFIG = "pass the output of `patronictl show-config`"
 
@@ -52,14 +54,14 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     shown = [document for form, document, trail in forms if form == "dynamic" and len(trail) == 1]
     # The output of `patronictl show-config` completes the files of its cluster, if it is clear which that is.
     live = None
-    if len(shown) == len(scopes) == 1:
+    if len(shown) == len(scopes) == 1 and shown[0].is_named:
         shown[0].used, live = True, shown[0].root
     variables = {name for process in processes for name in process.variables if name.startswith("PATRONI_")}
     store = next((name for name in STORES if any(f"PATRONI_{name.upper()}_" in v for v in variables)), "")
     for form, document, trail in forms:
         node = trail[-1][1]
-        name = printable(node["metadata"]["name"].text) or document.label or dotted(trail)
-        draft = Draft("patroni", name, node.location, "Patroni", store, replicas(document.outer + trail))
+        draft = Draft("patroni", document, document.label_at(trail), node.location, "Patroni", store)
+        draft.members = replicas(document.outer + trail)
         if form == "member":
             yield _of_member(draft, node, live, _strictly(draft, document) if len(trail) == 1 else {})
         elif form != "dynamic":
@@ -69,8 +71,15 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
             yield _completed(draft, node, _entries(node), DEFAULTS if len(trail) == 1 else _GUESSES)
     for process in processes if not forms else ():
         if process.runs(r"patroni|spilo.*") or process.variables.keys() & {"PATRONI_SCOPE", "PATRONI_NAME"}:
-            draft = Draft("patroni", process.name, process.location, "Patroni", cluster=process.location.file)
-            yield draft.refuse("unresolved", f"Patroni's timers are not in this file; {_SHOW_CONFIG}")
+            draft = Draft(
+                "patroni", process, process.name, process.location, "Patroni", cluster=process.location.file
+            )
+            draft.variant = store
+            draft.refuse(
+                "unresolved", f"Patroni's timers are not in this file; {_SHOW_CONFIG}", missing=_TIMERS
+            )
+            _watchdog(draft, Node(), is_known=False)
+            yield _completed(draft, Node(), {}, _GUESSES)
 
 
 def _forms(document: Document) -> Iterator[tuple[str, Document, Trail]]:
@@ -131,8 +140,9 @@ def _strictly(draft: Draft, document: Document) -> Mapping[str, Any]:
 
 def _of_member(draft: Draft, node: Node, live: Node | None, parsed: Mapping[str, Any]) -> Draft:
     dynamic, scope = node["bootstrap"]["dcs"], node["scope"].text
-    draft.cluster = scope or None
-    draft.name = draft.name or printable(scope).strip(".")
+    draft.cluster = (scope, draft.document.namespace, draft.document.owner) if scope else None
+    if not draft.document.owner:
+        draft.name = printable(scope).strip(".") or draft.name
     draft.variant = next((name for name in STORES if name in node.keys), draft.variant)
     for misplaced in (node, node["bootstrap"], node["dcs"], node["postgresql"], dynamic["postgresql"]):
         for entry in _entries(misplaced).values():
@@ -211,19 +221,24 @@ def _completed(
     `tags` replaces those of `member`, whose nodes do not show the quotes that make any tag true.
     """
     from sim.hosted.patroni import SPEC  # imported late: few files need it
+    from sim.hosted.patroni.config import Rejected
 
     if _is_template(dynamic) or any(UNKNOWN in key for key in dynamic.keys):
-        draft.refuse("unresolved", f"the dynamic configuration is not written out; {_SHOW_CONFIG}")
+        draft.refuse(
+            "unresolved", f"the dynamic configuration is not written out; {_SHOW_CONFIG}", missing=_TIMERS
+        )
+        defaults = _GUESSES
     if any(_is_template(node) for node in dynamic["standby_cluster"].keys.values()):
         draft.refuse("unsupported", "a standby cluster is not simulated")
     if _WORDS.get(dynamic["pause"].text.lower()):
-        draft.refuse(
-            "unsupported", "the cluster is paused, so Patroni never fails over; run `patronictl resume`"
-        )
+        paused = Diagnostic("cluster-paused", dynamic["pause"].location, missing=(SKIP,))
+        draft.refusals.append(("unsupported", paused))
     watchdog, draft.settings = draft.settings, {}
     for key, usual in defaults.items():
         _setting(draft, key, entries.get(key), usual)
     draft.settings |= watchdog
+    templates = [key for key in _TIMERS if _is_template(dynamic[key])]  # which are refused above
+    dynamic = Node(keys={key: node for key, node in dynamic.keys.items() if key not in templates})
     tree = Node(keys={"ttl": Node("30")} | {key: node for key, node in dynamic.keys.items() if node})
     if member:
         bootstrap = replace(member["bootstrap"], keys=member["bootstrap"].keys | {"dcs": dynamic})
@@ -233,16 +248,35 @@ def _completed(
         content = _plain(tree) | ({"tags": tags} if tags else {})
         written = dict(SPEC.read_config(content, ("store",))["config"].written)
     except ValueError as error:
-        return draft.refuse("invalid" if "Patroni rejects" in str(error) else "unsupported", str(error))
-    # The screen has its own words for these two.
-    draft.notes += [line for line in written.pop("notices") if not re.search("API v2|^Patroni ignores", line)]
+        unread = (
+            each.node.location for key, each in entries.items() if key in _TIMERS and not each.node.count
+        )
+        return draft.refuse(
+            "invalid" if isinstance(error, Rejected) else "unsupported", str(error), next(unread, None)
+        )
+    draft.notes += written.pop("notices")
+    for tag in ("nofailover", "nosync"):
+        if member and written.get("tags", {}).get(tag):
+            draft.report("member-tagged", member["tags"][tag].location, tag=tag)
     draft.config = json.dumps(
         {key: value for key, value in written.items() if key not in STORES}, sort_keys=True
     )
-    if draft.status == "ok":
-        for key, seconds in SPEC.parameters(**{key: draft.values[key] for key in _TIMERS}).timers.items():
-            draft.adjust(key, seconds * SECOND)
+    parameters = dynamic["postgresql"]["parameters"].keys | tree["postgresql"]["parameters"].keys
+    draft.verify = lambda draft: _verify(draft, Node(keys=parameters))
     return draft
+
+
+def _verify(draft: Draft, parameters: Node) -> None:
+    from sim.hosted.patroni import SPEC  # imported late: few files need it
+
+    if draft.status != "ok":
+        return
+    for key, seconds in SPEC.parameters(**{key: draft.values[key] for key in _TIMERS}).timers.items():
+        draft.adjust(key, seconds * SECOND)
+    # PostgreSQL switches to a new segment when it shuts down, in order to archive the last one.
+    mode, lag = parameters["archive_mode"], draft.settings["maximum_lag_on_failover"]
+    if (_WORDS.get(mode.text.lower()) or mode.text == "always") and lag.value <= _WAL_SEGMENT:
+        draft.report("wal-archiving", mode.location, setting=lag.spelled(2 * _WAL_SEGMENT))
 
 
 def _setting(draft: Draft, key: str, entry: Entry | None, usual: Setting) -> None:
@@ -258,7 +292,9 @@ def _setting(draft: Draft, key: str, entry: Entry | None, usual: Setting) -> Non
         draft.settings[key] = usual
         draft.ignore(entry, "Patroni cannot read its value, and uses the default")
     elif text.startswith("-") or entry.name != key:  # the protocol's reader reports the others
-        draft.parsed(entry, usual.unit)
+        draft.take(key, entry, usual)
+    else:
+        draft.settings[key] = usual
 
 
 def _plain(node: Node) -> Any:

@@ -2,12 +2,14 @@
 
 That is a pod, a Compose service, a systemd unit, a script, an environment file, or the extra arguments in the
 configuration of an installer. Only variables that the files define are expanded. A file that another refers
-to is never opened: it counts only if the user has named it too.
+to is never opened: it counts only if it is among the documents. Of a shell script, only plain commands and
+assignments are read; any value that depends on more is unknown.
 """
 
 from __future__ import annotations
 
 import io
+import os
 import re
 import shlex
 from collections.abc import Iterator
@@ -23,10 +25,10 @@ from leadersim._checking.readers.documents import (
     Node,
     Trail,
     Unreadable,
-    dotted,
     printable,
     replicas,
 )
+from leadersim._checking.readers.workloads import Objects, Workload
 
 ASSIGNED, KEYED = "{name}={value}", "{name}: {value}"
 QUOTED, LISTED = '{name}: "{value}"', '{{name: {name}, value: "{value}"}}'
@@ -41,6 +43,9 @@ _STATEMENT = re.compile(r"""(?:"[^"]*"|'[^']*'|\$\([^()]*\)|`[^`]*`|(?<!\S)#.*|\
 _WRAPPER = re.compile(
     r"exec|env|ENV|export|local|readonly|sudo|nohup|then|else|do|\$|--|dumb-init|tini|.*go-runner|hyperkube"
 )
+_NOT_PLAIN = re.compile(r"\s*((if|case|for|while|until|function)\s|\w+ *\(\)|[({])|.*(&&|\|\|) *[({]")
+_SETS_VARIABLES = (".", "source", "eval", "read", "unset", "declare", "let", "for")
+_IN_SCRIPT = "depends on the logic of a script; write the value out"
 _OPTIONS = re.compile(r"(\w+?)_(?:EXTRA_)?(?:OPTS|ARGS|OPTIONS|FLAGS)")
 _COMPONENTS = {
     "etcd": ("etcd", "etcd-arg"),
@@ -50,10 +55,6 @@ _COMPONENTS = {
     "kube-scheduler": ("scheduler", "kube-scheduler-arg"),
 }  # fmt: skip
 """The keys under which kubeadm, Talos, RKE and k3s configure the control plane."""
-
-
-Objects = dict[tuple[str, str], Node]
-"""Kubernetes objects by kind and name."""
 
 
 class Entry(NamedTuple):
@@ -80,13 +81,16 @@ class Process:
         replicas: How many of it run, if the file says.
         mounts: The names of the ConfigMaps and files that it mounts.
         installer: `kubeadm`, `k3s`, `rke` or `talos`, if that starts it. It is `environment` if only
-            an environment file is known.
+            an environment file is known, and `chart` if only the values of a chart are.
         is_in_script: Whether it is one command of a script, which may be a mere helper.
         flag_style: The prefix and template of a flag in this file.
         variable_template: The template of a variable in this file.
         more_flags: If it may have flags that cannot be seen, where they are, and the fix.
         more_variables: The same for variables.
         notes: What makes the values that can be seen uncertain.
+        subcommand: The first argument that is neither a flag nor the value of one.
+        workload: The Kubernetes object that runs it, if any.
+        volumes: For a Compose service, the absolute paths that it mounts or is built from.
     """
 
     name: str
@@ -105,12 +109,14 @@ class Process:
     more_flags: str = ""
     more_variables: str = ""
     notes: tuple[str, ...] = ()
+    subcommand: str = ""
+    workload: Workload | None = None
+    volumes: tuple[str, ...] = ()
 
     @property
     def version(self) -> tuple[int, int] | None:
         """The major and minor version in the tag of the image."""
-        tag = re.search(r":v?(\d{1,4})\.(\d{1,4})", basename(self.image))
-        return (int(tag[1]), int(tag[2])) if tag else None
+        return version_of(self.image)
 
     def runs(self, program: str) -> bool:
         """Return whether it is this program, and not another one from the same image."""
@@ -128,8 +134,47 @@ class Process:
 
     def files(self, documents: list[Document], path: str = "") -> list[Document]:
         """Return the documents that it mounts, or else those with the name of this path."""
-        mounted = [found for found in documents if (found.owner or found.name) in self.mounts]
-        return mounted or [found for found in documents if path and found.name == basename(path)]
+        if exact := [found for found in documents if self.volumes and self.hosts(found)]:
+            return [found for found in exact if found.name == basename(path)] or exact
+        mounted = [found for found in documents if _volume(found) in self.mounts]
+        named = [found for found in documents if path and found.name == basename(path) and not found.owner]
+        return self.document.nearest(mounted or named)
+
+    def hosts(self, source: Document | Process) -> bool:
+        """Return whether it is this process, or its container has this document."""
+        if isinstance(source, Process):
+            return source is self
+        if any(node.location == self.location for _, node in source.outer):  # the value of a variable
+            return True
+        if self.workload and source.owner in self.workload.config_maps:
+            found = self.workload.objects.get("ConfigMap", source.owner, self.workload.owner)
+            return bool(source.overlay) or any(node is found for _, node in source.outer)
+        path = os.path.abspath(source.location.file)
+        return not source.outer and (path in self.volumes or os.path.dirname(path) in self.volumes)
+
+
+def _volume(document: Document) -> str:
+    """Return the name under which a document is mounted."""
+    if document.root["kind"].text == "ConfigMap":
+        return document.root["metadata"]["name"].text
+    return document.owner or document.name
+
+
+def running(processes: list[Process]) -> int | None:
+    """Return how many pods or Compose services run these processes, if the files say."""
+    pods = {each.workload: each.replicas for each in processes if each.workload and not each.workload.is_job}
+    if pods:
+        return None if None in pods.values() else sum(filter(None, pods.values()))
+    services = {each.name: each.replicas or 1 for each in processes if each.image or each.volumes}
+    is_one_file = len({each.location.file for each in processes}) == 1
+    count = sum(services.values())
+    return count if count > 1 and is_one_file else None  # one service may be scaled, or run on many hosts
+
+
+def version_of(image: str) -> tuple[int, int] | None:
+    """Return the major and minor version in the tag of an image."""
+    tag = re.search(r":v?(\d{1,4})\.(\d{1,4})", basename(image))
+    return (int(tag[1]), int(tag[2])) if tag else None
 
 
 def basename(path: str) -> str:
@@ -139,19 +184,15 @@ def basename(path: str) -> str:
 
 def in_file(path: str | Entry) -> str:
     """Return the fix for settings in a file that was not named. It never has the value of a variable."""
-    text = path if isinstance(path, str) else path.node.text
-    if isinstance(path, Entry) and path.node.written:
-        pattern = rf"""(?:{re.escape(path.name)}[= ]+|^(?=[^\s=]+$))["']?([^\s"';]+)"""
-        found = set(re.findall(pattern, path.node.written))
-        text = found.pop() if len(found) == 1 else "..."
-    shown = text if printable(re.sub(r"\$[{(]?\w{1,50}[})]?", "-", text)) != "..." else "..."
+    shown = printable(path if isinstance(path, str) else path.node.text)
+    if isinstance(path, Entry) and (path.node.is_expanded or shown == "..."):
+        shown = f"the file of {printable(path.name)}"
     return f"may be set in {shown}; pass that file too, under the same name"
 
 
-def processes(documents: list[Document], errors: dict[str, list[str]]) -> list[Process]:
+def processes(documents: list[Document], errors: dict[str, list[Unreadable]]) -> list[Process]:
     """Return the processes that the documents start. A file that is too complex adds to its `errors`."""
-    roots = [node for document in documents for node in (document.root, *document.root["items"].items)]
-    objects = {(node["kind"].text, node["metadata"]["name"].text): node for node in roots}
+    objects = Objects(documents)
     found: list[Process] = []
     for document in documents:
         base, file = Process(document.label, document, document.location), document.location.file
@@ -160,9 +201,11 @@ def processes(documents: list[Document], errors: dict[str, list[str]]) -> list[P
                 _of_text(base, documents) if document.syntax == "text" else _of_tree(base, documents, objects)
             )
         except Unreadable as error:
-            errors[file].append(str(error))
+            errors[file].append(error)
         except RecursionError:
-            errors[file].append(f"{file}: its commands are nested too deeply; pass only the innermost")
+            errors[file].append(
+                Unreadable(Location(file), "the commands are nested too deeply; pass only the innermost")
+            )
     return [process for process in found if not process.document.used]
 
 
@@ -184,9 +227,9 @@ def _of_tree(base: Process, documents: list[Document], objects: Objects) -> Iter
         yield _with_flags(replace(base), listed)
     commands = base.document.root.keys
     if all(node.text for node in commands.values()):  # a Procfile
-        for name, node in commands.items():
+        for name, node in (each for each in commands.items() if re.match(r"\S+ +-", each[1].text)):
             here = replace(base, name=printable(name), location=node.location)
-            yield from _script(here, iter([node] * bool(re.match(r"\S+ +-", node.text))), documents)
+            yield from _script(here, iter([node]), documents)
     done: set[Node] = set()
     for trail in base.document.trails:
         if any(node in done for _, node in trail):
@@ -222,10 +265,10 @@ def _expanded(
         found = variables.get(name := match[match.lastindex or 0], Node(match[0]))
         budget.spend(len(found.text))  # variables that refer to each other grow exponentially
         result.problem = found.problem or result.problem
-        result.written = node.written or node.text
+        result.is_expanded = True
         return UNKNOWN + name if found.text == UNKNOWN else found.text  # the name says if it holds flags
 
-    result.text = pattern.sub(value, re.sub(r'("?)\$\{(\w+)\[[@*]\]\}\1', r"${\2}", node.text))
+    result.text = pattern.sub(value, node.text)
     return result
 
 
@@ -266,54 +309,52 @@ def _script(
     """Yield the commands of a shell script. Every assignment is taken to be exported."""
     base, has_etcd = replace(base, variables=dict(base.variables), is_in_script=True), False
     for command in _commands(lines, base.variables, base.document.budget):
-        if len(command) > 1 and command[0].text in (".", "source"):
-            _include(base, Entry(command[0].text, command[1]), documents)
+        if command[0].text in _SETS_VARIABLES:
+            _forget(base, command)
             continue
         here = replace(base, location=command[0].location if is_file else base.location)
         for process in _command(replace(here, variables=dict(base.variables)), command, documents):
             has_etcd |= process.runs("etcd")
-            is_prose = is_file and len(command) > 1 and not process.flags and not process.image
+            is_prose = (
+                is_file and len(command) > 1 and not (process.flags or process.more_flags or process.image)
+            )
             yield from [] if is_prose else [process]
     if is_file and not has_etcd:
         yield from _environment(base)
 
 
 def _commands(lines: Iterator[Node], variables: dict[str, Node], budget: Budget) -> Iterator[list[Node]]:
-    """Yield the words of each command, and apply the assignments. Those of a branch are unknown after it."""
-    branches: list[set[str]] = []
-    array = ""  # the name of one whose parenthesis is open
+    """Yield the words of each command. Assigned values are known only up to the first compound command."""
+    is_plain = True
     for statement in (line.saying(text) for line in lines for text in _STATEMENT.findall(line.text)):
-        command, is_chained, chained = list[Node](), False, set[str]()
-        words = _words(_expanded(statement, variables, budget))
-        start = " ".join(word.text for word in words[:2]) + " "
-        if branches and re.match("(else|elif|fi|esac|done|;;) ", start):
-            _forget(branches[-1] if start.startswith(("el", ";")) else branches.pop(), variables)
-        branches += [set()] if re.match("((then|else|do) )?(if|case|for|while|until) ", start) else []
-        for word in [*words, Node(";")]:
+        is_plain = is_plain and not _NOT_PLAIN.match(statement.text)
+        command, is_certain = list[Node](), is_plain
+        for word in [*_words(_expanded(statement, variables, budget)), Node(";")]:
             if word.text and not word.text.strip(";&|"):
-                yield from [command] if command else []
-                command, is_chained = [], True
-            elif array:
-                variables[array].text += f" {word.text.removesuffix(')')}"
-                array *= not word.text.endswith(")")
-            elif not command and (assignment := _ASSIGNMENT.fullmatch(word.text)):
+                if command and not command[0].text.startswith("-"):  # which continues an array
+                    yield command
+                command, is_certain = [], False
+            elif (assignment := _ASSIGNMENT.fullmatch(word.text)) and not command:
                 name, plus, value = assignment.groups()
-                if value.startswith("("):
-                    array, value = name * (not value.endswith(")")), " " + value.strip("()")
-                variables[name] = word.saying(variables.get(name, Node()).text * len(plus) + value)
-                (chained if is_chained else branches[-1] if branches else set()).add(name)
-            elif word.text.endswith(")") and (not command or command[0].text == "case"):  # its pattern
+                is_known = is_certain and not plus and not value.startswith("(")
+                variables[name] = word.saying(value) if is_known else _unknown(word)
+            elif not is_plain and word.text.endswith((")", "{")):  # a pattern of `case`, or a function
                 command = []
             elif command or not _WRAPPER.fullmatch(basename(word.text)):
                 command.append(word)
-        _forget(chained, variables)
 
 
-def _forget(names: set[str], variables: dict[str, Node]) -> None:
-    while names:
-        node = variables[name := names.pop()]
-        problem = f"depends on a condition at line {node.location.line}; write the value out"
-        variables[name] = replace(node, text=UNKNOWN, problem=problem)
+def _unknown(node: Node) -> Node:
+    return replace(node, text=UNKNOWN, problem=_IN_SCRIPT)
+
+
+def _forget(process: Process, command: list[Node]) -> None:
+    """Make the variables unknown that a command such as `source` or `read` may set."""
+    names = [word.text.partition("=")[0] for word in command[1:]]
+    if command[0].text in (".", "source", "eval"):
+        names = list(process.variables)
+        process.more_variables = "may be set by a script; write the value out"
+    process.variables.update(dict.fromkeys(names, _unknown(command[0])))
 
 
 def _command(base: Process, words: list[Node], documents: list[Document]) -> Iterator[Process]:
@@ -354,12 +395,14 @@ def _with_flags(process: Process, words: list[Node]) -> Process:
         if name.startswith("-"):
             node = word.saying(value if equals else following.text)
             if not equals:
-                node.problem, node.written = following.problem, following.written
+                node.problem, node.is_expanded = following.problem, following.is_expanded
             process.flags.append(Entry(name, node, process.flag_style[1], is_bare=not equals))
         elif _WHOLE_VARIABLE.fullmatch(word.text) and (not is_value or _MANY_FLAGS.search(word.text)):
             fix = process.more_variables or "may be set by a variable; write the flags out"
             process.more_flags = re.sub("^comes from", "may be set in", word.problem) or fix
-        is_value = name.startswith("-") and not equals and not _SWITCH.fullmatch(name)
+        elif not is_value:
+            process.subcommand = process.subcommand or word.text
+        is_value = name.startswith("-") and name != "-" and not equals and not _SWITCH.fullmatch(name)
     return process
 
 
@@ -397,9 +440,9 @@ def _environment(base: Process) -> Iterator[Process]:
 
 
 def _include(process: Process, path: Entry, documents: list[Document]) -> None:
-    """Add the variables of an environment file, if the user has named it."""
-    for document in documents:
-        if document.name == basename(path.node.text) and (variables := _dotenv(document)) is not None:
+    """Add the variables of an environment file, if it is among the documents."""
+    for document in process.document.nearest([d for d in documents if d.name == basename(path.node.text)]):
+        if (variables := _dotenv(document)) is not None:
             process.variables |= variables
             document.used = True
             return
@@ -439,29 +482,37 @@ def _pairs(node: Node) -> dict[str, Node]:
         name, equals, value = item.text.partition("=")
         if item.keys:
             pairs[item["name"].text] = item.saying(UNKNOWN) if item["valueFrom"] else item["value"]
+        elif equals:
+            pairs[name] = item.saying(value)
         else:
-            pairs[name] = item.saying(value if equals else UNKNOWN if name.isupper() else "true")
+            pairs[name] = item.saying(UNKNOWN if name.isupper() else "true")
     return pairs
 
 
 def _pod(base: Process, trail: Trail, documents: list[Document], objects: Objects) -> Iterator[Process]:
     spec = trail[-1][1]
-    owner = next((node for _, node in reversed(trail) if node["metadata"]["name"]), Node())
+    owner = next(
+        (node for _, node in reversed(trail) if node["metadata"]["name"] and node["kind"]), trail[0][1]
+    )
     metadata = owner["metadata"]
-    if any((by["kind"].text, by["name"].text) in objects for by in metadata["ownerReferences"].items):
+    if any(objects.get(by["kind"].text, by["name"].text, owner) for by in metadata["ownerReferences"].items):
         return  # a copy of its owner's template
+    if owner["kind"].text == "ClusterServiceVersion":  # it lists deployments, each with a name and a spec
+        owner = next((node for key, node in reversed(trail) if key == "deployments"), owner)
+        metadata = owner
+    base.workload = workload = Workload(owner, spec, objects)
     volumes = {volume["name"].text: volume["configMap"]["name"].text for volume in spec["volumes"].items}
     for container in spec["containers"].items:
         names = metadata["namespace"], metadata["generateName"] or metadata["name"], container["name"]
         process = replace(base, location=container.location, image=container["image"].text, variables={})
         process.name = "/".join(dict.fromkeys(printable(name.text.rstrip("-")) for name in names if name))
-        process.variable_template, process.replicas = LISTED, owner["spec"]["replicas"].count
+        process.variable_template, process.replicas = LISTED, workload.written_replicas.count
         is_whole = owner["kind"].text in ("Deployment", "StatefulSet") and process.image  # and not a patch
-        if is_whole and not owner["spec"]["replicas"]:
+        if is_whole and not workload.written_replicas:
             process.replicas = 1
         mounts = (volumes.get(mount["name"].text) for mount in container["volumeMounts"].items)
         process.mounts = tuple(filter(None, mounts))
-        _pod_variables(process, container, objects)
+        _pod_variables(process, container, workload)
         command = container["command"].each or [Node("-")]
         words = [
             _expanded(word, process.variables, base.document.budget, _POD_VARIABLE)
@@ -472,16 +523,16 @@ def _pod(base: Process, trail: Trail, documents: list[Document], objects: Object
         yield from _command(process, words, documents)
 
 
-def _pod_variables(process: Process, container: Node, objects: Objects) -> None:
+def _pod_variables(process: Process, container: Node, workload: Workload) -> None:
     def referenced(source: Node, suffix: str) -> tuple[dict[str, Node] | None, str]:
         """Return the data of the ConfigMap or Secret, and the fix if a value is not there."""
         if name := source[f"configMap{suffix}"]["name"].text:
-            found = objects.get(("ConfigMap", name))
+            found = workload.objects.get("ConfigMap", name, workload.owner)
             return found["data"].keys if found else None, f"the ConfigMap {printable(name)}; pass that too"
         if name := source[f"secret{suffix}"]["name"].text:
             where, found = (
                 f"the Secret {printable(name)}, which is not read; write it out",
-                objects.get(("Secret", name)),
+                workload.objects.get("Secret", name, workload.owner),
             )
             hidden = Node(UNKNOWN, source.location, problem=f"comes from {where}")
             return dict.fromkeys(
@@ -523,6 +574,7 @@ def _service(process: Process, service: Node, documents: list[Document]) -> Iter
     process.mounts = tuple(
         basename(path) for volume in volumes for path in volume.split(":")[:2] if basename(path)
     )
+    process.volumes = tuple(volumes_of(service))
     process.variable_template = KEYED if service["environment"].keys else ASSIGNED
     for file in service["env_file"].each:
         _include(process, Entry("env_file", file["path"] or file), documents)
@@ -533,6 +585,15 @@ def _service(process: Process, service: Node, documents: list[Document]) -> Iter
         is_null = not node and not re.search("''|\"\"", "".join(line))  # it is taken from the caller
         process.variables[name] = node.saying(UNKNOWN) if is_null else interpolated(node)
     yield from _command(process, words(service["entrypoint"]) + words(service["command"]), documents)
+
+
+def volumes_of(service: Node) -> Iterator[str]:
+    """Yield the absolute paths that a Compose service mounts, reads variables from, or is built from."""
+    folder = os.path.dirname(service.location.file)
+    for node in (*service["volumes"].items, *service["env_file"].each, *service["build"].each):
+        written = (node["source"] or node["path"] or node["context"] or node).text.partition(":")[0]
+        if (path := re.sub(r"^\$\{?PWD\}?", ".", written)).strip("./"):  # a whole project says nothing
+            yield os.path.abspath(os.path.join(folder, path))
 
 
 def _installer(trail: Trail) -> str:
@@ -560,7 +621,9 @@ def _control_plane(base: Process, node: Node) -> Iterator[Process]:
     has_lists = "v1beta4" in node["apiVersion"].text or any(
         block["extraArgs"].items for block in node.keys.values()
     )
-    base.flag_style = ("", ASSIGNED if base.installer == "k3s" else LISTED if has_lists else QUOTED)
+    base.flag_style = ("", LISTED if has_lists else QUOTED)
+    if base.installer == "k3s":
+        base.flag_style = ("", ASSIGNED)
     for executable, names in _COMPONENTS.items():
         block = next(filter(None, (node[name + plus] for name in names for plus in ("", "+"))), Node())
         process = replace(base, name=executable, executable=executable, location=(block or node).location)
@@ -584,7 +647,8 @@ def _helm_values(process: Process, trail: Trail) -> Iterator[Process]:
         node["extraEnvVars"] or node["extraEnv"] or node["env"],
     )
     if arguments or variables:
-        process.name, process.replicas, process.image = dotted(trail), replicas(trail), image_of(node)
+        process.name, process.installer = process.document.label_at(trail), "chart"
+        process.replicas, process.image = replicas(trail), image_of(node)
         process.variables, process.variable_template = _pairs(variables), QUOTED if variables.keys else LISTED
         yield _with_arguments(process, arguments)
 
@@ -601,8 +665,10 @@ def _with_arguments(process: Process, arguments: Node) -> Process:
     first = (arguments.each or [arguments])[0]
     if first.text.startswith("-"):
         return _with_flags(process, arguments.items or _words(arguments))
-    if arguments:
-        process.flag_style = ("", QUOTED if arguments.keys else LISTED if first.keys else ASSIGNED)
+    if arguments.keys:
+        process.flag_style = ("", QUOTED)
+    elif arguments:
+        process.flag_style = ("", LISTED if first.keys else ASSIGNED)
     process.flags = [Entry(name, node, process.flag_style[1]) for name, node in _pairs(arguments).items()]
     if any(re.search(rf"{UNKNOWN}|[${{]", flag.name) for flag in process.flags):
         process.more_flags = "may be set by a template; render it first"

@@ -1,114 +1,172 @@
-"""Reads the files that the user names, and passes them to the reader of each system."""
+"""Passes the files of each deployment to the reader of each system, and adds the project file."""
 
 from __future__ import annotations
 
-import codecs
+import difflib
 import os
-import re
-import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from pathlib import Path
 
-from leadersim._checking.election import Configuration, Location, Metrics
+from leadersim._checking.election import Configuration, Diagnostic, Election, Location, Metrics, Options
+from leadersim._checking.project import Project, Statement, find, joined
 from leadersim._checking.readers import etcd, hashicorp, kubernetes, patroni, sentinel, zookeeper
-from leadersim._checking.readers.documents import (
-    RENDER,
-    UNKNOWN,
-    Budget,
-    Document,
-    Unreadable,
-    parse,
-    written_replicas,
-)
-from leadersim._checking.readers.draft import Draft, merged
-from leadersim._checking.readers.processes import Process, processes
-from sim.file_kinds import FileKind, mismatch
-from sim.files import read_file
+from leadersim._checking.readers.completion import clusters, completed, statements_about
+from leadersim._checking.readers.deployments import deployments
+from leadersim._checking.readers.documents import RENDER, Unreadable
+from leadersim._checking.readers.draft import Draft
+from leadersim._checking.readers.files import File, collect
+from leadersim._checking.readers.processes import processes
+from sim.schema.base import nearest
 
 READERS = (etcd.read, kubernetes.read, zookeeper.read, hashicorp.read, patroni.read, sentinel.read)
-SIZE_MAX = 16 << 20
-"""Bundles of operators reach several MiB, most of it in resource definitions."""
-STDIN = "<stdin>"
+
+Matches = list[tuple[list[Draft], list[Statement]]]
+"""The members of each cluster, with the entries of the project file that are about it."""
 
 
-def read(paths: Iterable[str | os.PathLike[str]]) -> Configuration:
-    """Return the elections and metrics in these files. The path `-` is standard input.
+def read(
+    paths: Iterable[str | os.PathLike[str]],
+    options: Options = Options(),  # noqa: B008
+    project: str | Path | None = None,
+) -> Configuration:
+    """Return the elections and metrics in these files and directories. The path `-` is standard input.
 
-    Bad input raises nothing: it is an entry in `errors`, or an election whose status is not `ok`.
+    A bad configuration raises nothing: it is a diagnostic, of the whole or of an election.
+
+    Raises:
+        UserError: The project file is wrong.
     """
-    errors: dict[str, list[str]] = {}
-    documents: list[Document] = []
-    metrics: list[Metrics] = []
-    for path in dict.fromkeys(os.fspath(path) for path in paths):
-        file = STDIN if path == "-" else path
-        errors[file] = []
-        try:
-            text = _text(path, file)
-            if found := etcd.metrics(text, file):
-                metrics.append(found)
-            else:
-                whole = Document(Path(path).name, Location(file, 1), text.split("\n"), Budget(file))
-                documents += parse(whole, errors[file])
-        except Unreadable as error:
-            errors[file].append(str(error))
-    started = processes(documents, errors)
-    drafts = [draft for reader in READERS for draft in reader(documents, started)]
-    _note_unread_replicas(drafts, documents)
-    files = list(errors)
-    drafts.sort(key=lambda draft: (files.index(draft.location.file), draft.location.line))
-    useful = {draft.location.file for draft in drafts} | {found.location.file for found in metrics}
-    useful |= {document.location.file for document in documents if document.used}
-    for file in files:
-        if file not in useful and not errors[file]:
-            errors[file].append(_nothing_in(file, documents, started))
+    names = [os.fspath(path) for path in paths]
+    stated = find(names, project)
+    files = collect(names, stated)
+    metrics = {path: found for path, file in files.items() if (found := _metrics(file))}
+    files = {path: file for path, file in files.items() if path not in metrics}
+    matches, useful = _matches(files, stated)
+    _reject_foreign_settings(matches, stated)
+    diagnostics = [found for file in files.values() if (found := _unreadable(file, useful, matches))]
+    diagnostics += _unused_entries(matches, stated, names)
     return Configuration(
-        tuple(merged(drafts)), tuple(metrics), tuple(found[0] for found in errors.values() if found)
+        tuple(_elections(matches, stated, options)),
+        tuple(metrics.values()),
+        tuple(diagnostics),
+        joined(stated.options, options),
+        str(stated.path),
     )
 
 
-def _text(path: str, file: str) -> str:
-    if path != "-" and (wrong := mismatch(path, FileKind.CONFIGURATION, FileKind.MANIFEST)):
-        raise Unreadable(f"{file}: {wrong}")
+def _metrics(file: File) -> Metrics | None:
+    """Read a scrape only if it is named, because it applies to every election."""
     try:
-        if path == "-":
-            data = sys.stdin.buffer.read(SIZE_MAX + 1)
-        elif re.fullmatch(r"/dev/stdin|/(dev|proc/self)/fd/\d+", path):  # a pipe, as from <(helm template)
-            with open(path, "rb") as pipe:
-                data = pipe.read(SIZE_MAX + 1)
-        else:
-            data = read_file(Path(path), SIZE_MAX)
-    except OSError as error:
-        raise Unreadable(f"{file}: {error.strerror}; name a configuration file") from None
-    if len(data) > SIZE_MAX or data.count(b"\n") > SIZE_MAX // 32:
-        raise Unreadable(f"{file}: too large to read; pass only the part with the election")
-    # PowerShell redirects to UTF-16. Other encodings occur only in comments.
-    text = data.decode("utf-16" if data.startswith(codecs.BOM_UTF16_LE) else "utf-8-sig", "replace")
-    if "\0" in text:
-        raise Unreadable(f"{file}: this is a binary file; name a configuration file")
-    return re.sub("\r\n?", "\n", text)
+        return etcd.metrics(file.text, file.name) if file.is_named else None
+    except Unreadable as error:
+        file.errors.append(error)
+        return None
 
 
-def _note_unread_replicas(drafts: list[Draft], documents: list[Document]) -> None:
-    trails = {trail[-1][1].location: found.outer + trail for found in documents for trail in found.trails}
-    for draft in drafts:
-        node = written_replicas(trails.get(draft.location, ()))
-        if draft.members is None and node and node.count is None:
-            draft.uncounted(f"the replica count (line {node.location.line})")
+def _matches(files: dict[Path, File], project: Project) -> tuple[Matches, set[str]]:
+    """Return the clusters in the order of the files, and the names of the files that are of use."""
+    errors = {file.name: file.errors for file in files.values()}
+    found: list[list[Draft]] = []
+    useful: set[str] = set()
+    for documents in deployments(files):
+        started = processes(documents, errors)
+        drafts = [draft for reader in READERS for draft in reader(documents, started)]
+        drafts += kubernetes.other_workloads(started, drafts)
+        for draft in drafts:
+            if draft.document.doubt and not draft.is_latent:
+                draft.refusals, draft.verify = [], None
+                draft.refuse("skipped", draft.document.doubt)
+        found += clusters(drafts, started)
+        if not all(draft.is_latent for draft in drafts):
+            # Any Kubernetes object may have contributed, as a role, a ConfigMap or a replica count.
+            useful |= {each.location.file for each in documents if each.used or each.root["kind"]}
+    found += ([draft] for draft in _templates(files.values(), project))
+    order = {name: number for number, name in enumerate(errors)}
+    found.sort(key=lambda members: (order.get(members[0].location.file, 0), members[0].location.line))
+    matches = [(members, statements_about(members, project)) for members in found]
+    for members, statements in matches:
+        useful |= {member.location.file for member in members if statements or not member.is_latent}
+    return matches, useful | {file.name for file in files.values() if file.is_built}
 
 
-def _nothing_in(file: str, documents: list[Document], started: list[Process]) -> str:
-    files = (document for document in documents if document.location.file == file and not document.outer)
-    if any(UNKNOWN in line for document in files for line in document.lines):
-        return f"{file}: found no election in this template; {RENDER}"
-    if names := list(
-        dict.fromkeys(p.name for p in started if p.location.file == file and p.image and p.name)
-    ):
-        seen = ", ".join(names[:5]) + ", ..." * (len(names) > 5)
+def _templates(files: Iterable[File], project: Project) -> Iterable[Draft]:
+    """Return a draft for each chart and other template of a directory that cannot be read as it is."""
+    drafts: dict[Path, Draft] = {}
+    for file in files:
+        is_template = file.chart or (file.errors and file.whole.is_template and not file.is_named)
+        if is_template and file.mentions_election:
+            file.errors.clear()
+            name = project.relative(file.chart / "Chart.yaml") if file.chart else file.whole.path
+            draft = Draft("kubernetes", file.whole, name, file.whole.location)
+            draft.refuse("skipped", f"this template mentions an election; {RENDER}")
+            drafts.setdefault(file.chart or file.path, draft)
+    return drafts.values()
+
+
+def _elections(matches: Matches, project: Project, options: Options) -> Iterator[Election]:
+    found: dict[str, tuple[Election, Draft]] = {}
+    for members, statements in matches:
+        if (statements or not members[0].is_latent) and not any(each.facts.skip for each in statements):
+            election = completed(members, statements, project.options, options)
+            found.setdefault(repr(election), (election, members[0]))  # overlays may leave a base as it is
+    for election, draft in found.values():
+        kinds = {(other.system, other.status) for other, _ in found.values() if other.name == election.name}
+        if len(kinds) > 1:
+            election = replace(election, qualified_name=f"{draft.paths[0]}:{election.name}")
+        if overlay := draft.document.overlay:
+            election = replace(election, notes=(*election.notes, f"this is what {overlay} builds"))
+        yield election
+
+
+def _reject_foreign_settings(matches: Matches, project: Project) -> None:
+    """Raise UserError for a setting of another system. A wildcard applies a setting only where it fits."""
+    for statement in project.statements:
+        drafts = [members[0] for members, statements in matches if statement in statements]
+        keys = dict.fromkeys(key for draft in drafts for key in draft.settings | draft.optional)
+        for key in statement.facts.values:
+            if keys and key not in keys and statement.is_exact:
+                raise statement.error(key, f"{drafts[0].system} has no such setting{nearest(key, keys)}")
+
+
+def _unused_entries(matches: Matches, project: Project, paths: list[str]) -> Iterator[Diagnostic]:
+    """Yield the entries that match no election, neither in the paths nor in the rest of the project."""
+    unused = [each for each in project.statements if not any(each in found for _, found in matches)]
+    names = [members[0].name for members, _ in matches if not members[0].is_latent]
+    misspelled = [each for each in unused if difflib.get_close_matches(each.pattern, names, cutoff=0.85)]
+    root = project.path.parent
+    is_whole = any(Path(os.path.abspath(root)).is_relative_to(os.path.abspath(path)) for path in paths)
+    if not is_whole:
+        unused = [each for each in unused if each.facts.require or each in misspelled]
+        matches = _matches(collect([str(root)], project), project)[0] if unused else []
+    has_templates = any(members[0].document.is_template and members[0].refusals for members, _ in matches)
+    for each in unused:
+        may_be_rendered = has_templates and each not in misspelled and not (is_whole and each.facts.require)
+        if not may_be_rendered and not any(each in found for _, found in matches):
+            code = "required-election-missing" if each.facts.require else "unused-entry"
+            if code not in each.facts.ignore:
+                yield Diagnostic(code, each.location(), {"name": each.pattern})
+
+
+def _unreadable(file: File, useful: set[str], matches: Matches) -> Diagnostic | None:
+    if file.errors and (file.is_named or file.mentions_election):
+        location, reason = file.errors[0].args
+    elif file.is_named and file.name not in useful:
+        location, reason = Location(file.name), _nothing_in(file, matches)
+    else:
+        return None
+    return Diagnostic("unreadable-file", location, {"reason": reason})
+
+
+def _nothing_in(file: File, matches: Matches) -> str:
+    if file.whole.is_template:
+        return f"no election was found in this template; {RENDER}"
+    if names := [members[0].name for members, _ in matches if members[0].location.file == file.name]:
         return (
-            f"{file}: found no election in the containers {seen}; if a program elects a leader by default, "
-            f"add --leader-elect to its arguments, or {kubernetes.WRITE_OUT}"
+            f"no election was found in the containers {', '.join(names[:5])}; if one elects, state its "
+            f"lease_duration, renew_deadline and retry_period under its name in {file.project.path}"
         )
     return (
-        f"{file}: found no election; pass a manifest or configuration of a Kubernetes controller, etcd, "
+        "no election was found; pass a manifest or configuration of a Kubernetes controller, etcd, "
         "ZooKeeper, Consul, Vault, Nomad, Patroni or Redis Sentinel"
     )

@@ -13,9 +13,9 @@ from contextlib import suppress
 from dataclasses import replace
 
 from leadersim._checking.election import Setting
-from leadersim._checking.readers.documents import RENDER, UNKNOWN, Document, Node, Trail, dotted, printable
+from leadersim._checking.readers.documents import RENDER, UNKNOWN, Document, Node, Trail, printable
 from leadersim._checking.readers.draft import Draft, is_placeholder, place
-from leadersim._checking.readers.processes import KEYED, Entry, Process
+from leadersim._checking.readers.processes import KEYED, Entry, Process, running
 from protocols.api import SECOND
 
 SPACED = "{name} {value}"
@@ -64,6 +64,7 @@ _SENTINEL = re.compile(
 )
 _END_OF_ARGUMENTS = re.compile(r"""["';>&|\n]|\\n| --""")
 _SERVER = re.compile(r"min-replicas-.*|appendonly|replicaof|masterauth|dbfilename|maxmemory.*|repl-\w+-?\w*")
+_DECISIVE = ("quorum", "down_after_milliseconds", "failover_timeout")
 _NOT_SIMULATED = {"replica-priority": "100", "repl-timeout": "60", "repl-ping-replica-period": "10"}
 
 
@@ -77,29 +78,62 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
         and not statements[document]
         and any(map(_SERVER.fullmatch, found := _directives(_lines(document))))
     }
-    flags = [
-        {_normal(flag.name): flag._replace(template=SPACED) for flag in process.flags}
-        for process in processes
-        if process.runs("(redis|valkey)(-server)?") and not process.flag("sentinel")
-    ]
+    sentinels = [p for p in processes if p.runs("(redis|valkey)-sentinel") or p.flag("sentinel")]
+    places = [process.location for process in sentinels]
+    servers = [p for p in processes if p.runs("(redis|valkey)(-server)?") and p.location not in places]
     drafts: list[Draft] = []
     for document, lines in statements.items():
-        # In a bundle of several installations, each sentinel has the redis.conf of its own ConfigMap.
-        near = [files[d] for d in files if d.owner == document.owner] or [*files.values()]
-        drafts += _of_statements(document, lines, near + flags)
+        if lines:
+            drafts += _of_statements(document, lines, _of_servers(document, files, servers))
         drafts += filter(None, (_of_values(document, trail, files) for trail in document.trails))
-    sentinels = [p for p in processes if p.runs("(redis|valkey)-sentinel") or p.flag("sentinel")]
-    running = sum(p.replicas or 1 for p in sentinels if p.image)
+    # A start script that edits a sentinel.conf is not a second election.
+    whole = [draft for draft in drafts if draft.status == "ok"]
+    drafts = [draft for draft in drafts if not any(_edits(draft, other) for other in whole)]
     for process in sentinels if not drafts else ():
-        drafts.append(_of_container(process, [*files.values(), *flags]))
+        drafts.append(_of_container(process, _of_servers(process.document, files, servers)))
     for draft in drafts:
-        draft.members = draft.members or (running if running > 1 else None)  # one service may be scaled
+        _count(draft, drafts, sentinels, servers)
     for document, directives in files.items():
         document.used = document.used or bool(drafts)
-        if not drafts and (not document.outer or "min-replicas-to-write" in directives):
-            draft = Draft("sentinel", document.label, document.location, "Redis", cluster="redis.conf")
+        if document.is_named and not drafts and (not document.outer or "min-replicas-to-write" in directives):
+            draft = Draft(
+                "sentinel", document, document.label, document.location, "Redis", cluster="redis.conf"
+            )
             drafts.append(draft.refuse("unresolved", "Redis elects no master itself; pass sentinel.conf too"))
     return iter(drafts)
+
+
+def _near(document: Document, processes: list[Process]) -> list[Process]:
+    documents = document.nearest([process.document for process in processes])
+    return [process for process in processes if process.document in documents]
+
+
+def _of_servers(
+    document: Document, files: Mapping[Document, Directives], servers: list[Process]
+) -> list[Directives]:
+    """Return the directives of the servers that a sentinel monitors, from their files and their flags."""
+    near = document.nearest(list(files))
+    # In a bundle of several installations, each sentinel has the redis.conf of its own ConfigMap.
+    near = [each for each in near if each.owner == document.owner] or near
+    return [files[each] for each in near] + [
+        {_normal(flag.name): flag._replace(template=SPACED) for flag in process.flags}
+        for process in _near(document, servers)
+    ]
+
+
+def _edits(draft: Draft, other: Draft) -> bool:
+    is_script = draft.document.syntax == "tree" or draft.document.name.endswith(".sh")
+    is_same_master = draft.name in ("", other.name) and draft.document is not other.document
+    return is_script and is_same_master and draft.status == "unresolved"
+
+
+def _count(draft: Draft, drafts: list[Draft], sentinels: list[Process], servers: list[Process]) -> None:
+    """Count the containers beside it, unless some may belong to another master."""
+    near = draft.document.nearest([other.document for other in drafts])
+    if all(other.cluster == draft.cluster for other in drafts if other.document in near):
+        draft.members = draft.members or running(_near(draft.document, sentinels))
+        count = running(_near(draft.document, servers)) or 1
+        draft.replicas = draft.replicas or count - 1 or None
 
 
 def _normal(name: str) -> str:
@@ -156,10 +190,12 @@ def _of_statements(
     is_monitored = any(words[0].text.lower() == "monitor" for words in statements)
     for master, lines in masters.items():
         name = printable(master).strip(".")
-        draft = Draft("sentinel", name, lines[0][0].location, "Sentinel", cluster=(document.owner, master))
+        draft = Draft("sentinel", document, name, lines[0][0].location, "Sentinel")
+        is_embedded = document.outer or document.syntax == "tree"
+        draft.cluster = (master, document.owner, document.namespace, document.path) if is_embedded else master
         entries, known = dict[str, Entry](), {"known-sentinel": set[str](), "known-replica": set[str]()}
         for option, _, *arguments in lines:
-            word, where = _normal(option.text), f"line {option.location.line}"
+            word = _normal(option.text)
             if word in known:
                 known[word].add(" ".join(argument.text for argument in arguments[:2]))
             elif len(arguments) != (3 if word == "monitor" else 1) and not any(
@@ -168,7 +204,8 @@ def _of_statements(
                 why = "it has the wrong number of arguments, and a comment needs a line of its own"
                 draft.refuse(
                     "invalid",
-                    f'Sentinel rejects {where} ("Unrecognized sentinel configuration statement"): {why}',
+                    f'Sentinel rejects this line ("Unrecognized sentinel configuration statement"): {why}',
+                    option.location,
                 )
             elif arguments:
                 key = "quorum" if word == "monitor" else word.replace("-", "_")
@@ -179,13 +216,16 @@ def _of_statements(
             and not any(map(is_placeholder, (w[1] for w in statements)))
         ):
             why = "No such master with specified name"
-            draft.refuse(
-                "invalid", f'Sentinel rejects line {draft.location.line} ("{why}"); add `sentinel monitor`'
-            )
+            draft.refuse("invalid", f'Sentinel rejects this line ("{why}"); add `sentinel monitor`')
         elif "quorum" not in entries:
-            draft.refuse("unresolved", "there is no `sentinel monitor`; pass the file of a running sentinel")
+            draft.refuse(
+                "unresolved",
+                "no `sentinel monitor` is here; pass the file of a running sentinel",
+                missing=["quorum"],
+            )
         elif any(line.strip() == UNKNOWN for line in document.lines) and len(entries) < 3:
-            draft.refuse("unresolved", f"the timers may be set by a template; {RENDER}")
+            draft.refuse("unresolved", f"the timers may be set by a template; {RENDER}", missing=_DECISIVE)
+        known = {word: {each for each in found if "$" not in each} for word, found in known.items()}
         draft.members = len(known["known-sentinel"]) + 1 if known["known-sentinel"] else None
         draft.replicas = len(known["known-replica"]) or None
         names = {key: f"sentinel {usual.name} {name or 'NAME'}" for key, usual in OF_SENTINEL.items()}
@@ -196,14 +236,11 @@ def _of_values(document: Document, trail: Trail, files: Mapping[Document, Direct
     """Read the values of a chart, or the resource of an operator, from the mapping that has `sentinel`."""
     node = trail[-1][1]
     sentinel, redis = node["sentinel"], node["redis"]
-    draft = Draft(
-        "sentinel",
-        printable(trail[0][1]["metadata"]["name"].text) or dotted(trail),
-        sentinel.location,
-        "Sentinel",
-    )
+    if not sentinel and trail[0][1]["kind"].text != "RedisFailover":
+        return None
+    draft = Draft("sentinel", document, document.label_at(trail), sentinel.location, "Sentinel")
     inner = [found for d, found in files.items() if any(each is node for _, each in d.outer)]
-    inner = [{key: entry for found in inner for key, entry in found.items()}] * bool(inner)
+    inner = [{key: entry for found in inner for key, entry in found.items()}] if inner else []
     names = {key: usual.name for key, usual in OF_SENTINEL.items()}
     if trail[0][1]["kind"].text == "RedisFailover" and trail[-1][0] == "spec":
         draft.location, draft.members = node.location, sentinel["replicas"].count or 3
@@ -242,15 +279,17 @@ def _of_values(document: Document, trail: Trail, files: Mapping[Document, Direct
 
 
 def _of_container(process: Process, servers: list[Directives]) -> Draft:
-    draft = Draft("sentinel", process.name, process.location, "Sentinel", cluster=process.location.file)
+    draft = Draft(
+        "sentinel", process, process.name, process.location, "Sentinel", cluster=process.location.file
+    )
     if not re.search(r"bitnami\w*/redis-sentinel", process.image) or "sentinel.conf" in process.mounts:
-        return draft.refuse(
-            "unresolved", "the sentinel's settings are not in this file; pass sentinel.conf too"
-        )
+        reason = "the sentinel's settings are not in this file; pass sentinel.conf too"
+        draft.refuse("unresolved", reason, missing=_DECISIVE)
+        return _read(draft, {}, {key: usual.name for key, usual in OF_SENTINEL.items()}, SPACED, servers)
     names = {key: f"REDIS_SENTINEL_{key.upper()}" for key in OF_SENTINEL}
     entries = {key: entry for key, name in names.items() if (entry := process.variable(name))}
     if process.more_variables and len(entries) < 3:
-        draft.refuse("unresolved", f"the timers {process.more_variables}")
+        draft.refuse("unresolved", f"the timers {process.more_variables}", missing=_DECISIVE)
     return _read(
         draft, entries, names, process.variable_template, servers, DISTRIBUTIONS["bitnami/containers"]
     )
@@ -267,25 +306,27 @@ def _read(
     for key, usual in OF_SENTINEL.items():
         usual = replace(usual, name=names[key], value=defaults.get(key, usual.value), template=template)
         entry = entries.get(key)
-        if entry and (number := re.fullmatch(r"(\d+)[a-z]+", entry.node.text)):
-            draft.notes.append(f"Sentinel ignores the unit of {entry.name} (line {place(entry).line})")
+        if entry and (number := re.fullmatch(r"(\d+)([a-z]+)", entry.node.text)):
+            if number[2] != "ms":
+                draft.report("unit-ignored", place(entry), setting=printable(entry.name))
             entry = entry._replace(node=entry.node.saying(number[1]))
         draft.take(key, entry, usual)
-        if key in draft.settings:
-            draft.settings[key] = replace(draft.settings[key], name=usual.name, template=template)
+        draft.settings[key] = replace(draft.settings[key], name=usual.name, template=template)
     server = {name: entry for found in reversed(servers) for name, entry in found.items()}
     origin = {} if servers else {"origin": "guessed"}
     for key, usual in OF_SERVER.items():
         usual = replace(usual, value=defaults.get(key, usual.value), **origin)  # type: ignore[arg-type]
         draft.take(key, server.get(usual.name), usual, may_be_zero=True)
-        if len({found[usual.name].node.text for found in servers if usual.name in found}) > 1:
-            draft.notes.append(f"the servers differ in {usual.name}; the first value is simulated for all")
+        for entry in (found[usual.name] for found in servers if usual.name in found):
+            if entry.node.count is not None and entry.node.text != server[usual.name].node.text:
+                setting = f"{usual.name} {entry.node.count}"
+                draft.report(
+                    "members-differ", place(entry), setting=setting, usual=draft.settings[key].text()
+                )
     _persistence(draft, server, replace(PERSISTENCE, value=defaults.get("persistence", 0), **origin))  # type: ignore[arg-type]
     for name, stock in _NOT_SIMULATED.items():
         if name in server and server[name].node.text != stock:
-            draft.notes.append(f"{name} (line {place(server[name]).line}) is simulated as {stock}")
-    if not servers:
-        draft.notes.append("min-replicas-to-write and appendonly are in redis.conf; pass that file too")
+            draft.report("setting-not-simulated", place(server[name]), setting=name, value=stock)
     return draft
 
 

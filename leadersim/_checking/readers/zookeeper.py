@@ -7,14 +7,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any
 
 from leadersim._checking.election import Unit
-from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, dotted, printable, replicas
+from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, printable, replicas
 from leadersim._checking.readers.draft import Draft, unwritten
 from leadersim._checking.readers.processes import ASSIGNED, KEYED, Entry, Process, basename, in_file
 from protocols.api import MS
-from protocols.zookeeper.parameters import ZooKeeperParameters, check
+from protocols.zookeeper.parameters import ZooKeeperParameters, check, check_ensemble
 
 SETTINGS: dict[str, tuple[str, Unit]] = {
     "tick_time": ("tickTime", "ms"),
@@ -57,10 +58,11 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     ]
     dynamic = [d for d, found in files.items() if d not in static and _servers(found)]
     for document in static:
-        found, draft = files[document], Draft("zookeeper", document.label, document.location)
+        found, draft = files[document], Draft("zookeeper", document, document.label, document.location)
         servers = _servers(found)
         if path := found.get("dynamicConfigFile"):
-            named = [d for d in dynamic if d.name == basename(path.text)] or dynamic[: len(dynamic) == 1]
+            near = document.nearest(dynamic)
+            named = [d for d in near if d.name == basename(path.text) or len(near) == 1]
             for other in named[:1]:
                 other.used, found = True, found | files[other]
             servers = _servers(found) if named else [UNKNOWN]
@@ -73,14 +75,16 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
         elsewhere = "may be set by a template; render it first" if inserted else ""
         yield _read(draft, entries, servers + inserted, _PROPERTIES, ASSIGNED, {}, elsewhere=elsewhere)
     for document in dynamic:
-        if not document.used:
-            draft = Draft("zookeeper", document.label, document.location, "ZooKeeper")
+        if document.is_named and not document.used:
+            draft = Draft("zookeeper", document, document.label, document.location, "ZooKeeper")
             _count(draft, _servers(files[document]))
             yield draft.refuse("unresolved", "this file lists only the servers; pass zoo.cfg too")
     for process in processes:
         if process.runs(r"(cp-|start-)?zookeeper") and not process.files(static):
             yield _of_container(process)
-    yield from filter(None, (_of_values(trail) for document in documents for trail in document.trails))
+    yield from filter(
+        None, (_of_values(document, trail) for document in documents for trail in document.trails)
+    )
 
 
 def _properties(document: Document) -> dict[str, Node]:
@@ -93,18 +97,18 @@ def _servers(properties: dict[str, Node]) -> list[str]:
     return [f"{key}={node.text}" for key, node in properties.items() if re.match(r"server\.[\d$_{%]", key)]
 
 
-def _of_values(trail: Trail) -> Draft | None:
+def _of_values(document: Document, trail: Trail) -> Draft | None:
     """Read the same keys in YAML, as charts and operators take them. Their defaults are not known."""
     node = trail[-1][1]
     entries = {key: Entry(name, node[name], KEYED) for key, (name, _) in SETTINGS.items() if node[name].text}
     if not entries.keys() & {"tick_time", "init_limit", "sync_limit"}:
         return None
-    draft = Draft("zookeeper", dotted(trail), node.location, members=replicas(trail))
+    draft = Draft("zookeeper", document, document.label_at(trail), node.location, members=replicas(trail))
     return _read(draft, entries, [UNKNOWN], _PROPERTIES, KEYED, SAMPLE, is_known=False)
 
 
 def _of_container(process: Process) -> Draft:
-    draft = Draft("zookeeper", process.name, process.location)
+    draft = Draft("zookeeper", process, process.name, process.location)
     image = next(
         (found for pattern, found in IMAGES.items() if re.search(pattern, process.image[:500])), None
     )
@@ -123,28 +127,21 @@ def _of_container(process: Process) -> Draft:
         draft.cluster = (process.location.file, len(servers))
     elif (listed and not servers) or (process.replicas or 0) > 1 or process.flag("servers"):
         servers, draft.members = [UNKNOWN], process.replicas
-        if not draft.members and (source := process.flag("servers") or process.variable(f"{prefix}SERVERS")):
-            draft.uncounted(source)
+    elsewhere = process.more_variables
     if "zoo.cfg" in process.mounts or not (image or entries):
-        return draft.refuse("unresolved", f"tickTime {in_file('zoo.cfg')}")
-    template = process.variable_template
-    return _read(draft, entries, servers, names, template, defaults, bool(image), process.more_variables)
+        entries, servers, elsewhere = {}, [UNKNOWN], in_file("zoo.cfg")
+    return _read(draft, entries, servers, names, process.variable_template, defaults, bool(image), elsewhere)
 
 
 def _count(draft: Draft, servers: list[str]) -> None:
     if any(re.search(rf"{UNKNOWN}|[${{%]", server.partition("=")[0]) for server in servers):
-        if servers != [UNKNOWN]:  # a loop of a template
-            draft.uncounted("the `server.N` lines")
         return
     observers = sum(":observer" in server.lower() for server in servers)
     draft.members = max(1, len(servers) - observers)
     draft.cluster = draft.cluster or (frozenset(servers) if len(servers) > 1 else None)
     if observers:
         draft.notes.append(f"observers do not vote and are not simulated; the file lists {observers}")
-    if len(servers) < 2:
-        draft.notes.append(
-            "the file lists no other servers, so this is one server without an election of its own"
-        )
+    draft.may_have_more_members = not servers  # a script may add them when the container starts
 
 
 def _read(
@@ -164,15 +161,24 @@ def _read(
         stock = ZooKeeperParameters(**BUILT_IN | draft.values)
         value = defaults.get(key) or getattr(stock, key) or stock.session_bounds[key.startswith("max")]
         is_missing = unit == "count" and key not in defaults and not entry  # the limits have no default
-        if is_missing and len(servers) > 1:
+        if is_missing and len(servers) > 1 and not elsewhere:
             draft.refuse("invalid", f"an ensemble needs {names[key]}; add it")
         if entry and entry.node.text == "-1" and "session" in key:
             entry = None
         draft.take(
             key, entry, unwritten(names[key], value, unit, template, is_known and not is_missing), elsewhere
         )
-    if draft.status == "ok":
-        for problem in check(ZooKeeperParameters(**draft.values)):
-            if "session_timeout" not in problem:  # a limit of the model, and not of ZooKeeper
-                draft.refuse("unsupported", f"{names['tick_time']} is too short to be simulated; raise it")
-    return draft.validate(lambda **values: check(ZooKeeperParameters(**values)))
+    draft.verify = lambda draft: _verify(draft, defaults)
+    return draft
+
+
+def _verify(draft: Draft, defaults: dict[str, int]) -> None:
+    tick = draft.settings["tick_time"]
+    bounds = ZooKeeperParameters(tick_time=tick.value).session_bounds  # the project file may state the tick
+    for key, bound in zip(("min_session_timeout", "max_session_timeout"), bounds, strict=True):
+        if draft.settings[key].origin != "written" and key not in defaults:
+            draft.settings[key] = replace(draft.settings[key], value=bound)
+    if any(check_ensemble(ZooKeeperParameters(**draft.values))):  # limits of the model, and not of ZooKeeper
+        draft.refuse("unsupported", f"{tick.name} is too short to be simulated; raise it", tick.location)
+    else:
+        draft.validate(lambda **values: check(ZooKeeperParameters(**values)))

@@ -29,6 +29,11 @@ _QUOTED = re.compile(r""" *('(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*")""")
 _SYNTAX = re.compile(r"'([-,:?\[\]{}]|\\t|<(scalar|(block|stream|document) [a-z ]+)>)'")
 _MILLISECONDS = {"": 1, "ms": 1, "s": 1000, "min": 60_000, "h": 3_600_000}
 
+
+class Rejected(ValueError):
+    """Patroni itself would not accept the file."""
+
+
 # Values ---------------------------------------------------------------------------------------------
 # Each reader returns what Patroni makes of a value. None means that it ignores the value.
 
@@ -38,7 +43,7 @@ def _seconds(value: Any) -> int:
         seconds = int(value)  # as in `Config._safe_copy_dynamic_configuration`
     except (TypeError, ValueError, OverflowError) as error:
         reason = str(error) if re.fullmatch(r"[\d. ]*[a-z]{0,3}", str(value)) else str(error).split(":")[0]
-        raise ValueError(f"Patroni rejects it: {reason}") from None
+        raise Rejected(f"Patroni rejects it: {reason}") from None
     if abs(seconds) > _SECONDS_MAX:
         raise ValueError(f"found more than the limit of {_SECONDS_MAX} seconds")
     return seconds
@@ -182,13 +187,13 @@ def parse(text: str) -> Mapping[str, Any]:
             lambda found: found[0] if _SYNTAX.fullmatch(found[1]) else "", error.problem or ""
         )
         line = f" in line {error.problem_mark.line + 1}" if error.problem_mark else ""
-        raise ValueError(f"Patroni rejects the file: invalid YAML{line}: {problem}") from None
+        raise Rejected(f"Patroni rejects the file: invalid YAML{line}: {problem}") from None
     except (yaml.YAMLError, ValueError, RecursionError, AttributeError, KeyError):
-        raise ValueError("Patroni rejects the file: invalid YAML") from None
+        raise Rejected("Patroni rejects the file: invalid YAML") from None
     if not isinstance(document, dict):
-        raise ValueError("Patroni rejects the file: it does not contain a dict")
+        raise Rejected("Patroni rejects the file: it does not contain a dict")
     if not document:
-        raise ValueError("Patroni rejects the file: Config is empty.")
+        raise Rejected("Patroni rejects the file: Config is empty.")
     return document
 
 
@@ -205,7 +210,7 @@ def _abridged(value: Any) -> Any:
 def _select(section: Any, table: Table, path: str, unused: list[str]) -> dict[str, Any]:
     """Return the settings of `section` that `table` lists, and add the names of the others to `unused`."""
     if not isinstance(section or {}, Mapping):
-        raise ValueError(f"Patroni rejects the file: {path[:-1]} is not a dictionary")
+        raise Rejected(f"Patroni rejects the file: {path[:-1]} is not a dictionary")
     selected: dict[str, Any] = {}
     follows_secret = False
     for key, value in (section or {}).items():
@@ -223,7 +228,7 @@ def _select(section: Any, table: Table, path: str, unused: list[str]) -> dict[st
             try:
                 selected[key] = read(value if read is _checksums else _abridged(value))
             except ValueError as error:
-                raise ValueError(f"{name}: {error}") from None
+                raise type(error)(f"{name}: {error}") from None
             if selected[key] is None:
                 del selected[key]
                 unused.append(name if read is _checksums else f"{name} (invalid)")

@@ -43,8 +43,16 @@ def brief(election: Election) -> str:
 
 def summary(found: Configuration) -> list[str]:
     assert SECRET not in repr(found)
-    assert not any("\n" in line for line in (*found.errors, *(e.reason for e in found.elections)))
-    return [*map(brief, found.elections), *("error" for _ in found.errors)]
+    assert "\n" not in told(found)
+    assert all(election.name for election in found.elections)
+    return [*map(brief, found.elections), *("error" for _ in found.diagnostics)]
+
+
+def told(found: Configuration) -> str:
+    """Return the findings, each after its place, and the notes."""
+    diagnostics = [*found.diagnostics, *(each for e in found.elections for each in e.diagnostics)]
+    notes = (note for election in found.elections for note in election.notes)
+    return " ".join([*(f"{each.location}: {each.finding.text}" for each in diagnostics), *notes])
 
 
 def sample(*names: str) -> Configuration:
@@ -85,7 +93,7 @@ EXPECTED = {
     ],
     "k8s-manager-config.yaml": ["kubernetes - invalid 8000 6000 5000"],
     "k8s-operator-bundle.yaml": ["kubernetes 2 90000 45000 2000?"],
-    "k8s-scheduler-configmap.yaml": ["kubernetes 3 24500>24000 16000 (2000)"],
+    "k8s-scheduler-configmap.yaml": ["kubernetes 3 24500>24000 16000 2000?"],
     "k8s-static-pod-shell.yaml": ["kubernetes - 50000 35000 7000"],
     "kubeadm-v1beta3.yaml": [
         "etcd - 300 2500>2400 1?", "kubernetes - 40000 25000 (2000)", "kubernetes - disabled",
@@ -117,19 +125,19 @@ def test_samples_give_their_values(name: str) -> None:
 @pytest.mark.parametrize(
     ("name", "said"),
     [
-        ("broken-secret.yml", "broken-secret.yml:7: not valid YAML"),
-        ("etcd-compose.yml", "kv3 differs, which is not simulated: --election-timeout=3600 (line 21)"),
+        ("broken-secret.yml", "broken-secret.yml:7: This is not valid YAML"),
+        ("etcd-compose.yml", ":21: This member has --election-timeout=3600"),
         ("etcd-elsewhere.service", "/etc/sysconfig/kvstore; pass that file too"),
-        ("etcd.env", "change ETCD_HEARTBEAT_INTERVAL (line 3) or ETCD_ELECTION_TIMEOUT (default)"),
+        ("etcd.env", "raise ETCD_ELECTION_TIMEOUT or lower ETCD_HEARTBEAT_INTERVAL"),
         ("helm-template.yaml", "`helm template`"),
         ("k8s-csi-sidecars.yaml", "comes from the ConfigMap quarry-timing"),
         ("k8s-manager-config.yaml", "renewDeadline (6 s) must be greater than retryPeriod x 1.2"),
-        ("vault-raft.hcl", "performance_multiplier (line 1) has no effect"),
+        ("vault-raft.hcl", ":1: performance_multiplier has no effect"),
         ("zoo.cfg", "observers do not vote"),
     ],
 )
 def test_reasons_and_notes_use_the_names_of_the_file(name: str, said: str) -> None:
-    assert said in repr(sample(name))
+    assert said in told(sample(name))
 
 
 @pytest.mark.parametrize("name", [name for name, found in EXPECTED.items() if re.search(r"\d\d", str(found))])
@@ -153,7 +161,7 @@ def test_a_written_setting_is_on_its_line(name: str) -> None:
         ("etcd.env", "election_timeout", "ETCD_ELECTION_TIMEOUT=4000"),
         ("etcd.conf.yml", "election_timeout", "election-timeout: 4000"),
         ("helm-values.yaml", "renew_deadline", "renewDeadline: 4s"),
-        ("k8s-operator-bundle.yaml", "retry_period", "--leader-elect-retry-period=4s"),
+        ("k8s-operator-bundle.yaml", "retry_period", "RetryPeriod: 4s"),
         ("kubeadm-v1beta4.yaml", "retry_period", '{name: leader-elect-retry-period, value: "4s"}'),
         ("kubectl-list.json", "retry_period", '{name: vip_retryperiod, value: "4"}'),
         ("zoo.cfg", "min_session_timeout", "minSessionTimeout=4000"),
@@ -200,14 +208,17 @@ FORMS = {
     ),
     "another lease": (
         pod("image: a, args: [--leader-elect, --cluster-lease-duration=40s]"),
-        "kubernetes 1 unresolved",
+        "kubernetes 1 15000? 10000? 2000?",
     ),
-    "unknown timer": (pod("image: a, args: [--leader-election-ttl=40s]"), "kubernetes 1 unresolved"),
+    "unknown timer": (pod("image: a, args: [--leader-election-ttl=40s]"), "kubernetes 1 15000? 10000? 2000?"),
     "a guess that does not fit": (
         pod("image: a, args: [--leader-elect-lease-duration=8s]"),
         "kubernetes 1 unresolved",
     ),
-    "no unit": ("kube-scheduler --leader-elect-lease-duration=30", "kubernetes - invalid (10000) (2000)"),
+    "no unit": (
+        "kube-scheduler --leader-elect-lease-duration=30",
+        "kubernetes - invalid 15000? (10000) (2000)",
+    ),
     "missing config": ("kube-scheduler --config /etc/a.yaml", "kubernetes - unresolved"),
     "options file": (
         'KUBE_SCHEDULER_OPTS="--v=2 \\\n --leader-elect-retry-period=3s"',
@@ -262,7 +273,7 @@ FORMS = {
         "zookeeper 2 invalid 2000 10? 5? (4000) (40000)",
     ),
     "no tick": ("initLimit=5\nsyncLimit=2\nminSessionTimeout=-1", "zookeeper 1 (3000) 5 2 (6000) (60000)"),
-    "comment after a value": ("tickTime=2000 # ms", "zookeeper 1 invalid 10? 5? (6000) (60000)"),
+    "comment after a value": ("tickTime=2000 # ms", "zookeeper 1 invalid 3000? 10? 5? (6000) (60000)"),
     "groups": ("tickTime=2000\ngroup.1=1:2:3", "zookeeper 1 unsupported"),
     "servers in a loop": (
         "tickTime=900\ninitLimit=5\nsyncLimit=2\n{% for a in b %}\nserver.{{ a }}=c:1:2\n{% endfor %}",
@@ -305,7 +316,10 @@ FORMS = {
         "vault 5 (15000) (15000)",
     ),
     "vault with a short session": ('storage "consul" { session_ttl = "5s" }', "vault - invalid 5000 (15000)"),
-    "vault with a bare session_ttl": ('storage "consul" { session_ttl = "20" }', "vault - invalid (15000)"),
+    "vault with a bare session_ttl": (
+        'storage "consul" { session_ttl = "20" }',
+        "vault - invalid 15000? (15000)",
+    ),
     "vault on files": ('storage "file" {}', "vault - disabled"),
 }
 
@@ -323,7 +337,7 @@ def test_files_complete_each_other(tmp_path: Path) -> None:
         tmp_path, "etcd --config-file=/b/a.yml --election-timeout=700", a_yml="election-timeout: 900"
     )
     assert summary(found) == ["etcd - (100) 900 1?"]
-    assert "--election-timeout (line 1) has no effect" in found.elections[0].notes[0]
+    assert "file0:1: --election-timeout has no effect" in told(found)
     found = written(tmp_path, "server = true\nbootstrap_expect = 3", "performance { raft_multiplier = 1 }")
     assert summary(found) == ["consul 3 1"]
     servers = (SAMPLES / "zoo.cfg.dynamic.200000004").read_text("utf-8")
@@ -358,15 +372,15 @@ def _doubling(line: str) -> str:
 HOSTILE: dict[str, tuple[Callable[[], str], str]] = {
     "binary": (lambda: "\0\1", "binary"),
     "huge": (lambda: "a" * (17 << 20), "too large"),
-    "empty": (lambda: "", "found no election"),
+    "empty": (lambda: "", "No election was found"),
     "deep YAML": (lambda: "a: " + "[" * 500 + "]" * 500, "nested too deeply"),
     "deeper YAML": (lambda: "a: " + "[" * 100_000, "nested too deeply|not valid YAML"),
     "deep HCL": (lambda: "performance {" * 10_000, "not valid HCL"),
     "aliases": (lambda: "a0: &a0 [x]\n" + _doubling("a{new}: &a{new} [*a{old}, *a{old}]"), "too large"),
     "variables": (lambda: "A0=x\n" + _doubling("A{new}=$A{old}$A{old}"), "too large"),
     "commands": (lambda: "docker run a " * 2000, "too (large|deeply)"),
-    "code": (lambda: "a: !!python/object/apply:sys.exit [1]", "found no election"),
-    "secret in HCL": (lambda: f'server = true\nencrypt = "{SECRET}', ":2: not valid HCL"),
+    "code": (lambda: "a: !!python/object/apply:sys.exit [1]", "No election was found"),
+    "secret in HCL": (lambda: f'server = true\nencrypt = "{SECRET}', ":2: This is not valid HCL"),
     "template": (lambda: "args:\n- --leader-elect\n{{- toYaml .Values.args }}", "helm template"),
 }
 
@@ -376,11 +390,11 @@ def test_bad_input_is_one_line(kind: str, tmp_path: Path) -> None:
     text, said = HOSTILE[kind]
     found = written(tmp_path, text())
     assert summary(found) == ["error"]
-    assert re.search(said, found.errors[0])
+    assert re.search(said, told(found))
 
 
-def test_a_folder_or_missing_file_is_one_line(tmp_path: Path) -> None:
-    assert summary(read([tmp_path, tmp_path / "missing"])) == ["error", "error"]
+def test_a_missing_file_is_one_line_and_an_empty_folder_is_none(tmp_path: Path) -> None:
+    assert summary(read([tmp_path, tmp_path / "missing"])) == ["error"]
 
 
 TEXTS = [
@@ -412,4 +426,4 @@ def test_consul_passes_on_raft_prevote_disabled_and_notes_leave_on_terminate(tmp
 
     (election,) = found.elections
     assert election.settings["raft_prevote_disabled"].value
-    assert "leave_on_terminate is not simulated" in election.notes[0]
+    assert [(each.code, each.location.line) for each in election.diagnostics] == [("leaves-on-terminate", 2)]

@@ -1,0 +1,151 @@
+"""Turns drafts into elections: merges the members of a cluster, and adds what the project file states."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Iterable, Iterator
+from dataclasses import replace
+
+from leadersim._checking.election import Diagnostic, Election, Location, Options, Status
+from leadersim._checking.project import SKIP, Project, Statement, joined
+from leadersim._checking.readers.draft import SCALES, Draft
+from leadersim._checking.readers.processes import Process, running
+
+
+def clusters(drafts: Iterable[Draft], processes: list[Process]) -> Iterator[list[Draft]]:
+    """Yield the members of each cluster."""
+    found: dict[Hashable, list[Draft]] = {}
+    containers: dict[Hashable, Draft] = {}
+    for number, draft in enumerate(drafts):
+        draft.name = draft.name or draft.document.path
+        first = containers.setdefault((draft.system, draft.name, draft.location), draft)
+        if first is draft or not isinstance(draft.source, Process) or not draft.source.is_in_script:
+            key = (draft.system, draft.cluster, draft.status, draft.document.folder)
+            found.setdefault(number if draft.cluster is None else key, []).append(draft)
+        elif (first.values, first.status) != (draft.values, draft.status):
+            first.refusals.clear()
+            first.refuse("unresolved", "a script starts it in several ways; write one plain command")
+    for members in found.values():
+        _count(members, processes)
+        yield members
+
+
+def _count(members: list[Draft], processes: list[Process]) -> None:
+    """Take the number of members from the workloads that run them, unless their configuration has it."""
+    if members[0].system == "kubernetes":
+        return
+    hosts = [each for each in processes if any(each.hosts(member.source) for member in members)]
+    count = running([host for host in hosts if members[0].system in host.name] or hosts)
+    for member in members:
+        if count and (member.members is None or member.may_have_more_members):
+            member.members, member.may_have_more_members = max(count, member.members or 0), False
+
+
+def statements_about(members: list[Draft], project: Project) -> list[Statement]:
+    """Return the entries of the project file that name any member of a cluster."""
+    found = [s for s in project.statements if any(s.matches(each.name, each.paths) for each in members)]
+    if members[0].is_latent and not any(s.is_exact and (s.facts.values or s.facts.skip) for s in found):
+        return []
+    return found
+
+
+def completed(members: list[Draft], statements: list[Statement], top: Options, given: Options) -> Election:
+    """Return the election of a cluster. `top` has the project's options, and `given` the command line's."""
+    stated = {key: statement for statement in statements for key in statement.facts.values}
+    for member in members:
+        _state_settings(member, stated)
+        if member.verify and member.status not in ("invalid", "disabled"):
+            member.verify(member)
+    draft, name = _representative(members), members[0].name
+    count = given.members or _stated_count(draft, "members", statements)
+    replicas = given.replicas or _stated_count(draft, "replicas", statements)
+    status, reasons = _outcome(draft, given.members or max(count or 0, draft.most_replicas))
+    return Election(
+        draft.system,
+        name,
+        members[0].location,
+        draft.program,
+        draft.variant,
+        draft.settings,
+        count,
+        draft.members_at_least,
+        status,
+        tuple(draft.notes),
+        replicas,
+        draft.config,
+        tuple(replace(each, election=name) for each in (*reasons, *draft.diagnostics)),
+        joined(top, *(statement.facts.options for statement in statements), given),
+    )
+
+
+def _state_settings(draft: Draft, stated: dict[str, Statement]) -> None:
+    """Add the stated settings, and withdraw the refusals that they answer."""
+    for key, setting in (draft.optional | draft.settings).items():
+        if key not in stated:
+            continue
+        value, location = stated[key].facts.values[key], stated[key].location(key)
+        if value % SCALES.get(setting.unit, 1):
+            raise stated[key].error(key, f"expected a whole number of {setting.unit}")
+        if setting.location is None:
+            draft.settings[key] = replace(setting, value=value, origin="written", location=location)
+        elif value != setting.value:
+            _conflict(draft, location, key, setting.text(), setting.location)
+    unanswered = []
+    for status, reason in draft.refusals:
+        missing = tuple(key for key in reason.missing if key not in stated)
+        if missing or not reason.missing:
+            unanswered.append((status, replace(reason, missing=missing)))
+    draft.refusals = unanswered
+
+
+def _stated_count(draft: Draft, key: str, statements: list[Statement]) -> int | None:
+    written: int | None = getattr(draft, key)
+    statement = next((each for each in reversed(statements) if getattr(each.facts, key)), None)
+    if statement is None:
+        return written
+    stated: int = getattr(statement.facts, key)
+    if written is None or draft.may_have_more_members:
+        return stated
+    if stated != written:
+        _conflict(draft, statement.location(key), key, str(written), draft.location)
+    return written
+
+
+def _conflict(draft: Draft, location: Location, key: str, value: str, written_at: Location) -> None:
+    draft.report("entry-overridden", location, key=key, value=value, where=str(written_at))
+
+
+def _representative(members: list[Draft]) -> Draft:
+    """Return a member that is refused, or else one with the values of most, with the findings of all."""
+    values = [tuple(member.values.items()) for member in members]
+    usual = members[values.index(Counter(values).most_common(1)[0][0])]
+    refused = next((member for member in members if member.refusals), None)
+    if refused:
+        refused.refusals = [refusal for member in members for refusal in member.refusals]
+        return refused
+    for member in members:
+        known = [(each.code, each.fields) for each in usual.diagnostics]
+        usual.diagnostics += [each for each in member.diagnostics if (each.code, each.fields) not in known]
+        for key, setting in member.settings.items():
+            other = usual.settings.get(key, setting)
+            if setting.value != other.value:
+                location = setting.location or member.location
+                usual.report("members-differ", location, setting=setting.spelled(), usual=other.text())
+    return usual
+
+
+def _outcome(draft: Draft, replicas: int) -> tuple[Status, list[Diagnostic]]:
+    """Return the status and its reason, which asks for all the keys that are missing."""
+    if not draft.refusals:
+        return "ok", []
+    invalid = [refusal for refusal in draft.refusals if refusal[0] == "invalid"]
+    status, reason = invalid[0] if invalid and draft.status != "disabled" else draft.refusals[0]
+    if status == "disabled" and draft.switch and replicas > 1:
+        return status, [Diagnostic("election-off", reason.location, {"switch": draft.switch})]
+    if not reason.missing:
+        return status, [reason]
+    missing = tuple(dict.fromkeys(key for _, each in draft.refusals for key in each.missing))
+    reason = replace(reason, missing=(SKIP,) if SKIP in missing else missing)
+    if status == "unresolved" and draft.document.is_template and not draft.document.is_named:
+        return "skipped", [replace(reason, code="workload-skipped")]
+    return status, [reason]

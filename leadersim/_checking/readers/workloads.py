@@ -1,0 +1,95 @@
+"""What Kubernetes objects say about a workload: how many pods run, and whether they may hold a Lease."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from leadersim._checking.readers.documents import Document, Node
+
+
+class Objects:
+    """The Kubernetes objects of one deployment."""
+
+    def __init__(self, documents: list[Document]) -> None:
+        self._by_kind: dict[str, list[Node]] = {}
+        for document in documents:
+            for node in (document.root, *document.root["items"].items):
+                self._by_kind.setdefault(node["kind"].text, []).append(node)
+
+    def of_kind(self, kind: str) -> list[Node]:
+        """Return all objects of a kind."""
+        return self._by_kind.get(kind, [])
+
+    def get(self, kind: str, name: str, user: Node) -> Node:
+        """Return the object that `user` refers to, or an empty node if it is not clear which that is."""
+        found = _nearest([node for node in self.of_kind(kind) if node["metadata"]["name"].text == name], user)
+        return found[0] if len(found) == 1 else Node()
+
+
+def _nearest(nodes: list[Node], user: Node) -> list[Node]:
+    nodes = [node for node in nodes if _may_share_namespace(node["metadata"], user["metadata"])]
+    return [node for node in nodes if node.location.file == user.location.file] or nodes
+
+
+def _may_share_namespace(one: Node, other: Node) -> bool:
+    return len({one["namespace"].text, other["namespace"].text} - {""}) < 2
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Workload:
+    """An object, such as a Deployment, with the specification of its pods."""
+
+    owner: Node
+    pod: Node
+    objects: Objects
+
+    @property
+    def kind(self) -> str:
+        """The kind of the object."""
+        return self.owner["kind"].text
+
+    @property
+    def is_job(self) -> bool:
+        """Whether its pods run only for a while."""
+        return self.pod["restartPolicy"].text in ("Never", "OnFailure")
+
+    @property
+    def autoscaler(self) -> Node:
+        """The specification of its HorizontalPodAutoscaler, if it has one."""
+        for node in _nearest(self.objects.of_kind("HorizontalPodAutoscaler"), self.owner):
+            target = node["spec"]["scaleTargetRef"]
+            if (target["kind"].text, target["name"].text) == (self.kind, self.owner["metadata"]["name"].text):
+                return node["spec"]
+        return Node()
+
+    @property
+    def written_replicas(self) -> Node:
+        """The smallest number of pods, if it is written."""
+        return self.autoscaler["minReplicas"] or self.owner["spec"]["replicas"]
+
+    @property
+    def config_maps(self) -> list[str]:
+        """The names of the ConfigMaps among its volumes."""
+        volumes = self.pod.all("volumes") + self.pod.all("volumes", "projected", "sources")
+        return [name for volume in volumes if (name := volume["configMap"]["name"].text)]
+
+    @property
+    def may_write_leases(self) -> bool:
+        """Whether a role of its service account names Leases, and allows to change them."""
+        return any(
+            "leases" in (resource.text for resource in rule["resources"].items)
+            and any(verb.text in ("update", "patch", "*") for verb in rule["verbs"].items)
+            for role in self._roles()
+            for rule in role["rules"].items
+        )
+
+    def _roles(self) -> Iterator[Node]:
+        account = (self.pod["serviceAccountName"] or self.pod["serviceAccount"]).text or "default"
+        for kind in ("Role", "ClusterRole"):
+            yield self.objects.get(kind, account, self.owner)  # its binding may be in another file
+            for binding in self.objects.of_kind(f"{kind}Binding"):
+                subjects = (each for each in binding["subjects"].items if each["name"].text == account)
+                if any(_may_share_namespace(subject, self.owner["metadata"]) for subject in subjects):
+                    role = binding["roleRef"]
+                    yield self.objects.get(role["kind"].text, role["name"].text, binding)
