@@ -1483,7 +1483,7 @@ phrases:
   check-title: "{product}, {members}"
   check-title-guessed: "{product}, {members} (guessed)"
   check-proviso: ", if the guessed values are right"
-  check-proviso-members: ", if there are {members} as guessed"
+  check-proviso-one: ", assuming {guess} (a guess)"
   check-guessed: "{figure} (guessed)"
   check-tables-guessed: The following figures rest on guesses for {keys:and}.
   check-other-dcs: >-
@@ -1520,7 +1520,7 @@ phrases:
     With accurate clocks, a single leader is guaranteed under any partition, but not under a pause{proviso}.
   check-no-guarantee: A single leader is not guaranteed, even without a pause{proviso}.
   check-stale: >-
-    A pause of {size} leaves a stale leader in some runs, which only a fencing token makes harmless{proviso}.
+    A pause of {size} left a stale leader in some runs{proviso}. Only a fencing token makes that harmless.
   check-needs-majority: >-
     A failover needs {quorum} of the {members}, so {spare} may be down, including the failed leader.
   check-needs-three: >-

@@ -20,7 +20,7 @@ from protocols.api import SECOND
 
 LAG_LIMIT_MIN = 1_000_000
 """About Patroni's default for `maximum_lag_on_failover`, in bytes."""
-_PERCENT_ABOVE_P99 = 0.01
+_SHARE_ABOVE_P99 = 0.01
 
 
 def lint(deployment: Deployment) -> list[Diagnostic]:
@@ -85,7 +85,7 @@ def _lease_timers(deployment: Deployment) -> Iterator[Diagnostic]:
         yield Diagnostic("unsafe-timers", deployment.location(*system.timers), fields)
     elif acting_ns > parameters.waiting:
         yield Diagnostic("stale-leader-after-partition", deployment.location(*system.timers), fields)
-    else:
+    elif system.has_standby:
         yield Diagnostic("no-safety-margin", deployment.location(*system.timers), fields)
 
 
@@ -113,7 +113,7 @@ def _fsyncs(deployment: Deployment) -> Iterator[Diagnostic]:
     # The last heartbeat may be an interval old, and a follower's first tick may come at once.
     survived_ns = system.timeout_ns - 2 * system.period_ns
     if isinstance(fsync, int):
-        share = _PERCENT_ABOVE_P99 if fsync > survived_ns else 0
+        share = _SHARE_ABOVE_P99 if fsync > survived_ns else 0
     else:
         below = fsync.counts[bisect_left(fsync.edges, survived_ns, hi=len(fsync.edges) - 1)]
         share = 1 - below / fsync.counts[-1]

@@ -72,7 +72,9 @@ def _proviso(deployment: Deployment, *figures: str) -> str:
     """Return the end of a sentence with figures that rest on guesses."""
     keys = deployment.guesses_behind(*figures)
     if keys == ("members",):
-        return say("check-proviso-members", members=deployment.system.size_text)
+        return say("check-proviso-one", guess=deployment.system.size_text)
+    if len(keys) == 1:
+        return say("check-proviso-one", guess=deployment.settings[keys[0]].spelled())
     return say("check-proviso") if keys else ""
 
 

@@ -194,7 +194,7 @@ def shell_steps(page: Path) -> list[str]:
 BEFORE = {
     # What a page assumes that its reader has.
     "check": """
-        mkdir deploy; cp manager.yaml deploy
+        mkdir -p deploy; cp manager.yaml deploy
         git init -q; git add deploy; git -c user.name=a -c user.email=a@example.org commit -qm manifest
         git update-ref refs/remotes/origin/main HEAD
         GITHUB_BASE_REF=main RUNNER_TEMP=. GITHUB_STEP_SUMMARY=summary.md

@@ -26,7 +26,7 @@ FAULTS = {
     "pause": Fault("leader paused (GC)", {"pause": "leader", "for": "$x"}, "pause"),
     "partition": Fault("leader partitioned", {**_CUT_OFF, "for": "$x"}, "partition"),
     "zone_partition": Fault(
-        "same, with a $server minority",
+        "partitioned with a $server minority",
         {"partition": [["leader", "minority"], ["others"]], "for": "$x"},
         "zone partition",
     ),

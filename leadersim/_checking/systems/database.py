@@ -18,8 +18,8 @@ from sim.workloads.replicated_database import MISSED_CHECKS
 CLIENTS, WRITES_PER_SECOND = 2, 10
 FAULTS = {
     "machine_dead": Fault("$leader's machine dead", {"power_off": "leader"}),
-    "replication_lag": Fault("same, replicas $x behind", {"power_off": "leader"}),
-    "shared_machine_dead": Fault("same, with one $server on it", {"power_off": ["leader", "s1"]}),
+    "replication_lag": Fault("machine dead, replicas $x behind", {"power_off": "leader"}),
+    "shared_machine_dead": Fault("machine dead, with one $server", {"power_off": ["leader", "s1"]}),
     "graceful_stop": Fault("$leader stopped (SIGTERM)", {"stop": "leader"}),
     "replicas_down": Fault("all replicas down for $x", {"power_off": "followers", "restart_after": "$x"}),
     "partition": Fault(

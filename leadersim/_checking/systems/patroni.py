@@ -42,7 +42,7 @@ class Patroni(Database):
         """Those of any database, of each of the primary's processes, and of the DCS."""
         return FAULTS | {
             "shared_machine_dead": Fault(
-                "same, with $server's leader", {"power_off": ["leader", "service leader"]}
+                "machine dead, with $server's leader", {"power_off": ["leader", "service leader"]}
             ),
             "process_killed": Fault("PostgreSQL killed", {"crash": "leader", "process": "postgres"}),
             "coordinator_outage": Fault(
@@ -92,7 +92,8 @@ class Patroni(Database):
     @property
     def window_ns(self) -> tuple[int, int]:
         """One cycle, after those in which the primary chooses its synchronous replica."""
-        first_ns = 2 * self.period_ns + 6 * SECOND
+        # However short the cycle, a standby may wait for wal_retrieve_retry_interval before it streams.
+        first_ns = max(2 * self.period_ns + 6 * SECOND, 20 * SECOND)
         return first_ns, first_ns + self.period_ns
 
     @property

@@ -97,12 +97,15 @@ class Sentinel(Database):
     def safeguards(self) -> list[Alternative]:
         """Return the guard of min-replicas, and the append-only file."""
         values, found = self.values, []
-        if not (values["min_replicas_to_write"] and values["min_replicas_max_lag"]):
+        # With one replica, the guard would block the new master after any failover.
+        if values["replicas"] > 1 and not (
+            values["min_replicas_to_write"] and values["min_replicas_max_lag"]
+        ):
             lag_ns = values["min_replicas_max_lag"] or 10 * SECOND
             guarded = self.changed({"min_replicas_to_write": 1, "min_replicas_max_lag": lag_ns})
-            # With one replica, the guard also blocks the new master after any failover.
-            cost = "outage.graceful_stop" if values["replicas"] == 1 else "outage.replicas_down"
-            found.append(Alternative("min-replicas", guarded, ("lost_writes.partition", cost)))
+            found.append(
+                Alternative("min-replicas", guarded, ("lost_writes.partition", "outage.replicas_down"))
+            )
         if values["persistence"] < _APPEND_ONLY:
             persistent = self.changed({"persistence": _APPEND_ONLY})
             found.append(Alternative("appendonly", persistent, ("lost_writes.process_killed",)))

@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 import math
-from contextlib import closing
 
 import pytest
 
 import leadersim
 from leadersim._checking import battery, replays
-from leadersim._checking.measurements import Measurements
-from leadersim._checking.requirements import ladder
+from leadersim._checking.measurements import measure
+from leadersim._checking.runner import Runner
 from leadersim._checking.systems import PROGRAMS, SYSTEMS
-from leadersim._checking.systems.base import System
+from leadersim._checking.systems.base import Case, LimitKind, System
+from leadersim._checking.systems.coordination import Lease
 from protocols.api import MS, SECOND
 
 
@@ -43,12 +43,14 @@ DEFAULTS = {
 NOMAD = system("nomad", raft_multiplier=1)
 
 
-def found(configuration: System, probe: str, kind: battery.Kind) -> float:
-    return battery.limit(configuration, probe, kind).size / (1 if probe == "clock_drift" else SECOND)
+def found(configuration: System, fault: str, kind: LimitKind) -> float:
+    return battery.Search(configuration, fault, kind, tuple(range(100))).run().size / (
+        1 if fault == "clock_drift" else SECOND
+    )
 
 
 @pytest.mark.parametrize(
-    ("name", "probe", "metric"),
+    ("name", "fault", "metric"),
     [
         ("kubernetes", "machine_dead", "failover_time"),
         ("kubernetes", "graceful_stop", "failover_time"),  # it does not release its Lease
@@ -58,27 +60,24 @@ def found(configuration: System, probe: str, kind: battery.Kind) -> float:
         ("zookeeper", "server_dead", "failover_time"),
     ],
 )
-def test_a_failover_figure_is_the_metric_of_its_replay(
-    monkeypatch: pytest.MonkeyPatch, name: str, probe: str, metric: str
-) -> None:
+def test_a_failover_figure_is_the_metric_of_its_replay(name: str, fault: str, metric: str) -> None:
     """The battery ends its runs early, and the replay does not."""
-    monkeypatch.setattr(battery, "FAILOVER_RUNS", 2)
-    times = battery.failover(DEFAULTS[name], probe)
-    replay = battery.scenario(DEFAULTS[name], battery.PROBES[probe])
+    outcomes = battery.Trials(DEFAULTS[name], Case(fault), range(2)).run()
+    replay = DEFAULTS[name].scenario(Case(fault), 0)
 
-    assert times is not None
-    assert times.by_seed == {
-        seed: [(leadersim.run(replay, seed=seed).metrics[metric], False)] for seed in (0, 1)
-    }
+    assert [each.failover for each in outcomes] == [
+        (leadersim.run(replay, seed=seed).metrics[metric], False) for seed in (0, 1)
+    ]
 
 
 @pytest.mark.parametrize("thresholds", [[7, 3, 9], [1, 5], [20, 30], [10]])
-def test_the_ratchet_finds_the_least_threshold_and_its_seed(thresholds: list[int]) -> None:
+def test_the_search_finds_the_least_threshold_and_its_seed(thresholds: list[int]) -> None:
     least = min(thresholds)
     expected = (least - 1, thresholds.index(least)) if least <= 10 else (10, None)
 
     assert (
-        battery.ratchet(lambda level, seed: level >= thresholds[seed], 10, range(len(thresholds))) == expected
+        battery.highest_passed(lambda level, seed: level >= thresholds[seed], 10, range(len(thresholds)))
+        == expected
     )
 
 
@@ -95,12 +94,13 @@ def test_kubernetes_limits_that_depend_on_one_timer(lease: int, deadline: int, r
 
     assert found(controller, "coordinator_outage", "survives") == pytest.approx(last_try, abs=step)
     assert found(controller, "coordinator_outage", "always") == pytest.approx(last_try + retry, abs=step)
+    assert found(controller, "coordinator_hang", "survives") == pytest.approx(deadline, abs=step)
     assert found(controller, "coordinator_latency", "survives") == pytest.approx(deadline / 2, abs=step)
     assert found(controller, "partition", "survives") == pytest.approx(last_retransmission, abs=step)
 
 
 @pytest.mark.parametrize(
-    ("configuration", "probe", "kind", "least", "most"),
+    ("configuration", "fault", "kind", "least", "most"),
     [
         # The last renewal is up to a retry period old. A standby is up to 2.2 periods late twice.
         (DEFAULTS["kubernetes"], "pause", "stale", 15 - 2, 15),
@@ -121,55 +121,71 @@ def test_kubernetes_limits_that_depend_on_one_timer(lease: int, deadline: int, r
     ],
 )
 def test_limits_lie_within_their_bounds(
-    configuration: System, probe: str, kind: battery.Kind, least: float, most: float
+    configuration: System, fault: str, kind: LimitKind, least: float, most: float
 ) -> None:
-    assert least <= found(configuration, probe, kind) <= most
+    assert least <= found(configuration, fault, kind) <= most
 
 
 def test_a_run_whose_fault_meets_no_leader_does_not_count_as_survived(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(battery, "trial", lambda *_: None)
+    monkeypatch.setattr(battery, "is_valid", lambda _: False)
 
     with pytest.raises(leadersim.errors.UserError, match="no stable leader"):
-        battery.limit(DEFAULTS["etcd"], "pause", "survives")
+        found(DEFAULTS["etcd"], "pause", "survives")
 
 
-def test_every_recommendable_kubernetes_timer_is_safe() -> None:
-    rungs = ladder(unsafe := kubernetes(15, 14, 5))
+@pytest.mark.parametrize("releases", [False, True])
+def test_every_recommendable_kubernetes_timer_is_safe(releases: bool) -> None:
+    """A release that gets no reply adds the request timeout, which is half of the deadline."""
+    for series in kubernetes(15, 14, 5).changed({"release_on_cancel": releases}).candidates(0):
+        assert len(series) > 20
+        for lease, deadline, retry, _ in (each.values.values() for each in series):
+            assert retry + deadline * (1.5 if releases else 1) < lease
 
-    assert len(rungs) > 20
-    assert all(rung.parameters.acting < rung.parameters.waiting for rung in rungs if rung != unsafe)
+
+@pytest.mark.slow
+def test_the_guaranteed_pause_is_safe_for_a_partitioned_leader_and_the_observed_limit_is_not() -> None:
+    controller = kubernetes(15, 10, 2, members=5)
+    assert isinstance(controller, Lease)
+
+    def is_stale(pause_ns: int | None) -> bool:
+        faults = [
+            {"at": "20s", "partition": [["leader"], ["others"]], "for": "40s"},
+            {"at": "20s..32s", "pause": "leader", "for": f"{pause_ns}ns"},
+        ]
+        scenario = leadersim.from_dict({"duration": "60s", **controller.environment(), "faults": faults})
+        return any(leadersim.run(scenario, seed=seed).metrics["stale_leader_time"] for seed in range(60))
+
+    assert (is_stale(controller.margin_ns), is_stale(8 * SECOND)) == (False, True)
 
 
 def test_longer_etcd_timeouts_keep_the_heartbeat_and_are_not_rounded() -> None:
-    rungs = ladder(system("etcd", heartbeat_interval=150 * MS, election_timeout=1500 * MS))
+    series = next(system("etcd", heartbeat_interval=150 * MS, election_timeout=1500 * MS).candidates(0))
 
-    assert {rung.period_ns for rung in rungs if rung.timeout_ns >= 1500 * MS} == {150 * MS}
-    assert all(rung.timeout_ns % rung.period_ns == 0 and rung.timeout_ns <= 50 * SECOND for rung in rungs)
+    assert {each.period_ns for each in series if each.timeout_ns >= 1500 * MS} == {150 * MS}
+    assert all(each.timeout_ns % each.period_ns == 0 and each.timeout_ns <= 50 * SECOND for each in series)
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("name", DEFAULTS)
 def test_nine_limits_in_ten_hold_on_fresh_seeds_and_all_replay(name: str) -> None:
     configuration, shares = DEFAULTS[name], {}
-    with closing(Measurements(1)) as measured:
-        for values in replays.scenarios(configuration, measured):
-            if values["name"] != "year":
-                assert leadersim.run(values).verdict.status != "inconclusive", values["name"]
-        for probe in battery.probes(configuration):
-            for kind in battery.kinds(configuration, probe):
-                size, _, witness = measured.limit(configuration, probe.name, kind)
-                if witness is None or not size:
-                    continue
-                metric = "stale_leader_time" if kind == "stale" else "leadership_lost"
-                trials = {s: battery.trial(configuration, probe.name, size, s) for s in range(20_000, 21_000)}
-                seen = {seed: bool(trial[metric]) for seed, trial in trials.items() if trial is not None}
-                shares[probe.name, kind] = [*seen.values()].count(kind == "always") / len(seen)
-                # Ending a run early must not change its outcome.
-                whole = leadersim.from_dict(battery.scenario(configuration, probe, size))
-                for seed in [*seen][:20]:
-                    assert bool(leadersim.run(whole, seed=seed, trace="off").metrics[metric]) == seen[seed]
+    limits = [(fault, kind) for fault in configuration.faults for kind in configuration.limit_kinds(fault)]
+    measured = measure(Runner(1), configuration, {}, configuration.cases(), limits)
+    for values in replays.scenarios(measured):
+        assert leadersim.run(values).verdict.status != "inconclusive", values["name"]
+    for (fault, kind), (size, _, witness) in measured.limits.items():
+        if witness is None or not size:
+            continue
+        metric = "stale_leader_time" if kind == "stale" else "leadership_lost"
+        trials = {s: battery.trial(configuration, Case(fault, size), s) for s in range(20_000, 21_000)}
+        seen = {seed: bool(trial[metric]) for seed, trial in trials.items() if battery.is_valid(trial)}
+        shares[fault, kind] = [*seen.values()].count(kind == "always") / len(seen)
+        # Ending a run early must not change its outcome.
+        whole = leadersim.from_dict(configuration.scenario(Case(fault, size), 0))
+        for seed in [*seen][:20]:
+            assert bool(leadersim.run(whole, seed=seed, trace="off").metrics[metric]) == seen[seed]
 
     assert sum(share >= 0.97 for share in shares.values()) >= 0.9 * len(shares), shares
 
@@ -177,7 +193,6 @@ def test_nine_limits_in_ten_hold_on_fresh_seeds_and_all_replay(name: str) -> Non
 def test_vault_on_consul_is_judged_by_its_slowest_failover() -> None:
     """A killed process costs 1.5 to 2 TTLs and the lock-delay, which is far longer than a dead machine."""
     vault = PROGRAMS["Vault on Consul"]((("session_ttl", 20 * SECOND),), "vault", 2)
-    metrics = battery.trial(vault, battery.probes(vault)[0].name, 0, 1)
+    metrics = battery.trial(vault, vault.cases()[0], 1)
 
-    assert metrics is not None
     assert 30 + 15 <= (metrics["longest_outage"] or 0) <= 40 + 15.1

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -10,9 +11,12 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._checking import battery
-from leadersim._checking.judging import Options, assess
-from leadersim._checking.measurements import Measurements
+from leadersim._checking import battery, runner
+from leadersim._checking.deployment import deployment_of
+from leadersim._checking.election import Options
+from leadersim._checking.readers import read
+from leadersim._checking.systems import coordination
+from leadersim._checking.systems.base import Case
 from leadersim._cli import status
 from leadersim._play.playground import Playground
 from leadersim.errors import UserError
@@ -21,11 +25,12 @@ from tests.support.paths import ROOT
 
 Run = Callable[..., tuple[int, str, str]]
 CONFIGS = ROOT / "tests/data/configs"
-ANSWERS: dict[Any, Any] = {}
+CASES = ROOT / "tests/data/check"
 
 
 def deployment(name: str, lease: str = "15s", deadline: str = "10s", replicas: int = 2) -> str:
     flags = f"--leader-elect-lease-duration={lease}, --leader-elect-renew-deadline={deadline}"
+    flags += ", --leader-elect-retry-period=2s"
     container = f"{{name: manager, args: [--leader-elect, {flags}, --password=hunter2]}}"
     return (
         f"---\nkind: Deployment\nmetadata: {{name: {name}}}\n"
@@ -36,14 +41,9 @@ def deployment(name: str, lease: str = "15s", deadline: str = "10s", replicas: i
 @pytest.fixture
 def run(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Run:
     """Return the command, with `a.yaml` in its directory. Its limits take few runs, and tests share them."""
-    create = Measurements.__init__
-
-    def shared(self: Measurements, jobs: int | None = None) -> None:
-        create(self, 1)
-        self.answers = ANSWERS
-
-    monkeypatch.setattr(Measurements, "__init__", shared)
-    monkeypatch.setattr(battery, "LIMIT_RUNS", 10)
+    monkeypatch.setenv("LEADERSIM_CACHE_DIR", str(ROOT / ".cache" / "check-with-few-runs"))
+    monkeypatch.setattr(runner, "cores", lambda: 1)
+    monkeypatch.setattr(coordination, "LIMIT_RUNS", 10)
     monkeypatch.chdir(tmp_path)
     Path("a.yaml").write_text(deployment("shop"))
 
@@ -54,33 +54,49 @@ def run(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp
     return command
 
 
+@pytest.fixture
+def simulated(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, run: Run) -> list[str]:
+    """Return a list that receives the fault of each run. The cache starts empty."""
+    faults, trial = [], battery.trial
+
+    def counted(*arguments: Any) -> Any:
+        faults.append(arguments[1].fault)
+        return trial(*arguments)
+
+    monkeypatch.setattr(battery, "trial", counted)
+    monkeypatch.setattr(coordination, "FAILOVER_RUNS", 5)
+    monkeypatch.setenv("LEADERSIM_CACHE_DIR", str(tmp_path / "cache"))
+    return faults
+
+
 @pytest.mark.slow
 def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run: Run) -> None:
     code, text, errors = run("a.yaml")
     lines = text.splitlines()
 
     assert (code, errors) == (0, "")
-    assert lines[1].startswith("When the leader dies, failover takes")
-    assert "4.9 s of API server latency" in lines[2]  # one step below half of the deadline
-    assert lines[3].startswith("A stale leader, which risks split brain, can follow")
-    assert "of pause: use a fencing token" in " ".join(lines[3:5])
+    assert lines[3].startswith("When the leader dies, failover takes")
+    assert "4.9 s of API server latency" in " ".join(lines)  # one step below half of the deadline
+    assert "a pause of up to 2.9 s, assuming ReleaseOnCancel: false (a guess)" in " ".join(lines)
     assert "--leader-elect-lease-duration=15s (line 4)" in text
-    assert "guaranteed only if no process pauses" in text
+    assert "always lost" not in text
     assert "lease_duration" not in text
     assert max(map(len, lines)) <= 80
 
 
 @pytest.mark.slow
 def test_each_row_replays_and_no_output_has_a_secret(run: Run) -> None:
-    _, text, errors = run("a.yaml", "--json", "--out", "out", "--html", "out/report.html")
+    _, text, errors = run("a.yaml", "--full", "--json", "--out", "out")
+    run("a.yaml", "--full", "--out", "out/report.html")
     (election,) = json.loads(text)["elections"]
 
-    for name, row in election["failovers"].items():
+    assert "data:image/svg+xml" in Path("out/report.html").read_text()
+    for name, row in {row["fault"]: row["failover"] for row in election["faults"]}.items():
         replayed = leadersim.run(f"out/{name.replace('_', '-')}.yaml")
         assert (replayed.metrics["failover_time"] or replayed.metrics["handover_time"]) == row["max"]["value"]
     for name, limits in election["limits"].items():
         for kind, suffix in (("survives", ""), ("always", "-survived"), ("stale", "-stale-leader")):
-            if limits.get(kind, {}).get("seed") is not None:
+            if limits.get(kind, {}).get("crossed_at") is not None:
                 metrics = leadersim.run(f"out/{name.replace('_', '-')}{suffix}.yaml").metrics
                 assert bool(metrics["stale_leader_time" if kind == "stale" else "leadership_lost"]) == (
                     kind != "always"
@@ -90,7 +106,7 @@ def test_each_row_replays_and_no_output_has_a_secret(run: Run) -> None:
     assert Playground(Path("out/pause.yaml")).start()
     assert all(fault.rate for fault in leadersim.load("out/year.yaml").faults)
     saved = [path.read_text() for path in Path("out").iterdir()]
-    assert "hunter2" not in "".join([text, errors, *saved, *run("a.yaml", "--markdown")[1:]])
+    assert "hunter2" not in "".join([text, errors, *saved, *run("a.yaml", "--format=markdown")[1:]])
 
 
 @pytest.mark.slow
@@ -106,7 +122,7 @@ def test_the_recommended_values_meet_the_requirements(run: Run) -> None:
         "--leader-elect-renew-deadline=15s",
     ]
     Path("b.yaml").write_text(deployment("shop", "20s", "15s"))
-    code, text, _ = run("b.yaml", *wanted, "--before", "a.yaml", "--markdown")
+    code, text, _ = run("b.yaml", *wanted, "--before", "a.yaml", "--format=markdown")
     assert code == 0
     assert "| survives.coordinator_latency | 4.9 s | 7.4 s | better |" in text
     assert any(
@@ -114,57 +130,135 @@ def test_the_recommended_values_meet_the_requirements(run: Run) -> None:
     )
 
 
+@pytest.mark.slow
 def test_conflicting_requirements_get_no_recommendation(run: Run) -> None:
-    # A lease of 20 s cannot be taken over in 20 s.
+    # The deadline must exceed 14 s, and a standby waits for a lease that is longer still.
     code, text, _ = run(
-        "a.yaml", "--require", "survives.coordinator_latency >= 7s", "--require", "failover_time.p50<20s"
+        "a.yaml", "--require", "survives.coordinator_latency >= 7s", "--require", "failover_time.p50<15s"
     )
 
-    assert (code, "None of the values" in text, "These values" in text) == (1, True, False)
+    assert (code, "None of the settings" in text, "Set --" in text) == (1, True, False)
 
 
-def test_an_unresolved_election_hides_no_other_and_equal_ones_are_simulated_once(run: Run) -> None:
-    run("a.yaml")
-    known = len(ANSWERS)
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("file", "required", "timers"),
+    [
+        (
+            "require-misses-solution.yaml",
+            ["failover_time.p99 < 45s", "survives.coordinator_outage >= 30s"],
+            ["35s", "32s"],
+        ),
+        # 15 s of deadline and 1 s of retry need a lease of 17 s, which is not round.
+        ("a.yaml", ["failover_time.p50 < 19s", "survives.coordinator_latency >= 7s"], ["17s", "15s", "1s"]),
+    ],
+)
+def test_timers_are_found_where_they_exist(
+    run: Run, file: str, required: list[str], timers: list[str]
+) -> None:
+    path = file if Path(file).exists() else CASES / file
+    (election,) = leadersim.check(path, require=required).as_dict()["elections"]
+
+    assert [each.partition("=")[2] for each in election["recommended"]] == timers
+
+
+@pytest.mark.slow
+def test_the_real_timers_of_a_known_program_decide(run: Run) -> None:
+    result = leadersim.check(CASES / "guessed-timers-pass.yaml", require="failover_time.p99 < 62s")
+
+    assert (result.status, result.findings[-1].code) == ("fail", "requirement-unmet")
+
+
+def test_safety_is_judged_by_the_guarantee(simulated: list[str]) -> None:
+    """A pause of 13 s is survived in every run, but the leader acts for 12 s of its 15 s."""
+    Path(".leadersim.yaml").write_text("elections: {shop/manager: {release_on_cancel: false}}")
+    safe = ["no_split_brain.pause >= 2s", "no_split_brain.partition >= 1h"]
+    assert (leadersim.check("a.yaml", require=safe).status, simulated) == ("pass", [])
+
+    result = leadersim.check("a.yaml", require="no_split_brain.pause >= 5s")
+    assert (result.status, result.findings[0].code) == ("fail", "requirement-not-guaranteed")
+    Path(".leadersim.yaml").write_text("elections: {shop/manager: {release_on_cancel: true}}")
+    assert leadersim.check("a.yaml", require=safe[1]).status == "fail"
+
+
+def test_a_figure_that_rests_on_a_guess_says_so_or_is_unknown(simulated: list[str]) -> None:
+    result = leadersim.check(CASES / "guessed-timers-lease.yaml", members=1)
+    text = " ".join(str(result).split())
+
+    assert re.search(r"it leads again after [^,]*, assuming RetryPeriod: 2s \(a guess\)\.", text)
+    assert "What the leader survives is unknown" in text
+    assert not result.figures.figure.str.startswith("survives").any()
+
+
+def test_an_unresolved_election_hides_no_other_and_equal_ones_are_simulated_once(
+    run: Run, simulated: list[str]
+) -> None:
     Path("b.yaml").write_text(deployment("one") + deployment("two", "$(LEASE)") + deployment("three"))
-    code, text, errors = run("b.yaml")
+    code, text, _ = run("b.yaml")
 
-    assert (code, text.count("When the leader dies"), len(ANSWERS)) == (2, 1, known)
-    assert "\n  b.yaml:4: one/manager\n  b.yaml:12: three/manager\n" in text
+    assert (code, text.count("When the leader dies"), simulated.count("machine_dead")) == (2, 1, 5)
+    assert text.startswith("b.yaml:8: error [value-unresolved] two/manager: ")
+    assert "\nb.yaml:4: one/manager\nb.yaml:12: three/manager\n" in text
     assert "--leader-elect-lease-duration=15s (line 4; line 12)" in text
-    assert (errors.count("\n"), "two" in errors) == (1, True)
 
 
-def test_a_shared_report_says_to_which_election_a_note_applies(run: Run) -> None:
-    unknown = deployment("two").replace("replicas: 2, ", "replicas: $(N), ")
-    Path("b.yaml").write_text(deployment("one") + unknown)
-    text = " ".join(run("b.yaml")[1].split())
+def test_findings_are_printed_before_the_simulation_starts(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    def fail(*_: object) -> None:
+        raise UserError("the simulation")
 
-    assert text.count("When the leader dies") == 1
-    assert "two/manager: the number of members" in text
-    assert "two/manager: 2 replicas (--members)" in text
+    monkeypatch.setattr(runner.Runner, "run", fail)
+    Path("b.yaml").write_text(deployment("shop", "15s", "14s"))
 
-
-def test_a_configuration_that_would_not_start_is_a_verdict(run: Run) -> None:
-    Path("b.yaml").write_text(deployment("shop", "10s"))
-    code, text, errors = run("b.yaml", "--require", "failover_time.p99 < 1min")
-
-    assert (code, "This would not start" in text, errors) == (1, True, "")
+    assert "[unsafe-timers]" in run("b.yaml")[1]
 
 
-def test_a_cluster_of_two_has_no_failover(run: Run) -> None:
-    arguments = (str(CONFIGS / "etcd.conf.yml"), "--members", "2")
+def test_a_gate_measures_only_its_figure(run: Run, simulated: list[str]) -> None:
+    assert (run("a.yaml", "--findings-only")[0], run("a.yaml", "--format=sarif")[0], simulated) == (0, 0, [])
+    assert run("a.yaml", "--require", "failover_time.p50 < 30s")[0] == 0
+    assert simulated == ["machine_dead"] * 5
 
-    assert (run(*arguments)[0], "There is no failover" in run(*arguments)[1]) == (0, True)
-    assert run(*arguments, "--require", "failover_time.p99 < 1min")[0] == 1
+
+def test_rendering_simulates_nothing(simulated: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    result = leadersim.check("a.yaml", before="a.yaml")
+    monkeypatch.delattr(runner.Runner, "run")
+
+    assert all((str(result), result.as_markdown(), result.as_dict(), result.save("out")))
+
+
+@pytest.mark.parametrize(("old", "new"), [(".*", ""), (".*", "[]"), (r".{9}$", ""), (r"\[1(\d\.)", r"[9\1")])
+def test_a_result_is_cached_and_a_damaged_one_is_computed_again(
+    run: Run, simulated: list[str], old: str, new: str
+) -> None:
+    arguments = ("a.yaml", "--require", "failover_time.p50 < 30s", "--json")
+    first = run(*arguments)
+    assert (run(*arguments), len(simulated)) == (first, 5)
+
+    (entry,) = Path("cache").rglob("*.json")
+    entry.write_text(re.sub(old, new, entry.read_text(), count=1))
+    assert (run(*arguments), len(simulated)) == (first, 10)
+
+
+def test_other_settings_other_code_and_an_unwritable_cache_are_simulated(
+    run: Run, simulated: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    arguments = ("a.yaml", "--require", "failover_time.p50 < 30s")
+    first = run(*arguments)
+    run(*arguments, "--rtt", "2ms")
+    monkeypatch.setattr(runner, "CODE", "other")
+    run(*arguments)
+    monkeypatch.setenv("LEADERSIM_CACHE_DIR", "a.yaml")
+
+    assert (run(*arguments), len(simulated)) == (first, 20)
 
 
 @pytest.mark.slow
 def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run: Run) -> None:
     Path("etcd.conf.yml").write_text("heartbeat-interval: 100\nelection-timeout: 500")
-    code, text, _ = run("etcd.conf.yml", "--rtt", "10s", "--require", "failover_time.p99 < 1min")
+    code, text, _ = run(
+        "etcd.conf.yml", "--rtt", "10s", "--members", "3", "--require", "failover_time.p99 < 1min"
+    )
 
-    assert (code, "no stable leader" in text) == (1, True)
+    assert (code, "[no-stable-leader]" in text) == (1, True)
 
 
 @pytest.mark.parametrize(
@@ -179,26 +273,25 @@ def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run: Run
         (["a.yaml", "--require", "survives.paus >= 1s"], "did you mean 'survives.pause'"),
         (["a.yaml", "--require", "failover_time.p99 < 20"], "20"),
         (["a.yaml", "--session-timeout", "10s"], "only to ZooKeeper"),
-        (["a.yaml", "--rtt", "1h"], "--rtt"),
-        (["a.yaml", "--json", "--markdown"], "exclude each other"),
+        (["a.yaml", "--rtt", "1h"], "rtt: found"),
+        (["a.yaml", "--json", "--format=markdown"], "exclude each other"),
     ],
 )
 def test_bad_input_is_one_line(run: Run, arguments: list[str], told: str) -> None:
     code, text, errors = run(*arguments)
 
-    assert (code, text, errors.count("\n")) == (2, "", 1)
-    assert (told in errors, "hunter2" in errors) == (True, False)
+    assert (code, errors.count("\n") + text.count("[unreadable-file]")) == (2, 1)
+    assert (told in text + errors, "hunter2" in text + errors) == (True, False)
 
 
-def test_options_and_metrics_reach_the_simulation(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Measurements, "prepare", lambda *_: None)
-    monkeypatch.setattr(Measurements, "is_stable", lambda *_: True)
-
+def test_options_and_metrics_reach_the_simulation() -> None:
     def scenario(options: Options, *names: str) -> leadersim.Scenario:
-        found = assess([CONFIGS / name for name in names], (), (), options, Measurements(1))[0][0]
-        return leadersim.from_dict(battery.scenario(found.system, battery.PROBES["pause"], SECOND))
+        files = read([CONFIGS / name for name in names], options)
+        system = deployment_of(files.elections[0], files.metrics).system
+        return leadersim.from_dict(system.scenario(Case("pause", SECOND), 0))
 
-    given = scenario(Options(5, "100ms", "40ms", "12s"), "zoo.cfg", "zoo.cfg.dynamic.200000004")
+    options = Options(5, rtt=100 * MS, fsync=40 * MS, session_timeout=12 * SECOND)
+    given = scenario(options, "zoo.cfg", "zoo.cfg.dynamic.200000004")
     assert (given.protocol.parameters.servers, given.protocol.parameters.session_timeout) == (5, 12_000 * MS)
     assert given.written["network"]["latency"]["uniform"] == ("45ms", "55ms")
     assert given.written["disk"]["fsync"]["lognormal"]["p99"] == "40ms"
@@ -209,7 +302,7 @@ def test_python_gives_what_the_command_prints(run: Run) -> None:
     result = leadersim.check("a.yaml")
 
     assert (f"{result}\n", result.status) == (run("a.yaml")[1], "pass")
-    assert result.figures.set_index("figure").seconds["survives.coordinator_latency"] == 4.9
+    assert result.figures.set_index("figure").value["survives.coordinator_latency"] == 4.9
     with pytest.raises(UserError, match="rtt: found"):
         leadersim.check("a.yaml", rtt="fast")
 
@@ -218,13 +311,13 @@ def test_names_from_files_are_not_markup(run: Run) -> None:
     Path("<b>@x.yaml").write_text(deployment("shop"))
     result = leadersim.check("<b>@x.yaml")
 
-    assert ("<b>" in result.to_html(), r"\<b\>\@x" in result.to_markdown()) == (False, True)
+    assert ("<b>@" in result.as_html(), r"\<b\>\@x" in result.as_markdown()) == (False, True)
 
 
 @pytest.mark.slow
 def test_a_recommendation_for_ingress_nginx_holds_when_its_only_flag_is_set(run: Run) -> None:
     def write(*flags: str) -> None:
-        container = {"name": "c", "image": "registry.k8s.io/ingress-nginx/controller:v1.11.2", "args": flags}
+        container = {"name": "c", "image": "registry.k8s.io/ingress-nginx/controller:v1.12.0", "args": flags}
         spec = {"replicas": 2, "template": {"spec": {"containers": [container]}}}
         Path("a.yaml").write_text(json.dumps({"kind": "Deployment", "spec": spec}))
 

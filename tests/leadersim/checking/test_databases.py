@@ -11,11 +11,14 @@ import pytest
 
 import leadersim
 from analysis.measures.distribution import Observed
-from leadersim._checking.databases import grid
+from leadersim._checking import battery
+from leadersim._checking.deployment import deployment_of
+from leadersim._checking.readers import read
+from leadersim._checking.systems.database import LAGGING
 from leadersim._checking.systems.patroni import Patroni
 from leadersim._checking.systems.sentinel import Sentinel
 from sim.hosted import patroni
-from tests.leadersim.checking.test_check import CONFIGS, Run
+from tests.leadersim.checking.test_check import CASES, CONFIGS, Run
 from tests.leadersim.checking.test_check import run as run
 
 SENTINEL = """\
@@ -36,10 +39,10 @@ postgresql: {listen: ':5432', data_dir: /data, authentication: {superuser: {pass
 @pytest.fixture
 def sentinel(run: Run, monkeypatch: pytest.MonkeyPatch) -> Run:
     """Return the command for a sentinel.conf, with one run of each fault."""
-    monkeypatch.setattr(Sentinel, "runs", 1)
-    monkeypatch.setattr(Sentinel, "failover_runs", 1)
+    monkeypatch.setattr(Sentinel, "runs", lambda *_: 1)
     Path("sentinel.conf").write_text(SENTINEL)
-    return lambda *arguments: run("sentinel.conf", *arguments)
+    Path("redis.conf").write_text("appendonly no")
+    return lambda *arguments: run("sentinel.conf", "redis.conf", "--members=3", *arguments)
 
 
 def worst(rows: dict[str, Any], fault: str, measure: str, statistic: str = "max") -> Any:
@@ -48,7 +51,7 @@ def worst(rows: dict[str, Any], fault: str, measure: str, statistic: str = "max"
 
 
 def alternative(election: dict[str, Any], name: str) -> Any:
-    return next(each for each in election["alternatives"] if each["name"] == name)
+    return election["alternatives"][name]
 
 
 def assert_replays(path: Path) -> None:
@@ -63,7 +66,7 @@ def assert_replays(path: Path) -> None:
 
 @pytest.mark.slow
 def test_sentinel_loses_a_whole_partition_unless_min_replicas_bounds_it(sentinel: Run) -> None:
-    (election,) = json.loads(sentinel("--json")[1])["elections"]
+    (election,) = json.loads(sentinel("--full", "--json")[1])["elections"]
     guarded = alternative(election, "min-replicas")
 
     assert 2 < election["figures"]["failover_time.p50"]["value"] < 5
@@ -75,20 +78,18 @@ def test_sentinel_loses_a_whole_partition_unless_min_replicas_bounds_it(sentinel
 
 
 def test_a_crash_does_not_read_as_lossless(sentinel: Run) -> None:
-    (election,) = json.loads(sentinel("--json")[1])["elections"]
+    (election,) = json.loads(sentinel("--full", "--json")[1])["elections"]
     text = " ".join(sentinel()[1].split())
 
-    assert election["faults"][0]["lost_writes"] is None
+    assert "lost_writes" not in election["faults"][0]
     assert worst(election, "replication_lag", "lost_writes") == pytest.approx(10, abs=2)  # one second's
-    assert ("any failover can lose writes" in text, "Clients stay with the old master" in text) == (
-        True,
-        True,
-    )
+    assert "replicas that are 1 s behind loses up to" in text
+    assert "they stay with the old master" in text
     assert sentinel("--require", "lost_writes.machine_dead <= 0")[0] == 2
 
 
 def test_the_screen_fits_and_the_saved_runs_replay_without_secrets(sentinel: Run) -> None:
-    code, text, errors = sentinel("--out", "out", "--html", "out/report.html")
+    code, text, errors = sentinel("--full", "--out", "out")
 
     assert (code, max(map(len, text.splitlines())) <= 80) == (0, True)
     assert "hunter2" not in "".join([text, errors, *(path.read_text() for path in Path("out").iterdir())])
@@ -100,7 +101,7 @@ def test_the_screen_fits_and_the_saved_runs_replay_without_secrets(sentinel: Run
 @pytest.mark.slow
 def test_the_failover_figures_are_the_failover_time_of_their_replays(sentinel: Run) -> None:
     """A master that is stopped hands nothing over, and serves until it exits, so its outage is shorter."""
-    (election,) = json.loads(sentinel("--json", "--out", "out")[1])["elections"]
+    (election,) = json.loads(sentinel("--full", "--json", "--out", "out")[1])["elections"]
     dead, stopped = (leadersim.run(f"out/{name}.yaml").metrics for name in ("machine-dead", "graceful-stop"))
 
     assert election["figures"]["failover_time.max"]["value"] == dead["failover_time"]
@@ -116,9 +117,11 @@ def test_a_failed_requirement_gets_the_setting_that_meets_it(sentinel: Run) -> N
 
     assert (code, [each["ok"] for each in election["requirements"]]) == (1, [False, True])
     assert election["recommended"] == ["min-replicas-to-write 1"]
-    assert sentinel("--require", "survives.pause >= 20s")[0] == 1
+    for wanted_alone in ("survives.pause >= 3s", "failover_time.max < 2s"):
+        code, text, _ = sentinel("--require", wanted_alone)
+        assert (code, "Set sentinel down-after-milliseconds" in text) == (1, True)
     code, text, _ = sentinel("--require", "lost_writes.replication_lag == 0")
-    assert (code, "None of the values" in text) == (1, True)
+    assert (code, "None of the settings" in text) == (1, True)
 
 
 def test_a_quorum_that_cannot_be_reached_has_no_failover(sentinel: Run) -> None:
@@ -131,15 +134,24 @@ def test_without_patroni_one_line_says_how_to_install_it(run: Run, monkeypatch: 
     monkeypatch.setattr(patroni, "is_installed", lambda: False)
     code, text, errors = run(str(CONFIGS / "patroni.yml"), "--require", "failover_time.max < 1min")
 
-    assert (code, text, errors.count("\n"), "[patroni]" in errors) == (2, "", 1, True)
+    assert (code, errors, "[not-simulated]" in text, "[patroni]" in text) == (3, "", True, True)
 
 
 def test_a_dcs_that_is_not_simulated_is_named() -> None:
-    caveats = [
-        Patroni((), store, 3).caveat() for store in ("etcd3", "zookeeper", "etcd", "kubernetes", "consul")
-    ]
+    stores = ("etcd3", "zookeeper", "etcd", "kubernetes", "consul")
+    doubts = [Patroni((), store, 3).doubt("failover_time.max") for store in stores]
 
-    assert [bool(caveat) for caveat in caveats] == [False, False, True, True, True]
+    assert list(map(bool, doubts)) == [False, False, True, True, True]
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not patroni.is_installed(), reason="the extra `patroni` is not installed")
+def test_with_a_short_cycle_the_standbys_stream_before_the_fault() -> None:
+    """Otherwise a lag of one second, which is ten writes, would lose all since the start."""
+    system = deployment_of(read([CASES / "patroni-archive.yml"]).elections[0], ()).system
+    (outcome,) = battery.Trials(system, LAGGING, range(1)).run()
+
+    assert outcome.lost_writes.value == pytest.approx(10, abs=2)
 
 
 @pytest.mark.skipif(not patroni.is_installed(), reason="the extra `patroni` is not installed")
@@ -147,6 +159,7 @@ def test_a_dcs_that_is_not_simulated_is_named() -> None:
     ("store", "required", "code", "oks"),
     [
         ("etcd3", ["failover_time.max < 40s"], 0, [True]),
+        ("etcd3", ["failover_time.p99 < 40s"], 3, [None]),
         ("kubernetes", ["failover_time.max < 40s", "failover_time.max < 1s"], 3, [None, None]),
         ("consul", ["survives.coordinator_outage >= 5s", "outage.process_killed < 40s"], 3, [None, True]),
         ("consul", ["failover_time.max < 40s", "lost_writes.replication_lag <= 0"], 1, [None, False]),
@@ -157,27 +170,29 @@ def test_a_requirement_that_depends_on_a_dcs_that_is_not_simulated_is_inconclusi
 ) -> None:
     """Each run is made up: it has an outage of 30 s, and loses 10 writes unless it is synchronous."""
 
-    def trial(system: Patroni, *_: object) -> grid.Outcome:
-        lost = Observed(0 if system.is_synchronous else 10)
-        return grid.Outcome(True, False, False, Observed(30), Observed(30), lost, lost)
+    def made_up(trials: battery.Trials) -> list[battery.Outcome]:
+        lost = Observed(0 if trials.system.values["synchronous_mode"] else 10)
+        return [
+            battery.Outcome(n, False, False, Observed(30), Observed(30), lost, lost) for n in trials.numbers
+        ]
 
-    monkeypatch.setattr(grid, "trial", trial)
+    monkeypatch.setattr(battery.Trials, "run", made_up)
+    monkeypatch.setenv("LEADERSIM_CACHE_DIR", "made-up")
     Path("patroni.yml").write_text(PATRONI.replace("etcd3", store))
-    arguments = ["patroni.yml", *(f"--require={each}" for each in required)]
+    arguments = ["patroni.yml", "--members=3", *(f"--require={each}" for each in required)]
     (election,) = json.loads(run(*arguments, "--json")[1])["elections"]
     found, text, _ = run(*arguments)
 
     assert (found, [each["ok"] for each in election["requirements"]]) == (code, oks)
-    assert (text.count("INCONCLUSIVE"), "depends on the DCS" in text) == (oks.count(None), None in oks)
+    assert text.count("[requirement-undecided]") == oks.count(None)
     assert election["recommended"] == (["synchronous_mode: true"] if code == 1 else None)
-    assert "meet all requirements:" not in text
 
 
 @pytest.mark.soak
 def test_the_check_of_patroni_agrees_with_the_real_one(run: Run) -> None:
     """The expected values are those of tools/calibration/patroni.csv."""
     Path("patroni.yml").write_text(PATRONI)
-    code, text, errors = run("patroni.yml", "--json", "--out", "out")
+    code, text, errors = run("patroni.yml", "--full", "--json", "--out", "out")
     (election,) = json.loads(text)["elections"]
     demoted = [row["demoted"] for row in election["faults"] if row["fault"] == "coordinator_outage"]
 
@@ -185,7 +200,7 @@ def test_the_check_of_patroni_agrees_with_the_real_one(run: Run) -> None:
     assert worst(election, "machine_dead", "outage", "p50") == pytest.approx(27.8, rel=0.15)
     assert worst(election, "partition", "lost_write_period", "p50") == pytest.approx(16.5, rel=0.2)
     assert demoted[0] == 0 < demoted[1] < demoted[2] == 5
-    assert alternative(election, "failsafe-mode")["faults"][0]["demoted"] == 0
+    assert alternative(election, "failsafe-mode")["faults"][-1]["demoted"] == 0
     assert worst(alternative(election, "synchronous-mode"), "partition", "lost_writes") == 0
     assert worst(alternative(election, "watchdog"), "patroni_paused", "lost_writes") == 0
     assert worst(election, "patroni_paused", "lost_writes") > 100
@@ -196,7 +211,7 @@ def test_the_check_of_patroni_agrees_with_the_real_one(run: Run) -> None:
 
 def test_earlier_files_are_compared_under_the_same_faults(sentinel: Run) -> None:
     Path("redis.conf").write_text("min-replicas-to-write 1")
-    code, text, _ = sentinel("redis.conf", "--before", "sentinel.conf", "--markdown")
+    code, text, _ = sentinel("--full", "--before", "sentinel.conf", "--format=markdown")
     verdicts = {line.split()[1]: line.split()[-2] for line in text.splitlines() if line.startswith("| ")}
 
     assert code == 0

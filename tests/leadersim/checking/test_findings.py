@@ -1,0 +1,233 @@
+"""The findings of `leadersim check` that need no simulation, their exit codes, and their formats."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import yaml
+
+import leadersim
+from tests.leadersim.checking.test_check import CASES, Run, deployment
+from tests.leadersim.checking.test_check import run as run
+from tests.support.paths import ROOT
+
+GATE = "--require 'failover_time.p99 < 30s'"
+ETCD = "election-timeout: 1000\nheartbeat-interval: 100"
+ZOOKEEPER = "tickTime=2000\ninitLimit=10\nsyncLimit=5"
+SENTINEL = "sentinel monitor shop 10.0.0.1 6379 {}"
+PATRONI = "ttl: {}\nloop_wait: 10\nretry_timeout: 10\nmaximum_lag_on_failover: {}"
+GUESSED = ["guessed-timers", "requirement-rests-on-guess"]
+
+
+def controller(image: str, *flags: str, replicas: int = 2) -> str:
+    pod = {"spec": {"containers": [{"name": "c", "image": image, "args": flags}]}}
+    spec = {"replicas": replicas, "template": pod}
+    return json.dumps({"kind": "Deployment", "metadata": {"name": "app"}, "spec": spec})
+
+
+def outcome(run: Run, line: str) -> tuple[int, list[str]]:
+    """Return the exit code and the codes of the findings."""
+    code, text, _ = run(*shlex.split(line), "--findings-only", "--json")
+    return code, [each["code"] for each in json.loads(text)["findings"]]
+
+
+@pytest.mark.parametrize(
+    ("text", "options", "code", "findings"),
+    [
+        (deployment("a"), "", 0, []),
+        (deployment("a", "10s"), "", 1, ["would-not-start"]),
+        (deployment("a", "10s"), GATE, 1, ["would-not-start", "requirement-not-checked"]),
+        (deployment("a", "10s") + deployment("b", "$(X)"), "", 2, ["would-not-start", "value-unresolved"]),
+        # The leader acts for its deadline and a retry period of 2 s.
+        (deployment("a", "15s", "12s"), "", 0, []),
+        (deployment("a", "15s", "13s"), "", 0, ["no-safety-margin"]),
+        (deployment("a", "15s", "14s"), "", 1, ["unsafe-timers"]),
+        (deployment("a", "15s", "14s", replicas=1), "", 0, ["stale-leader-after-partition"]),
+        (deployment("a", "3000s"), GATE, 3, ["not-simulated", "requirement-not-checked"]),
+        (
+            controller("quay.io/jetstack/cert-manager-controller:v1.17.0", replicas=1),
+            "",
+            0,
+            ["stale-leader-after-partition"],
+        ),
+        (
+            controller("registry.k8s.io/kube-scheduler:v1.34.1"),
+            "",
+            0,
+            ["stale-leader-after-partition", "release-of-successor"],
+        ),
+        (controller("x", "--leader-elect"), "", 0, ["guessed-timers"]),
+        (controller("x", "--leader-elect"), GATE, 3, GUESSED),
+        (controller("x", "--leader-elect-renew-deadline=14s"), "", 0, ["guessed-timers"]),
+        (controller("x", "--leader-elect=false"), "", 1, ["election-off"]),
+        (controller("x", "--leader-elect=false", replicas=1), "", 0, ["no-election"]),
+        (
+            controller("x", "--leader-elect=false", replicas=1),
+            GATE,
+            3,
+            ["no-election", "requirement-not-checked"],
+        ),
+        (ETCD, "", 0, []),
+        (ETCD, GATE, 3, ["requirement-rests-on-guess"]),
+        (ETCD, "--members 1", 0, []),
+        (ETCD, f"--members 1 {GATE}", 1, ["requirement-needs-failover"]),
+        (ETCD, "--members 2", 1, ["two-voters"]),
+        (ETCD, "--members 4", 0, ["even-voters"]),
+        (ETCD, "--members 5 --rtt 100ms --fsync 800ms", 0, []),
+        (ETCD, "--rtt 101ms", 0, ["timeout-below-ten-round-trips"]),
+        (ETCD, "--fsync 1s", 0, ["slow-fsyncs"]),
+        ("server = true\nbootstrap_expect = 2", "", 1, ["two-voters"]),
+        (ZOOKEEPER, "--members 2 --session-timeout 30s", 1, ["two-voters"]),
+        (SENTINEL.format(2), "--members 2", 1, ["two-voters"]),
+        (SENTINEL.format(3), "--members 3", 1, ["quorum-of-all"]),
+        (SENTINEL.format(4), "--members 3", 1, ["quorum-unreachable"]),
+        (SENTINEL.format(4), "", 0, []),
+        (PATRONI.format(30, 1 << 20), "--members 2", 0, []),
+        (PATRONI.format(25, 1 << 20), "", 0, ["timers-adjusted"]),
+        (PATRONI.format(30, 1024), "", 0, ["lag-limit-too-small"]),
+    ],
+    ids=lambda value: "+".join(value) if isinstance(value, list) else "",
+)
+def test_each_rule(run: Run, text: str, options: str, code: int, findings: list[str]) -> None:
+    Path("file").write_text(text)
+
+    assert outcome(run, f"file {options}") == (code, findings)
+
+
+@pytest.mark.parametrize(
+    ("line", "code", "findings"),
+    [
+        (
+            f"default-on-controller-is-dropped.yaml {GATE}",
+            3,
+            ["workload-skipped", "requirement-not-checked", *GUESSED],
+        ),
+        (f"election-off-with-replicas.yaml {GATE}", 1, ["election-off", *GUESSED]),
+        ("etcd-wan.conf.yml --rtt 160ms", 0, ["timeout-below-ten-round-trips"]),
+        ("patroni-archive.yml", 0, ["wal-archiving", "timers-adjusted"]),
+        ("refusal-cannot-be-answered.yaml timers.yaml", 0, []),
+        ("sentinel-chart-phantom.yaml", 0, []),
+        ("sentinel-dead-peers.conf", 0, ["even-voters"]),
+        ("vault-two-replicas.yaml", 1, ["two-voters"]),
+    ],
+)
+def test_each_case(
+    run: Run, monkeypatch: pytest.MonkeyPatch, line: str, code: int, findings: list[str]
+) -> None:
+    monkeypatch.chdir(CASES)
+
+    assert outcome(run, line) == (code, findings)
+
+
+def test_the_screen_says_how_many_members_may_be_down(run: Run) -> None:
+    # The requirement rests on a guess, so nothing is simulated.
+    text = run(str(CASES / "sentinel-dead-peers.conf"), "--require", "lost_writes.any <= 0")[1]
+
+    assert "needs 4 of the 6 sentinels, so 2 may be down. All are assumed" in text
+
+
+@pytest.mark.parametrize("log", sorted((ROOT / "tests/data/logs").glob("*.log")), ids=lambda log: log.stem)
+def test_a_log_is_answered_with_its_known_messages(run: Run, log: Path) -> None:
+    code, text, _ = run(str(log))
+
+    assert (code, "leadersim show " in text) == (2, log.stem != "unrelated")
+
+
+def test_a_guard_that_blocks_the_new_master(run: Run) -> None:
+    Path("sentinel.conf").write_text(SENTINEL.format(2))
+    Path("redis.conf").write_text("min-replicas-to-write 1")
+
+    assert outcome(run, "sentinel.conf redis.conf --replicas 1") == (0, ["min-replicas-too-high"])
+    assert outcome(run, "sentinel.conf redis.conf --replicas 2") == (0, [])
+
+
+@pytest.mark.parametrize(("fast", "expected"), [(1000, []), (996, [250])])
+def test_slow_fsyncs_are_counted_in_the_metrics(run: Run, fast: int, expected: list[int]) -> None:
+    buckets = {"0.008": 900, "0.512": fast, "1.024": fast, "2.048": 1000, "+Inf": 1000}
+    lines = (f'etcd_disk_wal_fsync_duration_seconds_bucket{{le="{le}"}} {n}\n' for le, n in buckets.items())
+    Path("metrics.txt").write_text("".join(lines))
+    Path("etcd.yml").write_text(ETCD)
+    findings = leadersim.check(["etcd.yml", "metrics.txt"], detail="findings").findings
+
+    assert [each.fields["one_in"] for each in findings] == expected
+
+
+def test_the_fix_of_unsafe_timers_removes_the_finding(run: Run) -> None:
+    Path("a.yaml").write_text(deployment("shop", "15s", "14s"))
+    fix = leadersim.check("a.yaml", detail="findings").findings[0].fields["fix"]
+    Path("a.yaml").write_text(deployment("shop", fix.partition("=")[2], "14s"))
+
+    assert outcome(run, "a.yaml") == (0, [])
+
+
+@pytest.mark.slow
+def test_pasting_what_is_printed_decides_the_requirement(run: Run) -> None:
+    line = f"{CASES / 'default-on-controller-is-dropped.yaml'} {GATE}"
+    text = run(*shlex.split(line))[1]
+    Path(".leadersim.yaml").write_text(text[text.index("---\n") : text.index("INCONCLUSIVE")])
+
+    assert outcome(run, line) == (0, [])
+
+
+def test_a_code_is_ignored_only_for_its_election(run: Run) -> None:
+    Path("b.yaml").write_text(deployment("one", "15s", "14s") + deployment("two", "15s", "14s"))
+    Path(".leadersim.yaml").write_text("elections: {one/manager: {ignore: [unsafe-timers]}}")
+    assert outcome(run, "b.yaml") == (1, ["unsafe-timers"])
+
+    Path(".leadersim.yaml").write_text("ignore: [unsafe-timers]")
+    assert outcome(run, "b.yaml") == (0, [])
+
+
+def test_ignoring_a_guess_does_not_make_it_a_fact(run: Run) -> None:
+    Path("b.yaml").write_text(controller("x", "--leader-elect"))
+    Path(".leadersim.yaml").write_text("ignore: [guessed-timers]\nrequire: ['failover_time.p99 < 30s']")
+
+    assert outcome(run, "b.yaml") == (3, ["requirement-rests-on-guess"])
+
+
+def test_only_a_named_file_must_have_an_election(run: Run) -> None:
+    Path("a.yaml").write_text("colour: blue")
+
+    assert (outcome(run, "."), outcome(run, "a.yaml")) == ((0, []), (2, ["unreadable-file"]))
+
+
+def test_sarif_and_annotations_have_the_place(run: Run) -> None:
+    Path("a, b%.yaml").write_text(deployment("shop", "15s", "14s"))
+    code, text, _ = run(str(Path.cwd()), "--format=sarif")
+    (log,) = json.loads(text)["runs"]
+    (result,) = log["results"]
+
+    assert (code, result["level"], result["ruleId"]) == (1, "error", log["tool"]["driver"]["rules"][0]["id"])
+    assert result["locations"][0]["physicalLocation"] == {
+        "artifactLocation": {"uri": "a%2C%20b%25.yaml"},
+        "region": {"startLine": 4},
+    }
+    assert run(".", "--format=github")[1].startswith(
+        "::error file=a%2C b%25.yaml,line=4,title=unsafe-timers::"
+    )
+
+
+def test_the_command_of_the_hook(run: Run) -> None:
+    (hook,) = yaml.safe_load((ROOT / ".pre-commit-hooks.yaml").read_text())
+    arguments = [*hook["entry"].split()[2:], *hook["args"]]
+    assert run(*arguments)[0] == 0
+
+    Path("b.yaml").write_text(deployment("other", "10s"))
+    assert run(*arguments)[0] == 1
+
+
+@pytest.mark.slow
+def test_the_script_of_the_action(run: Run, tmp_path: Path) -> None:
+    script = yaml.safe_load((ROOT / "action.yml").read_text())["runs"]["steps"][-1]["run"]
+    Path("leadersim").symlink_to(sys.prefix)
+    Path("b c.yaml").write_text(controller("x", "--leader-elect"))
+    inputs = {"RUNNER_TEMP": str(tmp_path), "PATHS": "b c.yaml\n", "REQUIRE": "failover_time.p99 < 30s"}
+    done = subprocess.run(["bash", "-ec", script], env=os.environ | inputs, capture_output=True, text=True)
+
+    assert (done.returncode, "::error file=b c.yaml" in done.stdout) == (3, True)
