@@ -577,7 +577,7 @@ findings:
   unreadable-file:
     severity: error
     title: unreadable files
-    one: "{reason:sentence}."
+    one: "{reason:sentence}"
     about: >-
       A file that was named has no election, or a file that mentions one cannot be parsed. To leave out a file
       of a directory, list it under `exclude` in the project file.

@@ -51,7 +51,7 @@ programs:
     source: kubernetes/kubernetes, cmd/kube-controller-manager/app/controllermanager.go
 
   - name: cloud-controller-manager
-    image: cloud-controller-manager|cloud-provider-\w+
+    image: cloud-controller-manager|(?<![_-])cloud-provider-\w+
     preset: kube-controller-manager
     switch: [--leader-elect]
     lease_duration: 15s

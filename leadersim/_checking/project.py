@@ -267,7 +267,7 @@ def snippet(wanted: Sequence[tuple[Election, Sequence[str]]]) -> str:
     text = ""
     for name, lines in entries.items():
         is_plain = re.fullmatch(r"\w([\w./:-]*\w)?", name)
-        text += f"  {name if is_plain else json.dumps(name)}:\n"
+        text += f"  {name}:\n" if is_plain else f"  {json.dumps(name)}:\n"
         text += "".join(f"    {line}\n" for line in lines.values())
     return f"---\nelections:\n{text}" if text else ""
 

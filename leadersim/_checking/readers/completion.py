@@ -17,7 +17,7 @@ def clusters(drafts: Iterable[Draft], processes: list[Process]) -> Iterator[list
     found: dict[Hashable, list[Draft]] = {}
     containers: dict[Hashable, Draft] = {}
     for number, draft in enumerate(drafts):
-        draft.name = draft.name or draft.document.path
+        draft.name = draft.name if draft.name.strip("./") else draft.document.path
         first = containers.setdefault((draft.system, draft.name, draft.location), draft)
         if first is draft or not isinstance(draft.source, Process) or not draft.source.is_in_script:
             key = (draft.system, draft.cluster, draft.status, draft.document.folder)
@@ -44,7 +44,8 @@ def _count(members: list[Draft], processes: list[Process]) -> None:
 def statements_about(members: list[Draft], project: Project) -> list[Statement]:
     """Return the entries of the project file that name any member of a cluster."""
     found = [s for s in project.statements if any(s.matches(each.name, each.paths) for each in members)]
-    if members[0].is_latent and not any(s.is_exact and (s.facts.values or s.facts.skip) for s in found):
+    decisive = (s for s in found if s.facts.skip or s.facts.values.keys() & members[0].settings.keys())
+    if members[0].is_latent and not any(statement.is_exact for statement in decisive):
         return []
     return found
 

@@ -53,6 +53,7 @@ class File:
         is_named: False if it was found in a directory.
         errors: Why it, or a part of it, cannot be read.
         is_built: Whether it is part of a kustomization that has been built.
+        lacks_base: Whether it is a kustomization whose base exists, but is not among the files.
     """
 
     name: str
@@ -60,6 +61,7 @@ class File:
     is_named: bool
     errors: list[Unreadable] = field(default_factory=list)
     is_built: bool = False
+    lacks_base: bool = False
 
     @cached_property
     def path(self) -> Path:
@@ -74,7 +76,7 @@ class File:
         except Unreadable as error:
             self.errors.append(error)
             return ""
-        return text if self.is_named or not text.startswith("#!") else ""
+        return text if self.is_named or not _is_code(text) else ""
 
     @cached_property
     def whole(self) -> Document:
@@ -120,6 +122,11 @@ class File:
         """The folder of the Helm chart, if it was found among the templates of one."""
         folders = (folder.parent for folder in self.path.parents if folder.name == "templates")
         return None if self.is_named else next((f for f in folders if os.path.isfile(f / "Chart.yaml")), None)
+
+
+def _is_code(text: str) -> bool:
+    """Return whether it is a script, a unit test of a chart, or a test cluster of kind."""
+    return text.startswith("#!") or "\nsuite:" in f"\n{text}" or "apiVersion: kind.x-k8s.io" in text
 
 
 def collect(paths: Sequence[str], project: Project) -> dict[Path, File]:

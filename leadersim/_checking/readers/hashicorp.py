@@ -82,7 +82,11 @@ def _read(draft: Draft, documents: list[Document], *block: str, elsewhere: str =
         draft.report("leaves-on-terminate", place(leaves))
     if misplaced := _last(documents, key):
         draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
+    site = _last(documents, "region" if draft.system == "nomad" else "datacenter")
+    if isinstance(draft.source, Process):
+        site = draft.source.flag("datacenter") or site
     draft.cluster = (
+        site and site.node.text,
         draft.members,
         draft.members_at_least,
         draft.document.owner,
@@ -160,8 +164,9 @@ def _consul(files: list[Document], processes: list[Process]) -> Iterator[Draft]:
     for document in sorted(files, key=parts.__contains__):
         draft = Draft("consul", document, document.label, document.location, "Consul")
         role = _last([document], "server")
-        if role and role.node.text == "false" and not document.used:
-            yield draft.refuse("disabled", _CLIENT)
+        if role and role.node.text == "false":
+            if document.is_named and not document.used:
+                yield draft.refuse("disabled", _CLIENT)
         elif not document.used:
             draft.notes += [] if role else ["the file does not say `server = true`; it is read as a server's"]
             beside = [d for d in files if d is document or (d in parts and _folder(d) == _folder(document))]

@@ -231,7 +231,13 @@ def _of_process(process: Process, blocks: Blocks, documents: list[Document]) -> 
         return None
     draft = _draft(process)
     # The pods of one ReplicaSet have the same name here.
-    draft.cluster = (process.name, process.location.file, program.name, *(each.node.text for each in entries))
+    draft.cluster = (
+        process.name,
+        process.location.file,
+        process.replicas,
+        process.image,
+        *(each.node.text for each in entries),
+    )
     elsewhere = _elsewhere(process, program, None if files else config, documents)
     is_complete = process.installer != "chart" and not (elsewhere or config or files)
     if is_complete and not program.elects_by_default and not _switch(entries):

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
@@ -18,7 +19,7 @@ from pathlib import Path
 from leadersim._checking.readers.documents import Document, Node, Unreadable, parse, with_root
 from leadersim._checking.readers.files import File
 
-_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _LISTS_BY_NAME = ("containers", "initContainers", "env", "volumes", "volumeMounts")
 _DOUBT = "a kustomization changes it in a way that is not read; pass the output of `kustomize build`"
 _CHANGES_ELECTION = re.compile(r"(?i)spec[./]replicas|\breplicas:|leader.?elect|[./]args\b")
@@ -26,7 +27,7 @@ _CHANGES_ELECTION = re.compile(r"(?i)spec[./]replicas|\breplicas:|leader.?elect|
 
 def build_all(files: dict[Path, File]) -> tuple[list[list[Document]], set[File]]:
     """Return the documents of each kustomization that no other includes, and the files that all consume."""
-    tops = [file for file in files.values() if file.path.name in _NAMES and not file.chart]
+    tops = [file for file in files.values() if file.path.name in NAMES and not file.chart]
     inputs = {top: _inputs(top, files, set()) for top in tops}
     included = {file for top in tops for file in inputs[top] if top not in inputs.get(file, ())}
     built = []
@@ -55,7 +56,7 @@ def _root(file: File) -> Node:
 def _referenced(file: File, reference: Node, files: dict[Path, File]) -> File | None:
     text = (reference["path"] or reference).text.rpartition("=")[2]
     path = Path(os.path.normpath(file.path.parent / text))
-    candidates = (path, *(path / name for name in _NAMES)) if text else ()
+    candidates = (path, *(path / name for name in NAMES)) if text else ()
     return next((files[each] for each in candidates if each in files), None)
 
 
@@ -66,8 +67,16 @@ def _patches(root: Node) -> list[Node]:
 def _inputs(file: File, files: dict[Path, File], found: set[File]) -> set[File]:
     """Add a file to `found`, and all that it refers to if it is a kustomization."""
     found.add(file)
-    root = _root(file) if file.path.name in _NAMES else Node()
+    root = _root(file) if file.path.name in NAMES else Node()
     references = [each for key in ("resources", "bases", "components") for each in root[key].items]
+    for reference in references:
+        path = file.path.parent / reference.text
+        if (
+            not _referenced(file, reference, files)
+            and os.path.exists(path)
+            and not file.project.excludes(path)
+        ):
+            file.lacks_base = True
     for reference in references + _patches(root) + root.all("configMapGenerator", "files"):
         if (other := _referenced(file, reference, files)) and other not in found:
             _inputs(other, files, found)
@@ -86,6 +95,14 @@ class _Build:
     def documents(self) -> list[Document]:
         """Return the objects, and the configuration files inside them."""
         objects = self._built(self.top, [], ())
+        # Overlays that one kustomization joins have the same names here, so their ConfigMaps are ambiguous.
+        names = Counter(
+            (each.root["kind"].text, each.namespace, each.root["metadata"]["name"].text) for each in objects
+        )
+        for each in objects:
+            mounted = each.root.all("spec", "template", "spec", "volumes", "configMap", "name")
+            if any(names["ConfigMap", each.namespace, name.text] > 1 for name in mounted):
+                each.doubt = _DOUBT
         found = [each for built in objects for each in with_root(built)] + self.generated
         return [replace(each, folder=self.top.path.parent, overlay=self.top.whole.path) for each in found]
 
@@ -93,7 +110,7 @@ class _Build:
         self.top.whole.budget.spend(100)
         if file in above:
             raise Unreadable(file.whole.location, "this kustomization includes itself; remove the cycle")
-        if file.path.name not in _NAMES:
+        if file.path.name not in NAMES:
             return [replace(each) for each in file.documents if each.root and not each.outer]
         root = _root(file)
         for other in self._each(file, root["resources"].items + root["bases"].items):
@@ -129,6 +146,7 @@ class _Build:
     def _patch(self, file: File, patch: Node, objects: list[Document]) -> None:
         if other := _referenced(file, patch, self.files):
             parts = other.documents
+            file.errors += other.errors
         else:
             text = patch["patch"] or patch
             start = replace(text.location, line=text.location.line + bool(text.source))

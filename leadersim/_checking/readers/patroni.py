@@ -53,9 +53,10 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     scopes = {trail[-1][1]["scope"].text for form, _, trail in forms if form == "member"}
     shown = [document for form, document, trail in forms if form == "dynamic" and len(trail) == 1]
     # The output of `patronictl show-config` completes the files of its cluster, if it is clear which that is.
-    live = None
+    live, completed = None, []
     if len(shown) == len(scopes) == 1 and shown[0].is_named:
         shown[0].used, live = True, shown[0].root
+        completed = shown[0].nearest([document for form, document, _ in forms if form == "member"])
     variables = {name for process in processes for name in process.variables if name.startswith("PATRONI_")}
     store = next((name for name in STORES if any(f"PATRONI_{name.upper()}_" in v for v in variables)), "")
     for form, document, trail in forms:
@@ -63,7 +64,8 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
         draft = Draft("patroni", document, document.label_at(trail), node.location, "Patroni", store)
         draft.members = replicas(document.outer + trail)
         if form == "member":
-            yield _of_member(draft, node, live, _strictly(draft, document) if len(trail) == 1 else {})
+            own = live if document in completed else None
+            yield _of_member(draft, node, own, _strictly(draft, document) if len(trail) == 1 else {})
         elif form != "dynamic":
             yield {"zalando": _of_zalando, "crunchy": _of_crunchy, "ansible": _of_ansible}[form](draft, node)
         elif node is not live:
@@ -71,10 +73,9 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
             yield _completed(draft, node, _entries(node), DEFAULTS if len(trail) == 1 else _GUESSES)
     for process in processes if not forms else ():
         if process.runs(r"patroni|spilo.*") or process.variables.keys() & {"PATRONI_SCOPE", "PATRONI_NAME"}:
-            draft = Draft(
-                "patroni", process, process.name, process.location, "Patroni", cluster=process.location.file
-            )
-            draft.variant = store
+            draft = Draft("patroni", process, process.name, process.location, "Patroni")
+            group = (process.variables.get(f"PATRONI_{key}", Node()).text for key in ("SCOPE", "CITUS_GROUP"))
+            draft.variant, draft.cluster = store, (process.location.file, process.workload, *group)
             draft.refuse(
                 "unresolved", f"Patroni's timers are not in this file; {_SHOW_CONFIG}", missing=_TIMERS
             )

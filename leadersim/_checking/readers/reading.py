@@ -16,7 +16,9 @@ from leadersim._checking.readers.deployments import deployments
 from leadersim._checking.readers.documents import RENDER, Unreadable
 from leadersim._checking.readers.draft import Draft
 from leadersim._checking.readers.files import File, collect
+from leadersim._checking.readers.kustomize import NAMES
 from leadersim._checking.readers.processes import processes
+from leadersim._symptoms import describe_log
 from sim.schema.base import nearest
 
 READERS = (etcd.read, kubernetes.read, zookeeper.read, hashicorp.read, patroni.read, sentinel.read)
@@ -44,7 +46,7 @@ def read(
     files = {path: file for path, file in files.items() if path not in metrics}
     matches, useful = _matches(files, stated)
     _reject_foreign_settings(matches, stated)
-    diagnostics = [found for file in files.values() if (found := _unreadable(file, useful, matches))]
+    diagnostics = [each for file in files.values() if (each := _unreadable(file, useful, matches))]
     diagnostics += _unused_entries(matches, stated, names)
     return Configuration(
         tuple(_elections(matches, stated, options)),
@@ -81,7 +83,7 @@ def _matches(files: dict[Path, File], project: Project) -> tuple[Matches, set[st
         if not all(draft.is_latent for draft in drafts):
             # Any Kubernetes object may have contributed, as a role, a ConfigMap or a replica count.
             useful |= {each.location.file for each in documents if each.used or each.root["kind"]}
-    found += ([draft] for draft in _templates(files.values(), project))
+    found += ([draft] for draft in _unrendered(files.values(), project))
     order = {name: number for number, name in enumerate(errors)}
     found.sort(key=lambda members: (order.get(members[0].location.file, 0), members[0].location.line))
     matches = [(members, statements_about(members, project)) for members in found]
@@ -90,8 +92,8 @@ def _matches(files: dict[Path, File], project: Project) -> tuple[Matches, set[st
     return matches, useful | {file.name for file in files.values() if file.is_built}
 
 
-def _templates(files: Iterable[File], project: Project) -> Iterable[Draft]:
-    """Return a draft for each chart and other template of a directory that cannot be read as it is."""
+def _unrendered(files: Iterable[File], project: Project) -> Iterable[Draft]:
+    """Return a draft for each chart, other template and kustomization that cannot be read as it is."""
     drafts: dict[Path, Draft] = {}
     for file in files:
         is_template = file.chart or (file.errors and file.whole.is_template and not file.is_named)
@@ -101,22 +103,26 @@ def _templates(files: Iterable[File], project: Project) -> Iterable[Draft]:
             draft = Draft("kubernetes", file.whole, name, file.whole.location)
             draft.refuse("skipped", f"this template mentions an election; {RENDER}")
             drafts.setdefault(file.chart or file.path, draft)
+        elif file.lacks_base:
+            draft = Draft("kubernetes", file.whole, file.whole.path, file.whole.location)
+            drafts[file.path] = draft.refuse("skipped", "some of its resources are elsewhere; name them too")
     return drafts.values()
 
 
 def _elections(matches: Matches, project: Project, options: Options) -> Iterator[Election]:
-    found: dict[str, tuple[Election, Draft]] = {}
-    for members, statements in matches:
-        if (statements or not members[0].is_latent) and not any(each.facts.skip for each in statements):
-            election = completed(members, statements, project.options, options)
-            found.setdefault(repr(election), (election, members[0]))  # overlays may leave a base as it is
-    for election, draft in found.values():
-        kinds = {(other.system, other.status) for other, _ in found.values() if other.name == election.name}
-        if len(kinds) > 1:
+    found = [
+        (completed(members, statements, project.options, options), members[0])
+        for members, statements in matches
+        if (statements or not members[0].is_latent) and not any(each.facts.skip for each in statements)
+    ]
+    seen: list[Election] = []
+    for election, draft in found:
+        if len({(other.system, other.status) for other, _ in found if other.name == election.name}) > 1:
             election = replace(election, qualified_name=f"{draft.paths[0]}:{election.name}")
-        if overlay := draft.document.overlay:
-            election = replace(election, notes=(*election.notes, f"this is what {overlay} builds"))
-        yield election
+        if election not in seen:  # several overlays may leave a base as it is
+            seen.append(election)
+            notes = [f"this is what {draft.document.overlay} builds"] if draft.document.overlay else []
+            yield replace(election, notes=(*election.notes, *notes))
 
 
 def _reject_foreign_settings(matches: Matches, project: Project) -> None:
@@ -149,13 +155,16 @@ def _unused_entries(matches: Matches, project: Project, paths: list[str]) -> Ite
 
 
 def _unreadable(file: File, useful: set[str], matches: Matches) -> Diagnostic | None:
-    if file.errors and (file.is_named or file.mentions_election):
+    is_kustomization = file.is_built and file.path.name in NAMES
+    if file.errors and (file.is_named or is_kustomization or file.mentions_election):
         location, reason = file.errors[0].args
     elif file.is_named and file.name not in useful:
         location, reason = Location(file.name), _nothing_in(file, matches)
     else:
         return None
-    return Diagnostic("unreadable-file", location, {"reason": reason})
+    if file.is_named and file.name not in useful and (log := describe_log(file.name, file.text)):
+        return Diagnostic("unreadable-file", Location(file.name), {"reason": log})
+    return Diagnostic("unreadable-file", location, {"reason": f"{reason}."})
 
 
 def _nothing_in(file: File, matches: Matches) -> str:

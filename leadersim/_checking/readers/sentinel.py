@@ -81,10 +81,12 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     sentinels = [p for p in processes if p.runs("(redis|valkey)-sentinel") or p.flag("sentinel")]
     places = [process.location for process in sentinels]
     servers = [p for p in processes if p.runs("(redis|valkey)(-server)?") and p.location not in places]
+    monitors = [document for document, lines in statements.items() if lines]
     drafts: list[Draft] = []
     for document, lines in statements.items():
         if lines:
-            drafts += _of_statements(document, lines, _of_servers(document, files, servers))
+            own = {d: found for d, found in files.items() if document in d.nearest(monitors)}
+            drafts += _of_statements(document, lines, _of_servers(document, own, servers))
         drafts += filter(None, (_of_values(document, trail, files) for trail in document.trails))
     # A start script that edits a sentinel.conf is not a second election.
     whole = [draft for draft in drafts if draft.status == "ok"]

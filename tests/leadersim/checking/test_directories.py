@@ -1,0 +1,152 @@
+"""Reading directories: which files count, which belong together, and what Kustomize makes of them."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from leadersim._checking.project import FILE_NAME, snippet
+from leadersim._checking.readers import read
+from tests.leadersim.checking.test_database_readers import MEMBER, MONITOR
+from tests.leadersim.checking.test_project import GUESSES, codes, deployment, write
+from tests.leadersim.checking.test_readers import summary, told
+
+
+@pytest.fixture(autouse=True)
+def _in_a_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+ETCD = "election-timeout: 900"
+TEMPLATE = "args:\n- --leader-elect\n{{- toYaml .Values.args }}"
+FROM_MAP = (
+    deployment(more="envFrom: [{configMapRef: {name: c}}]") + "---\nkind: ConfigMap\nmetadata: {name: c}\n"
+)
+ROLE = "kind: Role\nmetadata: {name: r}\nrules: [{resources: [leases], verbs: [update]}]"
+KUBEBUILDER = {
+    "manager/a.yaml": deployment(""),
+    "rbac/binding.yaml": "kind: RoleBinding\nroleRef: {kind: Role, name: r}\nsubjects: [{name: default}]",
+}
+SENTINELS = [
+    "sentinel - 2 (30000) (180000) (1) 0? 10000? 0?",
+    "sentinel - 2 (30000) (180000) (1) 1 (10000) (0)",
+]
+TREES = {
+    "nothing of interest": (
+        {
+            "vendor/a.yml": ETCD,
+            "a.go": ETCD,
+            "a.md": ETCD,
+            "b.yml": "a: b: c",
+            "redis.conf": "appendonly yes",
+        },
+        [],
+    ),
+    "excluded": ({"a/b/c.yml": ETCD, FILE_NAME: "exclude: [a/]"}, []),
+    "broken": ({"a.yml": f"{ETCD}\na: b: c"}, ["error"]),
+    "chart": (
+        {"Chart.yaml": "name: a", "templates/a.yaml": TEMPLATE, "templates/b.yaml": TEMPLATE},
+        ["kubernetes - skipped"],
+    ),
+    "template": ({"a.yml.j2": "election-timeout: {{ a }}"}, ["etcd - skipped"]),
+    "another redis.conf": (
+        {"a/sentinel.conf": MONITOR, "b/sentinel.conf": MONITOR, "b/redis.conf": "min-replicas-to-write 1"},
+        SENTINELS,
+    ),
+    "another ConfigMap": (
+        {f"{n}.yaml": f"{FROM_MAP}data: {{LEADER_ELECTION_LEASE_DURATION: {n}s}}" for n in (20, 30)},
+        ["kubernetes 2 20000 10000? 2000?", "kubernetes 2 30000 10000? 2000?"],
+    ),
+    "a role that writes": (KUBEBUILDER | {"rbac/role.yaml": ROLE}, ["kubernetes 2 skipped"]),
+    "a role that reads": (KUBEBUILDER | {"rbac/role.yaml": ROLE.replace("update", "get")}, []),
+    "mounted by services": (
+        {
+            "compose.yml": "services:"
+            + "".join(f"\n  {n}: {{image: vault, volumes: ['./{n}:/c']}}" for n in "ab"),
+            "a/vault.hcl": 'storage "raft" {}',
+            "b/vault.hcl": 'storage "raft" {}',
+        },
+        ["vault 2 (5)"],
+    ),
+    "two datacenters": (
+        {
+            "a.yml": "services:"
+            + "".join(f"\n  {n}: {{image: consul, command: agent -server -datacenter={n}}}" for n in "ab")
+        },
+        ["consul - (5)", "consul - (5)"],
+    ),
+    "cycle": ({"kustomization.yaml": "resources: [a.yml, .]", "a.yml": ETCD}, ["error"]),
+}
+
+
+@pytest.mark.parametrize("tree", TREES)
+def test_trees(tree: str) -> None:
+    files, expected = TREES[tree]
+    write(files)
+    assert summary(read(["."])) == expected
+
+
+def test_named_files_complete_only_their_nearest() -> None:
+    files = {"a/1.conf": MONITOR, "b/2.conf": MONITOR, "b/redis.conf": "min-replicas-to-write 1"}
+    files |= {"a/1.yml": MEMBER, "b/2.yml": MEMBER, "b/shown.txt": "loop_wait: 5"}
+    write(files)
+    found = read(files)
+    assert summary(found)[:2] == SENTINELS
+    assert [each.settings["loop_wait"].text() for each in found.elections[2:]] == ["10", "5"]
+
+
+@pytest.mark.skipif(not shutil.which("git"), reason="needs git")
+def test_ignored_files_and_links_are_read_only_if_named() -> None:
+    write({".gitignore": "build/", "build/a.yml": ETCD})
+    Path("link.yml").symlink_to("build/a.yml")
+    subprocess.run(["git", "init", "-q"], check=True)
+    assert [len(read([path]).elections) for path in (".", "build")] == [0, 1]
+
+
+BASE = {
+    "base/kustomization.yaml": "resources: [a.yaml]",
+    "base/a.yaml": deployment("--leader-elect=false", 1),
+}
+ADD = "[{op: add, path: /spec/template/spec/containers/0/args/-, value: --leader-elect}]"
+THREE = "replicas: [{name: shop, count: 3}]\n"
+TURN_ON = f"patches: [{{target: {{kind: Deployment}}, patch: '{ADD}'}}]\n"
+OVERLAYS = {
+    "replicas": (THREE, "kubernetes 3 disabled"),
+    "JSON patch": (THREE + TURN_ON, f"kubernetes 3 {GUESSES}"),
+    "merge": ("patches: [{path: patch.yaml}]", f"kubernetes 4 {GUESSES}"),
+    "image": (
+        TURN_ON + "images: [{name: a, newName: descheduler}]",
+        "kubernetes 1 (137000) (107000) (26000)",
+    ),
+    "selector": (THREE + TURN_ON.replace("kind: Deployment", "labelSelector: a=b"), "kubernetes 3 skipped"),
+    "replacement": ("replacements: [{targets: [{fieldPaths: [spec.replicas]}]}]", "kubernetes 1 skipped"),
+}
+
+
+@pytest.mark.parametrize("overlay", OVERLAYS)
+def test_an_overlay_is_read_in_place_of_its_base(overlay: str) -> None:
+    text, expected = OVERLAYS[overlay]
+    write(BASE | {"prod/kustomization.yaml": f"resources: [../base]\n{text}"})
+    write({"prod/patch.yaml": deployment(replicas=4)})
+    assert summary(read(["."])) == [expected]
+
+
+def test_an_overlay_without_its_base_is_skipped() -> None:
+    write(BASE | {"prod/kustomization.yaml": f"resources: [../base]\n{THREE}"})
+    assert codes(read(["prod"])) == ["workload-skipped"]
+
+
+def test_skipping_one_overlay_leaves_another_with_the_same_name() -> None:
+    write(BASE)
+    for name in ("replicas", "selector"):
+        write({f"{name}/kustomization.yaml": f"resources: [../base]\n{OVERLAYS[name][0]}"})
+    write({FILE_NAME: snippet([(each, each.diagnostics[0].missing) for each in read(["."]).elections])})
+    assert codes(read(["."])) == ["election-off"]
+
+
+def test_a_named_log_is_explained() -> None:
+    write({"a.txt": 'E0102 03:04:05.000006 1 main.go:7] "leader election lost"\n'})
+    assert "leadersim show" in told(read(["a.txt"]))
