@@ -60,6 +60,10 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     variables = {node for process in processes for node in process.variables.values()}
     for document, found in blocks.items():
         for trail, prefix, entries in found[document.used :]:  # a process reads only the first
+            # Kubebuilder used to generate a ConfigMap without timers, which by default nothing mounts.
+            is_scaffold = document.root["kind"].text == "ControllerManagerConfig" and not document.is_named
+            if is_scaffold and not any(_timers(entries).values()):
+                continue
             if variables.isdisjoint(entry.node for entry in entries):
                 draft = _of_block(document, trail, prefix, entries)
                 if not _completes(draft, drafts):

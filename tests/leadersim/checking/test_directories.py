@@ -46,6 +46,7 @@ TREES = {
         [],
     ),
     "excluded": ({"a/b/c.yml": ETCD, FILE_NAME: "exclude: [a/]"}, []),
+    "scaffold": ({"a.yaml": "kind: ControllerManagerConfig\nleaderElection: {leaderElect: true}"}, []),
     "broken": ({"a.yml": f"{ETCD}\na: b: c"}, ["error"]),
     "chart": (
         {"Chart.yaml": "name: a", "templates/a.yaml": TEMPLATE, "templates/b.yaml": TEMPLATE},
