@@ -60,6 +60,10 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     variables = {node for process in processes for node in process.variables.values()}
     for document, found in blocks.items():
         for trail, prefix, entries in found[document.used :]:  # a process reads only the first
+            # Kubebuilder used to generate a ConfigMap without timers, which by default nothing mounts.
+            is_scaffold = document.root["kind"].text == "ControllerManagerConfig" and not document.is_named
+            if is_scaffold and not any(_timers(entries).values()):
+                continue
             if variables.isdisjoint(entry.node for entry in entries):
                 draft = _of_block(document, trail, prefix, entries)
                 if not _completes(draft, drafts):
@@ -231,7 +235,13 @@ def _of_process(process: Process, blocks: Blocks, documents: list[Document]) -> 
         return None
     draft = _draft(process)
     # The pods of one ReplicaSet have the same name here.
-    draft.cluster = (process.name, process.location.file, program.name, *(each.node.text for each in entries))
+    draft.cluster = (
+        process.name,
+        process.location.file,
+        process.replicas,
+        process.image,
+        *(each.node.text for each in entries),
+    )
     elsewhere = _elsewhere(process, program, None if files else config, documents)
     is_complete = process.installer != "chart" and not (elsewhere or config or files)
     if is_complete and not program.elects_by_default and not _switch(entries):
