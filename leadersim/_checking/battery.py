@@ -83,7 +83,7 @@ def is_valid(metrics: Metrics) -> bool:
     struck = next((fault for fault in facts.of(FaultStarted) if fault.fault == 0), None)
     if struck is None or struck.missed or facts.first_leader_ns is None:
         return False
-    return facts.first_leader_ns <= struck.at_ns <= facts.leaderships[0].to_ns
+    return bool(facts.first_leader_ns <= struck.at_ns <= facts.leaderships[0].to_ns)
 
 
 def _observed(metrics: Metrics, name: str) -> Observed | None:

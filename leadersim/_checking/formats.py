@@ -72,8 +72,8 @@ def sarif(diagnostics: Sequence[Diagnostic]) -> dict[str, Any]:
 
 
 def github(diagnostic: Diagnostic) -> str:
-    """Return the line that makes GitHub Actions show a finding in a pull request."""
+    """Return the workflow command that shows a finding in a pull request, without its leading `::`."""
     level = _LEVELS.get(diagnostic.finding.severity, "notice")
     file = _path(diagnostic).as_posix().translate(str.maketrans(_IN_PROPERTY))
     text = _message(diagnostic).translate(str.maketrans(_IN_MESSAGE))
-    return f"::{level} file={file},line={diagnostic.location.line or 1},title={diagnostic.code}::{text}"
+    return f"{level} file={file},line={diagnostic.location.line or 1},title={diagnostic.code}::{text}"

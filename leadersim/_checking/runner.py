@@ -14,6 +14,7 @@ from contextlib import suppress
 from functools import cache
 from hashlib import blake2b
 from importlib.metadata import PackageNotFoundError, version
+from operator import methodcaller
 from pathlib import Path
 from typing import Any
 
@@ -102,7 +103,7 @@ class Runner:
             return
         self._pool = self._pool or LocalPool(self._workers)
         try:
-            futures = {self._pool.call(type(each).run, each): each for each in experiments}
+            futures = {self._pool.call(methodcaller("run"), each): each for each in experiments}
             yield from ((futures[future], future.result()) for future in as_completed(futures))
         except BrokenExecutor as error:
             raise SweepLost("a worker process died; try again with fewer --jobs") from error

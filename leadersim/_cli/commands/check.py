@@ -18,6 +18,7 @@ from leadersim._cli.output.console import (
     json_of,
     read_duration,
     say,
+    write_workflow_command,
 )
 from leadersim._cli.output.documents import check_out, is_document
 from leadersim._cli.output.progress import Line
@@ -134,6 +135,9 @@ def check(
 
     with closing(runner), Line(progress, quiet):
         result = linted._simulated(runner)
+    if form == "github":
+        for each in result._diagnostics:
+            write_workflow_command(formats.github(each))
     sys.stdout.write(_text(result, form, [each for each in result._diagnostics if each not in shown]))
     sys.stdout.flush()
     if out:
@@ -152,7 +156,7 @@ def _text(result: Check, form: str, unseen: list[Diagnostic]) -> str:
         case "markdown":
             return result.as_markdown()
         case "github":
-            return "".join(f"{formats.github(each)}\n" for each in unseen) + result._after_findings()
+            return result._after_findings()
     return formats.lines(unseen, current_look()) + result._after_findings(current_look())
 
 

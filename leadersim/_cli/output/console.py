@@ -201,6 +201,12 @@ def harmless(text: str) -> str:
     return _COMMAND.sub(lambda match: f"{match[1] or match[2]} ", text)
 
 
+def write_workflow_command(command: str) -> None:
+    """Print a command for GitHub Actions, given as one line without `::`. `guard` would neutralise it."""
+    sys.stdout.flush()
+    sys.stdout.buffer.write(f"::{harmless(command)}\n".encode(errors="replace"))
+
+
 def guard(stream: TextIO) -> None:
     """Sanitise everything written to a stream, because names, texts and paths may be untrusted."""
     write = stream.write

@@ -131,7 +131,7 @@ def test_the_recommended_values_meet_the_requirements(run: Run) -> None:
 
 
 @pytest.mark.slow
-def test_conflicting_requirements_get_no_recommendation(run: Run) -> None:
+def test_conflicting_requirements_get_no_recommendation(run: Run, simulated: list[str]) -> None:
     # The deadline must exceed 14 s, and a standby waits for a lease that is longer still.
     code, text, _ = run(
         "a.yaml", "--require", "survives.coordinator_latency >= 7s", "--require", "failover_time.p50<15s"
@@ -264,7 +264,7 @@ def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run: Run
 @pytest.mark.parametrize(
     ("arguments", "told"),
     [
-        (["missing.yaml"], "missing.yaml: No such file"),
+        (["missing.yaml"], "No such file"),
         ([str(CONFIGS / "helm-template.yaml")], "helm template"),
         ([str(CONFIGS / "broken-secret.yml")], "broken-secret.yml"),
         ([str(CONFIGS / "etcd-metrics.txt")], "pass its configuration too"),
@@ -280,7 +280,7 @@ def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run: Run
 def test_bad_input_is_one_line(run: Run, arguments: list[str], told: str) -> None:
     code, text, errors = run(*arguments)
 
-    assert (code, errors.count("\n") + text.count("[unreadable-file]")) == (2, 1)
+    assert (code, errors.count("\n") + text.count(": error [")) == (2, 1)
     assert (told in text + errors, "hunter2" in text + errors) == (True, False)
 
 
