@@ -892,6 +892,15 @@ findings:
     about: >-
       Any delay or clock drift can then let two replicas lead for a moment. That is rare, because a standby
       usually notices the expiry late.
+  unsafe-timers-in-code:
+    severity: note
+    title: timers without a safety margin that are fixed in the program
+    one: >-
+      A partitioned leader acts for up to {acting:seconds}, and a second replica may take over after
+      {waiting:seconds}. The program has no setting for its lease.
+    about: >-
+      This is `stale-leader-after-partition` or `no-safety-margin` in a program whose authors alone can change
+      it. They would lengthen LeaseDuration or shorten RenewDeadline.
   release-of-successor:
     severity: note
     title: a release of the successor's Lease

@@ -12,6 +12,7 @@ from leadersim._checking.election import Election, Location, Metrics, Setting
 from leadersim._checking.systems import PROGRAMS, SYSTEMS
 from leadersim._checking.systems.base import PERIODS_MAX, System
 from leadersim._checking.systems.database import Database
+from leadersim._checking.systems.kubernetes import Kubernetes
 from protocols.api import Hazard, Remark
 from sim.errors import ScenarioError
 
@@ -95,6 +96,8 @@ def deployment_of(election: Election, metrics: Sequence[Metrics]) -> Deployment:
         notes.append(f"only {MEMBERS_MAX} of the {members} members are simulated")
     system = product(tuple(values.items()), election.variant, min(members, MEMBERS_MAX))
     system, assumed = _on_its_network(system, election, metrics)
+    if isinstance(system, Kubernetes):
+        system = replace(system, only_timer=election.only_timer)
     if isinstance(system, Database):
         system = replace(system, health_check_ns=options.health_check or 0, config=election.config)
     if election.system == "sentinel":

@@ -159,6 +159,8 @@ class Election:
             words that the reader knows.
         diagnostics: What the reader found, including the reason for a status other than `ok`.
         options: Those of the command line over those of the project file. Their lists are joined.
+        only_timer: The key of the timer to which the program keeps the others in proportion, if it does.
+        is_lease_fixed: Whether the program is known to have no setting for its lease duration.
         qualified_name: `path:name`, if an election of another system or status has the same name.
     """
 
@@ -177,6 +179,8 @@ class Election:
     diagnostics: tuple[Diagnostic, ...] = ()
     options: Options = Options()
     qualified_name: str = ""
+    only_timer: str = ""
+    is_lease_fixed: bool = False
 
     @property
     def values(self) -> dict[str, int]:

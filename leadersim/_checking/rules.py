@@ -83,6 +83,8 @@ def _lease_timers(deployment: Deployment) -> Iterator[Diagnostic]:
     is_chosen = any(deployment.settings[key].origin == "written" for key in system.timers)
     if is_chosen and system.has_standby and parameters.acting > parameters.waiting:
         yield Diagnostic("unsafe-timers", deployment.location(*system.timers), fields)
+    elif deployment.election.is_lease_fixed and not is_chosen:
+        yield Diagnostic("unsafe-timers-in-code", deployment.location(), fields)
     elif acting_ns > parameters.waiting:
         yield Diagnostic("stale-leader-after-partition", deployment.location(*system.timers), fields)
     elif system.has_standby:

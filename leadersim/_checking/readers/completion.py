@@ -76,6 +76,8 @@ def completed(members: list[Draft], statements: list[Statement], top: Options, g
         draft.config,
         tuple(replace(each, election=name) for each in (*reasons, *draft.diagnostics)),
         joined(top, *(statement.facts.options for statement in statements), given),
+        only_timer=draft.only_timer,
+        is_lease_fixed=draft.is_lease_fixed,
     )
 
 

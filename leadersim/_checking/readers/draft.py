@@ -97,6 +97,8 @@ class Draft:
     most_replicas: int = 0
     switch: str = ""
     is_latent: bool = False
+    only_timer: str = ""
+    is_lease_fixed: bool = False
 
     @property
     def document(self) -> Document:

@@ -300,7 +300,9 @@ def _read(
     elsewhere: str = "",
 ) -> Draft:
     """Read the entries. Only a known program is refused for what may be `elsewhere`: others are guesses."""
-    draft.program, draft.variant = program.name, program.preset
+    draft.program, draft.variant, draft.only_timer = program.name, program.preset, program.scales_with
+    if program.name:
+        draft.is_lease_fixed = not ("lease_duration" in program.names or program.has_config_file or has_block)
     switch = _switch(entries)
     if switch and draft.parsed(switch, "flag", TIMERS) == bool(_last([switch], "off")):
         _turn_off(draft, program, switch)

@@ -96,8 +96,6 @@ class System(ABC):
     protocol: ClassVar[str]
     timers: ClassVar[tuple[str, ...]]
     """The settings that `retimed` may change. The first sets the timeout."""
-    derived: ClassVar[tuple[str, ...]] = ()
-    """The timers that the program computes from the others, so that a user cannot set them."""
     concerns: ClassVar[tuple[str, ...]]
     """The figures that its operators ask about most, after the failover time."""
     coordinator: ClassVar[str] = ""
@@ -124,6 +122,11 @@ class System(ABC):
     def parameters(self) -> Any:
         """The protocol's parameters, which know the values that the program derives."""
         return from_dict({"duration": "1s", "protocol": self.block()}).protocol.parameters
+
+    @property
+    def derived(self) -> tuple[str, ...]:
+        """The timers that the program computes from the others, so that a user cannot set them."""
+        return ()
 
     @property
     def size_text(self) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from analysis.answers import say
 from leadersim._checking.systems.base import FINE_TIMEOUTS_NS, ROUND_TIMEOUTS_NS, Fault, System, Values
@@ -12,8 +12,11 @@ from protocols.api import SECOND
 from protocols.lease.kubernetes import READ_IDLE_TIMEOUT, KubernetesParameters
 
 
+@dataclass(frozen=True)
 class Kubernetes(Lease):
-    """The replicas of a controller that uses client-go."""
+    """The replicas of a controller that uses client-go. For `only_timer`, see `Election`."""
+
+    only_timer: str = ""
 
     title, protocol, coordinator = "Kubernetes Lease", "kubernetes", "API server"
     member_noun, usual_members = "replica", 2
@@ -24,6 +27,11 @@ class Kubernetes(Lease):
     def faults(self) -> Mapping[str, Fault]:
         """Those of the leader, its clock and the API server."""
         return self.faults_named(*OF_LEADER, *OF_COORDINATOR, "clock_drift")
+
+    @property
+    def derived(self) -> tuple[str, ...]:
+        """The timers that are proportional to the only one."""
+        return tuple(key for key in self.timers if self.only_timer not in ("", key))
 
     @property
     def margin_ns(self) -> int | None:
@@ -95,21 +103,12 @@ class Kubernetes(Lease):
         """Return timers in whole seconds, with the longest renew deadline that leaves this margin."""
         if lease_ns % SECOND:
             return None
+        if self.only_timer:
+            timers = {key: self.values[key] * lease_ns // self.timeout_ns for key in self.timers}
+            return None if timers[self.only_timer] % SECOND else timers
         retry_ns = max(SECOND, min(retry_ns, lease_ns // 5 // SECOND * SECOND))
         for deadline_ns in range(lease_ns, 0, -SECOND):
             timers = dict(zip(self.timers, (lease_ns, deadline_ns, retry_ns), strict=True))
             if replace(self.parameters, **timers).acting_with_release + self.rtt_ns + margin_ns <= lease_ns:
                 return timers
         return None
-
-
-class IngressNginx(Kubernetes):
-    """ingress-nginx, whose only timer is `--election-ttl` (internal/ingress/controller/status.go)."""
-
-    derived = ("renew_deadline", "retry_period")
-
-    def _timers(self, lease_ns: int, retry_ns: int, margin_ns: int) -> Values | None:
-        """Return the TTL, with a half and a quarter of it."""
-        if lease_ns % SECOND or lease_ns < 4 * SECOND:
-            return None
-        return dict(zip(self.timers, (lease_ns, lease_ns // 2, lease_ns // 4), strict=True))

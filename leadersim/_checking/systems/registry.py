@@ -3,7 +3,7 @@
 from leadersim._checking.systems.base import System
 from leadersim._checking.systems.etcd import Etcd
 from leadersim._checking.systems.hashicorp import Consul, Nomad, Vault, VaultOnConsul
-from leadersim._checking.systems.kubernetes import IngressNginx, Kubernetes
+from leadersim._checking.systems.kubernetes import Kubernetes
 from leadersim._checking.systems.patroni import Patroni
 from leadersim._checking.systems.sentinel import Sentinel
 from leadersim._checking.systems.zookeeper import ZooKeeper
@@ -12,5 +12,5 @@ SYSTEMS: dict[str, type[System]] = {
     system.__name__.lower(): system
     for system in (Kubernetes, Etcd, ZooKeeper, Consul, Nomad, Vault, Patroni, Sentinel)
 }
-PROGRAMS: dict[str, type[System]] = {"ingress-nginx": IngressNginx, "Vault on Consul": VaultOnConsul}
+PROGRAMS: dict[str, type[System]] = {"Vault on Consul": VaultOnConsul}
 """The programs that differ from the rest of their system."""

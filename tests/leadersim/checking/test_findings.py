@@ -62,6 +62,7 @@ def outcome(run: Run, line: str) -> tuple[int, list[str]]:
             0,
             ["stale-leader-after-partition", "release-of-successor"],
         ),
+        (controller("reg.kyverno.io/kyverno/kyverno:v1.15.0"), "", 0, ["unsafe-timers-in-code"]),
         (controller("x", "--leader-elect"), "", 0, ["guessed-timers"]),
         (controller("x", "--leader-elect"), GATE, 3, GUESSED),
         (controller("x", "--leader-elect-renew-deadline=14s"), "", 0, ["guessed-timers"]),
