@@ -887,8 +887,8 @@ findings:
     severity: warning
     title: timers without a safety margin
     one: >-
-      A partitioned leader acts for {acting:seconds}, which is exactly when a second replica may take over.
-      Set {fix}, or shorten the renew deadline.
+      A partitioned leader acts for {acting:seconds}, which leaves no margin before a second replica may take
+      over. Set {fix}, or shorten the renew deadline.
     about: >-
       Any delay or clock drift can then let two replicas lead for a moment. That is rare, because a standby
       usually notices the expiry late.
@@ -964,6 +964,34 @@ findings:
     about: >-
       The files were read, but the simulation cannot run on this computer or with these values. A requirement
       on this election is inconclusive.
+  session-too-short:
+    severity: warning
+    title: a session that can expire unnoticed
+    one: >-
+      A session of {session:seconds} can expire before a partitioned server tells its client, so two clients may
+      lead. Raise it to (max(2 x syncLimit, initLimit) + 3) x tickTime, or lower those.
+    about: >-
+      A server of ZooKeeper answers the pings of its clients until it notices that it has lost its quorum. An
+      elected client that is cut off together with that server stays leader for so long.
+  no-standby:
+    severity: warning
+    title: a failover time without a standby
+    one: >-
+      With one replica, the failover time is that of a restart after 1 s, and does not cover the loss of its
+      machine. Run two replicas.
+    about: >-
+      By default, Kubernetes replaces the pods of an unreachable node after more than five minutes. A
+      requirement on the failover time of a single replica says nothing about that.
+  figure-not-applicable:
+    severity: note
+    title: requirements for other systems
+    one: The requirement {requirement} does not apply, because this system has no such figure.
+    about: A requirement for all elections applies to those that have its figure.
+  election-removed:
+    severity: note
+    title: elections that are gone
+    one: The present files have no election that corresponds to this earlier one.
+    about: It was removed, renamed or switched off, or it can no longer be read.
   no-earlier-figures:
     severity: note
     title: nothing to compare with
@@ -1523,10 +1551,11 @@ phrases:
   check-no-writes: no confirmed write
   check-no-split-brain: "There is no split brain: a stale leader cannot commit without a majority."
   check-guarantee: >-
-    With accurate clocks, a single leader is guaranteed under any partition, and under a pause of up to
-    {margin}{proviso}.
+    A partitioned leader stops before its successor starts, unless pauses, late replies and clock drift add up
+    to more than {margin}{proviso}.
   check-guarantee-without-pause: >-
-    With accurate clocks, a single leader is guaranteed under any partition, but not under a pause{proviso}.
+    A partitioned leader stops before its successor starts, unless it is paused, a reply is late or its clock
+    is slow{proviso}.
   check-no-guarantee: A single leader is not guaranteed, even without a pause{proviso}.
   check-stale: >-
     A pause of {size} left a stale leader in some runs{proviso}. Only a fencing token makes that harmless.
@@ -1592,6 +1621,7 @@ phrases:
   check-chart: Failover time
   check-paste: "To state what the files do not say, add this to {file}:"
   check-counts: Found {elections:election|elections}, {errors:error|errors} and {warnings:warning|warnings}.
+  check-skipped: Skipped {count:workload|workloads}.
   check-verdicts: "Requirements: {met} met, {unmet} not met, {unknown} unknown."
   check-nothing-required: No requirement was checked.
   check-ignored: The project file ignores {count:finding|findings}.

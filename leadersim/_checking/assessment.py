@@ -15,6 +15,7 @@ from leadersim._checking.measurements import TIMES, LimitKey, Measurement, measu
 from leadersim._checking.requirements import Requirement, figures_of, recommend
 from leadersim._checking.runner import Runner
 from leadersim._checking.systems.base import Alternative, Case, System
+from leadersim._checking.systems.coordination import Lease
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.schema.base import nearest
@@ -95,7 +96,8 @@ def lint(files: Configuration, given: Options) -> list[Assessment]:
             found.append(
                 _unchecked(election, own if election.status == "disabled" and has_election else requirements)
             )
-    _refuse_inapplicable(shared, found)
+    # A project file may be shared by repositories with different systems.
+    _refuse_inapplicable(map(Requirement.parse, given.require), found)
     return found
 
 
@@ -134,18 +136,19 @@ def _linted(deployment: Deployment, requirements: Sequence[Requirement]) -> Asse
     election, system = deployment.election, deployment.system
     diagnostics = [*election.diagnostics, *rules.lint(deployment)]
     verdicts: dict[Requirement, bool | None] = {}
-    pending, notes = [], list(deployment.notes)
+    pending = []
     for requirement in requirements:
-        is_time = requirement.group in TIMES and requirement.subject in ("p50", "p99", "max")
-        if not is_time and requirement.figure not in system.figure_names():
-            notes.append(f"the requirement {requirement} does not apply to this election")
+        if requirement.group not in TIMES and requirement.figure not in system.figure_names():
+            fields = {"requirement": str(requirement)}
+            diagnostics.append(Diagnostic("figure-not-applicable", election.location, fields, election.name))
             continue
         verdicts[requirement] = None if system.can_fail_over else False
         if hindrance := _hindrance(deployment, requirement):
             diagnostics.append(replace(hindrance, election=election.name))
         else:
             pending.append(requirement)
-    deployment = replace(deployment, notes=tuple(notes))
+    if isinstance(system, Lease) and not system.has_standby and any(each.group in TIMES for each in pending):
+        diagnostics.append(Diagnostic("no-standby", election.location, {}, election.name))
     return Assessment(election, deployment, tuple(diagnostics), verdicts, tuple(pending))
 
 
@@ -179,7 +182,9 @@ def assess(
             yield each
             continue
         is_gate = detail == "summary" and each.election.options.require and earlier is None
-        found = _measured(runner, replace(each, detail="findings" if is_gate else detail), deployment)
+        found = _measured(
+            runner, replace(each, detail="findings" if is_gate else detail), deployment, detail != "findings"
+        )
         yield found if earlier is None else _compared(runner, found, _counterpart(each, linted, earlier))
 
 
@@ -202,7 +207,7 @@ def _verdicts(requirements: Iterable[Requirement], measured: Measurement) -> dic
     return {each: each.is_met_by(measured.figures.get(each.figure)) for each in requirements}
 
 
-def _measured(runner: Runner, found: Assessment, deployment: Deployment) -> Assessment:
+def _measured(runner: Runner, found: Assessment, deployment: Deployment, has_screen: bool) -> Assessment:
     system, required = deployment.system, figures_of(found.pending)
     names, cases, limits = _plan(system, found.detail)
     wanted = {name: 0 for name in names if not deployment.is_unknown(name)} | required
@@ -217,7 +222,7 @@ def _measured(runner: Runner, found: Assessment, deployment: Deployment) -> Asse
         return replace(found, diagnostics=(*found.diagnostics, unstable))
     if not all(verdicts.values()) and (best := recommend(runner, system, found.pending)):
         # What a change costs is shown even if no requirement asks for it.
-        shown = dict.fromkeys(_trade_off(deployment, best), 0) | required
+        shown = dict.fromkeys(_trade_off(deployment, best) if has_screen else (), 0) | required
         found = replace(found, proposal=measure(runner, best, shown))
         measured = measure(runner, system, shown | wanted, cases, limits)
     alternatives = {
@@ -282,6 +287,14 @@ def _counterpart(
         old = [each for each in old if each.election.name == election.name]
         new = [each for each in new if each.name == election.name]
     return old[new.index(election)] if len(old) == len(new) else None
+
+
+def removed(now: Sequence[Assessment], earlier: Sequence[Deployment]) -> Iterator[Diagnostic]:
+    """Yield a finding for each earlier election to which none corresponds."""
+    kept = [_counterpart(each, now, earlier) for each in now if each.deployment]
+    for each in earlier:
+        if each not in kept:
+            yield Diagnostic("election-removed", each.election.location, {}, each.election.name)
 
 
 def _compared(runner: Runner, found: Assessment, old: Deployment | None) -> Assessment:

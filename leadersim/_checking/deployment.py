@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from analysis.answers import say
 from analysis.formatting import format_duration
 from leadersim._checking.election import Election, Location, Metrics, Setting
+from leadersim._checking.measurements import LIMITS
 from leadersim._checking.systems import PROGRAMS, SYSTEMS
 from leadersim._checking.systems.base import PERIODS_MAX, System
 from leadersim._checking.systems.database import Database
@@ -28,7 +29,7 @@ class Deployment:
         election: The election as it was read.
         system: The configuration.
         settings: The election's settings, and those of its clients.
-        guessed: The keys of the settings that are guessed, and "members" if their number is.
+        guessed: The keys of the settings that are guessed, and "members" and "replicas" if their number is.
         assumed: What else the simulation takes for granted.
         notes: What else the user should know.
         obstacle: Why it cannot be simulated, or "".
@@ -50,7 +51,7 @@ class Deployment:
     def guesses_behind(self, *figures: str) -> tuple[str, ...]:
         """Return the guessed keys on which some figures depend."""
         keys = {key for figure in figures for key in self.system.settings_behind(figure)}
-        if any(figure.startswith(("failover_time.", "graceful_stop.", "outage.")) for figure in figures):
+        if not all(figure.startswith(LIMITS) for figure in figures):
             keys.add("members")  # with too few, there is no failover at all
         return tuple(key for key in self.guessed if key in keys)
 
@@ -103,6 +104,8 @@ def deployment_of(election: Election, metrics: Sequence[Metrics]) -> Deployment:
     if election.system == "sentinel":
         replicas = USUAL_REPLICAS if election.replicas is None else min(election.replicas, MEMBERS_MAX)
         system = system.changed({"replicas": replicas})
+        if election.replicas is None:
+            guessed.append("replicas")
         assumed.append(say("check-replicas", count=replicas))
     return _validated(Deployment(election, system, settings, tuple(guessed), tuple(assumed), tuple(notes)))
 

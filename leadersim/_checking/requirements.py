@@ -11,9 +11,11 @@ from operator import eq, ge, gt, le, lt
 
 from leadersim._checking.measurements import BOUND_MAX_NS, DELAYS, HARMS, LIMITS, TIMES, Figure, measure
 from leadersim._checking.runner import Runner
-from leadersim._checking.systems.base import System
+from leadersim._checking.systems import FAULT_NAMES
+from leadersim._checking.systems.base import STATISTICS, System
 from protocols.api import MS, SECOND
 from sim.errors import UserError
+from sim.schema.base import nearest
 from sim.schema.quantities import positive_duration
 
 FORMS = "'failover_time.p99 < 20s', 'survives.pause >= 5s' or 'lost_writes.partition <= 0'"
@@ -44,6 +46,9 @@ class Requirement:
         match = re.fullmatch(r"\s*(\w+)\.(\w+)\s*(<=?|>=?|==(?= *0s?\s*$))\s*(\S+)\s*", text)
         if not match or match[1] not in (LIMITS if ">" in match[3] else (*TIMES, *HARMS)):
             raise UserError(f"found the requirement {text!r}, expected one such as {FORMS}")
+        subjects = STATISTICS if match[1] in TIMES else (*FAULT_NAMES, "any")
+        if match[2] not in subjects:
+            raise UserError(f"the requirement {text!r}: unknown '{match[2]}'{nearest(match[2], subjects)}")
         try:
             return cls(match[1], match[2], match[3], match[4], _bound(match[1], match[4]))
         except ValueError as error:

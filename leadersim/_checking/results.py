@@ -26,7 +26,7 @@ from analysis.answers import (
 )
 from leadersim._arguments import checked
 from leadersim._checking import formats, replays, screen
-from leadersim._checking.assessment import Assessment, Detail, assess, lint
+from leadersim._checking.assessment import Assessment, Detail, assess, lint, removed
 from leadersim._checking.deployment import Deployment, deployment_of
 from leadersim._checking.election import Configuration, Diagnostic, Options
 from leadersim._checking.measurements import HARMS, Measurement
@@ -65,14 +65,16 @@ class Check:
         """Read the files, and return the findings that need no simulation."""
         if before and detail == "findings":
             raise UserError("a comparison with earlier files shows figures, which this output leaves out")
-        files, earlier = read(paths, options, project), None
-        if before:
-            old = read(before, options, project)
-            unreadable = (each for each in old.diagnostics if each.code in UNREADABLE)
-            files = replace(files, diagnostics=(*files.diagnostics, *unreadable))
-            metrics = old.metrics or files.metrics
-            earlier = [deployment_of(each, metrics) for each in old.elections if each.status == "ok"]
-        return cls(files, tuple(lint(files, options)), earlier, detail)
+        files = read(paths, options, project)
+        linted = tuple(lint(files, options))
+        if not before:
+            return cls(files, linted, None, detail)
+        old = read(before, options, project, may_be_empty=True)
+        metrics = old.metrics or files.metrics
+        earlier = [deployment_of(each, metrics) for each in old.elections if each.status == "ok"]
+        unreadable = (each for each in old.diagnostics if each.code in UNREADABLE)
+        diagnostics = (*files.diagnostics, *unreadable, *removed(linted, earlier))
+        return cls(replace(files, diagnostics=diagnostics), linted, earlier, detail)
 
     def _simulated(self, runner: Runner) -> Check:
         """Return it with its figures, and the verdicts on its requirements."""
@@ -84,7 +86,8 @@ class Check:
     def _diagnostics(self) -> list[Diagnostic]:
         """The findings that the user does not ignore, in the order of the files."""
         found = [each for each in self._files.diagnostics if each.code not in self._files.options.ignore]
-        return found + [each for assessment in self._assessments for each in assessment.reported]
+        found += [each for assessment in self._assessments for each in assessment.reported]
+        return list({repr(each): each for each in found}.values())  # several overlays may share a line
 
     @property
     def findings(self) -> list[Finding]:
@@ -202,6 +205,8 @@ class Check:
                 warnings=counts[Severity.WARNING],
             )
         ]
+        if skipped := sum(each.election.status == "skipped" for each in self._assessments):
+            sentences.append(say("check-skipped", count=skipped))
         if verdicts:
             met, unmet, unknown = map(verdicts.count, (True, False, None))
             sentences.append(say("check-verdicts", met=met, unmet=unmet, unknown=unknown))

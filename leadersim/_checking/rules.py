@@ -16,6 +16,7 @@ from leadersim._checking.systems.base import ROUND_TRIPS_MIN
 from leadersim._checking.systems.kubernetes import Kubernetes
 from leadersim._checking.systems.patroni import Patroni
 from leadersim._checking.systems.sentinel import Sentinel
+from leadersim._checking.systems.zookeeper import ZooKeeper
 from protocols.api import SECOND
 
 LAG_LIMIT_MIN = 1_000_000
@@ -27,7 +28,7 @@ def lint(deployment: Deployment) -> list[Diagnostic]:
     """Return the findings of all rules."""
     rules = [_voters, _patroni, _min_replicas, _obstacle]
     if deployment.is_simulated:
-        rules += [_guesses, _lease_timers, _release_on_cancel, _round_trips, _fsyncs]
+        rules += [_guesses, _lease_timers, _session, _release_on_cancel, _round_trips, _fsyncs]
     return [replace(each, election=deployment.election.name) for rule in rules for each in rule(deployment)]
 
 
@@ -50,7 +51,7 @@ def _voters(deployment: Deployment) -> Iterator[Diagnostic]:
     """Report sizes that cannot be meant. A single server can be, as in a test environment."""
     system, where = deployment.system, deployment.location("quorum")
     count, quorum = system.members, system.quorum
-    if quorum is None or "members" in deployment.guessed:
+    if quorum is None or "members" in deployment.guessed or (deployment.election.members or 0) > count:
         return
     fields = {"members": system.size_text, "quorum": quorum, "majority": count // 2 + 1}
     if quorum > count:
@@ -66,14 +67,14 @@ def _voters(deployment: Deployment) -> Iterator[Diagnostic]:
 def _lease_timers(deployment: Deployment) -> Iterator[Diagnostic]:
     """Report a Lease that a standby may take while its partitioned leader still acts."""
     system = deployment.system
-    if not isinstance(system, Kubernetes) or system.margin_ns is not None:
+    if not isinstance(system, Kubernetes) or set(system.timers) & set(deployment.guessed):
+        return
+    if "release_on_cancel" in deployment.guessed:
+        system = system.changed({"release_on_cancel": False})
+    if system.margin_ns is not None:
         return
     parameters = system.parameters
-    acting_ns = parameters.acting
-    if "release_on_cancel" not in deployment.guessed:
-        acting_ns = parameters.acting_with_release
-    if acting_ns < parameters.waiting or set(system.timers) & set(deployment.guessed):
-        return
+    acting_ns = parameters.acting_with_release
     lease_ns = (math.floor((acting_ns + parameters.unnoticed + system.rtt_ns) / SECOND) + 1) * SECOND
     fields = {
         "acting": acting_ns / SECOND,
@@ -89,6 +90,16 @@ def _lease_timers(deployment: Deployment) -> Iterator[Diagnostic]:
         yield Diagnostic("stale-leader-after-partition", deployment.location(*system.timers), fields)
     elif system.has_standby:
         yield Diagnostic("no-safety-margin", deployment.location(*system.timers), fields)
+
+
+def _session(deployment: Deployment) -> Iterator[Diagnostic]:
+    system = deployment.system
+    if not isinstance(system, ZooKeeper) or system.members == 1 or deployment.guessed:
+        return
+    if system.margin_ns is None:
+        yield Diagnostic(
+            "session-too-short", deployment.location("sync_limit"), {"session": system.timeout_ns / SECOND}
+        )
 
 
 def _release_on_cancel(deployment: Deployment) -> Iterator[Diagnostic]:

@@ -73,7 +73,7 @@ def _proviso(deployment: Deployment, *figures: str) -> str:
     keys = deployment.guesses_behind(*figures)
     if keys == ("members",):
         return say("check-proviso-one", guess=deployment.system.size_text)
-    if len(keys) == 1:
+    if len(keys) == 1 and keys[0] in deployment.settings:
         return say("check-proviso-one", guess=deployment.settings[keys[0]].spelled())
     return say("check-proviso") if keys else ""
 

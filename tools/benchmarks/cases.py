@@ -7,6 +7,7 @@ a case alternate in one process, each round gives a ratio of two times, and the 
 from __future__ import annotations
 
 import gc
+import os
 import resource
 import statistics
 import subprocess
@@ -25,6 +26,7 @@ from os import getloadavg
 from pathlib import Path
 from threading import Thread
 from typing import Any
+from unittest.mock import patch
 
 import psutil
 import simpy
@@ -266,11 +268,14 @@ def check(rounds: int) -> Iterator[Measurement]:
     """CPU time and memory of `leadersim check` on the default configuration of four systems."""
     files = {
         "etcd.conf.yml": ("heartbeat-interval: 100\nelection-timeout: 1000", 10),
-        "kubernetes.yaml": ("leaderElection: {leaderElect: true, leaseDuration: 15s}", 10),
+        "kubernetes.yaml": (
+            "leaderElection: {leaderElect: true, leaseDuration: 15s, renewDeadline: 10s}",
+            10,
+        ),
         "zoo.cfg": ("tickTime=2000\ninitLimit=10\nsyncLimit=5", 20),
         "consul.hcl": ("server = true", 20),
     }
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as folder, patch.dict(os.environ, LEADERSIM_CACHE_DIR=folder):
         for name, (text, limit_s) in files.items():
             Path(folder, name).write_text(text)
             before_s = _children_s()

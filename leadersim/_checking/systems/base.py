@@ -25,6 +25,7 @@ LimitKind = Literal["survives", "always", "stale"]
 """The largest fault without a loss of leadership, the smallest that always causes one, and the largest
 without a stale leader."""
 
+STATISTICS = ("p50", "p99", "max")
 PERIODS_MAX = 1000
 """The most messages per timeout. A check of more would take many minutes."""
 ROUND_TRIPS_MIN = 10
@@ -234,7 +235,7 @@ class System(ABC):
 
     def statistics(self, case: Case) -> list[str]:
         """Return the percentiles that the runs of a case support."""
-        return [name for name in ("p50", "p99", "max") if self.runs(case) >= PERCENTILES[name][1]]
+        return [name for name in STATISTICS if self.runs(case) >= PERCENTILES[name][1]]
 
     def limit_kinds(self, fault: str) -> tuple[LimitKind, ...]:
         """Return the limits that a fault has."""

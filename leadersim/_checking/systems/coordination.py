@@ -158,7 +158,8 @@ class Lease(Coordination):
     def margin_ns(self) -> int | None:
         """The longest pause or late reply under which a single leader is guaranteed, with accurate clocks.
 
-        It is None if even a partition can leave a stale leader.
+        It is None if even one partition can leave a stale leader. Repeated partitions can do so anyway,
+        because the first can make the reply to a renewal late.
         """
         return 0 if "exclusive_leadership" in self.spec.guarantees_for(self.parameters) else None
 

@@ -29,7 +29,7 @@ FAULTS = {
     ),
 }
 LAGGING = Case("replication_lag", SECOND)
-WITHOUT_LAG = ("machine_dead", "shared_machine_dead")
+WITHOUT_LAG = ("idle_machine_dead", "machine_dead", "shared_machine_dead")
 """These lose nothing only because the simulated replicas keep up, so they have no figure for lost writes."""
 _FAILOVERS = (*WITHOUT_LAG, "replication_lag", "graceful_stop")
 

@@ -23,6 +23,15 @@ _OTHER_STORES = {
     "kubernetes": "the Kubernetes API",
     "raft": "its own Raft",
 }
+ALL_FAULTS = FAULTS | {
+    "shared_machine_dead": Fault(
+        "machine dead, with $server's leader", {"power_off": ["leader", "service leader"]}
+    ),
+    "process_killed": Fault("PostgreSQL killed", {"crash": "leader", "process": "postgres"}),
+    "coordinator_outage": Fault("$server hangs for $x", {"pause": "servers", "for": "$x"}, "$server outage"),
+    "patroni_paused": Fault("Patroni hangs for $x", {"pause": "leader", "process": "patroni", "for": "$x"}),
+    "machine_frozen": Fault("primary's VM frozen for $x", {"freeze": "leader", "for": "$x"}),
+}
 
 
 class Patroni(Database):
@@ -40,19 +49,7 @@ class Patroni(Database):
     @property
     def faults(self) -> Mapping[str, Fault]:
         """Those of any database, of each of the primary's processes, and of the DCS."""
-        return FAULTS | {
-            "shared_machine_dead": Fault(
-                "machine dead, with $server's leader", {"power_off": ["leader", "service leader"]}
-            ),
-            "process_killed": Fault("PostgreSQL killed", {"crash": "leader", "process": "postgres"}),
-            "coordinator_outage": Fault(
-                "$server hangs for $x", {"pause": "servers", "for": "$x"}, "$server outage"
-            ),
-            "patroni_paused": Fault(
-                "Patroni hangs for $x", {"pause": "leader", "process": "patroni", "for": "$x"}
-            ),
-            "machine_frozen": Fault("primary's VM frozen for $x", {"freeze": "leader", "for": "$x"}),
-        }
+        return ALL_FAULTS
 
     @property
     def can_fail_over(self) -> bool:

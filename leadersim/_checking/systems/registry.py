@@ -1,5 +1,6 @@
 """The systems that `check` can simulate, by the name that their reader gives them."""
 
+from leadersim._checking.systems import coordination, patroni, sentinel
 from leadersim._checking.systems.base import System
 from leadersim._checking.systems.etcd import Etcd
 from leadersim._checking.systems.hashicorp import Consul, Nomad, Vault, VaultOnConsul
@@ -14,3 +15,4 @@ SYSTEMS: dict[str, type[System]] = {
 }
 PROGRAMS: dict[str, type[System]] = {"Vault on Consul": VaultOnConsul}
 """The programs that differ from the rest of their system."""
+FAULT_NAMES = tuple(coordination.FAULTS | patroni.ALL_FAULTS | sentinel.ALL_FAULTS)

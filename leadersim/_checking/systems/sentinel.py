@@ -13,7 +13,14 @@ from protocols.api import MS, SECOND
 
 _PERSISTENCE = ("rdb", "none", "aof-everysec", "aof-always")
 _APPEND_ONLY = _PERSISTENCE.index("aof-everysec")
+_IDLE = Case("idle_machine_dead")
+"""The failover time does not depend on the clients, and they would double the cost of its many runs."""
 _RESTART = Case("process_killed", SECOND)
+ALL_FAULTS = FAULTS | {
+    _IDLE.fault: Fault("machine dead, no clients", {"power_off": "leader"}),
+    "process_killed": Fault("master killed, back after $x", {"crash": "leader", "restart_after": "$x"}),
+    "pause": Fault("master blocked for $x", {"pause": "leader", "for": "$x"}, "being blocked"),
+}
 
 
 class Sentinel(Database):
@@ -32,12 +39,7 @@ class Sentinel(Database):
     @property
     def faults(self) -> Mapping[str, Fault]:
         """Those of any database, a restart, and a command that blocks."""
-        return FAULTS | {
-            "process_killed": Fault(
-                "master killed, back after $x", {"crash": "leader", "restart_after": "$x"}
-            ),
-            "pause": Fault("master blocked for $x", {"pause": "leader", "for": "$x"}, "being blocked"),
-        }
+        return ALL_FAULTS
 
     @property
     def quorum(self) -> int:
@@ -76,7 +78,7 @@ class Sentinel(Database):
 
     def runs(self, case: Case) -> int:
         """Return enough for a p99 of the failover time, if that is affordable."""
-        if case.fault != "machine_dead":
+        if case != _IDLE:
             return 5
         return 300 if self.timeout_ns <= 60 * SECOND else 30
 
@@ -88,11 +90,20 @@ class Sentinel(Database):
         """Return pauses on either side of the timeout, and one partition that the master survives."""
         short_ns, beyond_ns = round(self.timeout_ns // 2, -6), self.timeout_ns + 3 * SECOND
         return [
+            _IDLE,
             *(Case("machine_dead"), LAGGING, Case("shared_machine_dead"), _RESTART, Case("graceful_stop")),
             Case("replicas_down", 30 * SECOND),
             *(Case("pause", size_ns) for size_ns in (short_ns, self.timeout_ns, beyond_ns)),
             *(Case("partition", size_ns) for size_ns in (short_ns, self.long_ns)),
         ]
+
+    def scenario(self, case: Case, number: int) -> dict[str, Any]:
+        """Leave the clients out where only the failover is timed."""
+        values = super().scenario(case, number)
+        if case == _IDLE:
+            del values["workload"], values["client_timeout"]
+            values["stop_when"]["lasting"] = "1ms"
+        return values
 
     def safeguards(self) -> list[Alternative]:
         """Return the guard of min-replicas, and the append-only file."""
@@ -126,6 +137,8 @@ class Sentinel(Database):
         keys = ["quorum", *self.timers]
         if group in ("outage", "lost_writes", "lost_write_period"):
             keys += ["min_replicas_to_write", "min_replicas_max_lag"]
+        if "min_replicas_to_write" in keys and self.values["min_replicas_to_write"]:
+            keys.append("replicas")
         if fault in (_RESTART.fault, "any"):
             keys.append("persistence")
         return keys

@@ -77,7 +77,7 @@ def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run: Run) -
     assert (code, errors) == (0, "")
     assert lines[3].startswith("When the leader dies, failover takes")
     assert "4.9 s of API server latency" in " ".join(lines)  # one step below half of the deadline
-    assert "a pause of up to 2.9 s, assuming ReleaseOnCancel: false (a guess)" in " ".join(lines)
+    assert "more than 2.9 s, assuming ReleaseOnCancel: false (a guess)" in " ".join(lines)
     assert "--leader-elect-lease-duration=15s (line 4)" in text
     assert "always lost" not in text
     assert "lease_duration" not in text
@@ -218,6 +218,30 @@ def test_a_gate_measures_only_its_figure(run: Run, simulated: list[str]) -> None
     assert simulated == ["machine_dead"] * 5
 
 
+def test_a_failed_requirement_of_safety_needs_no_run(simulated: list[str]) -> None:
+    Path(".leadersim.yaml").write_text("elections: {shop/manager: {release_on_cancel: false}}")
+    result = leadersim.check("a.yaml", require="no_split_brain.pause >= 5s", detail="findings")
+
+    assert (result.status, simulated) == ("fail", [])
+
+
+def test_a_failover_gate_warns_of_a_single_replica(simulated: list[str]) -> None:
+    result = leadersim.check("a.yaml", require="failover_time.p50 < 30s", members=1)
+
+    assert [each.code for each in result.findings] == ["no-standby"]
+
+
+@pytest.mark.parametrize(
+    ("earlier", "code"),
+    [("", "no-earlier-figures"), (deployment("shop") + deployment("two"), "election-removed")],
+    ids=["added", "removed"],
+)
+def test_a_comparison_names_elections_that_come_and_go(simulated: list[str], earlier: str, code: str) -> None:
+    Path("old.yaml").write_text(earlier)
+
+    assert [each.code for each in leadersim.check("a.yaml", before="old.yaml").findings] == [code]
+
+
 def test_rendering_simulates_nothing(simulated: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     result = leadersim.check("a.yaml", before="a.yaml")
     monkeypatch.delattr(runner.Runner, "run")
@@ -270,7 +294,8 @@ def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run: Run
         ([str(CONFIGS / "etcd-metrics.txt")], "pass its configuration too"),
         (["a.yaml", "--require", "failover_time.p99 > 1s"], "expected one such as"),
         (["a.yaml", "--require", "failover.p99 < 1s"], "expected one such as 'failover_time.p99"),
-        (["a.yaml", "--require", "survives.paus >= 1s"], "did you mean 'survives.pause'"),
+        (["a.yaml", "--require", "survives.paus >= 1s"], "did you mean 'pause'"),
+        (["a.yaml", "--require", "survives.disk_stall >= 1s"], "no election here has"),
         (["a.yaml", "--require", "failover_time.p99 < 20"], "20"),
         (["a.yaml", "--session-timeout", "10s"], "only to ZooKeeper"),
         (["a.yaml", "--rtt", "1h"], "rtt: found"),

@@ -42,7 +42,7 @@ def sentinel(run: Run, monkeypatch: pytest.MonkeyPatch) -> Run:
     monkeypatch.setattr(Sentinel, "runs", lambda *_: 1)
     Path("sentinel.conf").write_text(SENTINEL)
     Path("redis.conf").write_text("appendonly no")
-    return lambda *arguments: run("sentinel.conf", "redis.conf", "--members=3", *arguments)
+    return lambda *arguments: run("sentinel.conf", "redis.conf", "--members=3", "--replicas=2", *arguments)
 
 
 def worst(rows: dict[str, Any], fault: str, measure: str, statistic: str = "max") -> Any:

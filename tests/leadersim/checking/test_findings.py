@@ -85,6 +85,9 @@ def outcome(run: Run, line: str) -> tuple[int, list[str]]:
         (ETCD, "--fsync 1s", 0, ["slow-fsyncs"]),
         ("server = true\nbootstrap_expect = 2", "", 1, ["two-voters"]),
         (ZOOKEEPER, "--members 2 --session-timeout 30s", 1, ["two-voters"]),
+        (ZOOKEEPER, "--members 3 --session-timeout 25s", 0, ["session-too-short"]),
+        (ZOOKEEPER, "--members 3 --session-timeout 26s", 0, []),
+        (deployment("a", "15s", "12900ms"), "--rtt 200ms", 0, ["no-safety-margin"]),
         (SENTINEL.format(2), "--members 2", 1, ["two-voters"]),
         (SENTINEL.format(3), "--members 3", 1, ["quorum-of-all"]),
         (SENTINEL.format(4), "--members 3", 1, ["quorum-unreachable"]),
@@ -190,6 +193,12 @@ def test_ignoring_a_guess_does_not_make_it_a_fact(run: Run) -> None:
     Path(".leadersim.yaml").write_text("ignore: [guessed-timers]\nrequire: ['failover_time.p99 < 30s']")
 
     assert outcome(run, "b.yaml") == (3, ["requirement-rests-on-guess"])
+
+
+def test_a_shared_project_file_may_have_requirements_for_other_systems(run: Run) -> None:
+    Path(".leadersim.yaml").write_text("require: ['lost_writes.partition <= 0']")
+
+    assert outcome(run, "a.yaml") == (0, ["figure-not-applicable"])
 
 
 def test_only_a_named_file_must_have_an_election(run: Run) -> None:
