@@ -1522,7 +1522,7 @@ phrases:
   check-proviso: ", if the guessed values are right"
   check-proviso-one: ", assuming {guess} (a guess)"
   check-guessed: "{figure} (guessed)"
-  check-tables-guessed: The following figures rest on guesses for {keys:and}.
+  check-tables-guessed: Some of the following figures rest on guesses for {keys:and}.
   check-other-dcs: >-
     The DCS is {store}, which is not simulated. The same settings were run on etcd v3, and most figures may
     differ.
@@ -1572,6 +1572,7 @@ phrases:
   check-needs-restart: >-
     There is no standby. If the machine dies, nobody leads until the replica is started on another.
   check-needs-replica: There is no failover, because there is no replica to promote.
+  check-needs-more-replicas: Writes do not resume after a failover, because the new master has too few replicas.
   check-needs-sentinels: >-
     A failover needs {quorum} of the {members}, so {spare} may be down. All are assumed to be running, but
     those that no longer exist still count. It also needs a replica that has had its master within ten times

@@ -102,7 +102,8 @@ def deployment_of(election: Election, metrics: Sequence[Metrics]) -> Deployment:
     if isinstance(system, Database):
         system = replace(system, health_check_ns=options.health_check or 0, config=election.config)
     if election.system == "sentinel":
-        replicas = USUAL_REPLICAS if election.replicas is None else min(election.replicas, MEMBERS_MAX)
+        usual_count = max(USUAL_REPLICAS, values["min_replicas_to_write"] + 1)
+        replicas = usual_count if election.replicas is None else min(election.replicas, MEMBERS_MAX)
         system = system.changed({"replicas": replicas})
         if election.replicas is None:
             guessed.append("replicas")

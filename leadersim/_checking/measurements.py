@@ -136,6 +136,8 @@ def _sources(system: System, fixed: Sequence[Case], figure: str, reach_ns: int) 
         return system.cases()[:1]
     if group == "graceful_stop":
         return [Case(group)]
+    if group == "survives":  # its own sizes lie on both sides of its limit
+        fixed = system.cases()
     cases = [case for case in fixed if fault in (case.fault, "any")]
     if cases and reach_ns:
         cases.append(Case(fault, reach_ns))

@@ -151,9 +151,7 @@ def _patroni(deployment: Deployment) -> Iterator[Diagnostic]:
 
 
 def _min_replicas(deployment: Deployment) -> Iterator[Diagnostic]:
-    values, replicas = deployment.system.values, deployment.election.replicas
-    if not isinstance(deployment.system, Sentinel) or not replicas or not values["min_replicas_max_lag"]:
-        return
-    if values["min_replicas_to_write"] >= replicas:
-        fields = {"needed": values["min_replicas_to_write"], "left": replicas - 1}
+    system, replicas = deployment.system, deployment.election.replicas
+    if isinstance(system, Sentinel) and replicas and system.replicas_to_write >= replicas:
+        fields = {"needed": system.replicas_to_write, "left": replicas - 1}
         yield Diagnostic("min-replicas-too-high", deployment.location("min_replicas_to_write"), fields)

@@ -48,8 +48,13 @@ class Sentinel(Database):
 
     @property
     def can_fail_over(self) -> bool:
-        """Whether there is a quorum, and a replica to promote."""
-        return self.quorum <= self.members and self.values["replicas"] > 0
+        """Whether there is a quorum, and a replica that accepts writes once it is promoted."""
+        return self.quorum <= self.members and self.values["replicas"] > self.replicas_to_write
+
+    @property
+    def replicas_to_write(self) -> int:
+        """The number of replicas without which a master refuses writes."""
+        return self.values["min_replicas_to_write"] if self.values["min_replicas_max_lag"] else 0
 
     @property
     def timeout_ns(self) -> int:
@@ -126,6 +131,8 @@ class Sentinel(Database):
         """Return the votes and the replica."""
         if not self.values["replicas"]:
             return say("check-needs-replica")
+        if self.values["replicas"] <= self.replicas_to_write:
+            return say("check-needs-more-replicas")
         if self.quorum > self.members:
             return say("check-needs-more-sentinels", quorum=self.quorum, members=self.size_text)
         spare = self.members - self.quorum
@@ -137,7 +144,7 @@ class Sentinel(Database):
         keys = ["quorum", *self.timers]
         if group in ("outage", "lost_writes", "lost_write_period"):
             keys += ["min_replicas_to_write", "min_replicas_max_lag"]
-        if "min_replicas_to_write" in keys and self.values["min_replicas_to_write"]:
+        if group != "survives" and self.replicas_to_write:
             keys.append("replicas")
         if fault in (_RESTART.fault, "any"):
             keys.append("persistence")

@@ -72,6 +72,7 @@ def test_sentinel_loses_a_whole_partition_unless_min_replicas_bounds_it(sentinel
     assert 2 < election["figures"]["failover_time.p50"]["value"] < 5
     # The old master confirms writes for the 60 s, and until a sentinel has seen it for 8 s.
     assert 68 <= worst(election, "partition", "lost_write_period") <= 80
+    assert alternative(election, "longer")["figures"]["survives.pause"]["value"] > 2
     assert guarded["changes"] == ["min-replicas-to-write 1"]
     assert 9 <= worst(guarded, "partition", "lost_write_period") <= 12  # min-replicas-max-lag
     assert worst(guarded, "replicas_down", "outage") > 15 > worst(election, "replicas_down", "outage")

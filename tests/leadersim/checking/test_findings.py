@@ -149,6 +149,7 @@ def test_a_guard_that_blocks_the_new_master(run: Run) -> None:
 
     assert outcome(run, "sentinel.conf redis.conf --replicas 1") == (0, ["min-replicas-too-high"])
     assert outcome(run, "sentinel.conf redis.conf --replicas 2") == (0, [])
+    assert outcome(run, f"sentinel.conf redis.conf --replicas 1 {GATE}")[0] == 1
 
 
 @pytest.mark.parametrize(("fast", "expected"), [(1000, []), (996, [250])])
