@@ -892,6 +892,15 @@ findings:
     about: >-
       Any delay or clock drift can then let two replicas lead for a moment. That is rare, because a standby
       usually notices the expiry late.
+  stale-leader-with-standby:
+    severity: note
+    title: default timers that are unsafe once there is a standby
+    one: >-
+      With a second replica, a partition can leave a stale leader: it acts for up to {acting:seconds}, and is
+      replaced after {waiting:seconds}. Set {fix} before you add one.
+    about: >-
+      This is `stale-leader-after-partition` for one replica with the defaults of its program. A second one
+      then runs only during a rolling update.
   unsafe-timers-in-code:
     severity: note
     title: timers without a safety margin that are fixed in the program

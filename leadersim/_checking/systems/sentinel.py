@@ -114,9 +114,7 @@ class Sentinel(Database):
         """Return the guard of min-replicas, and the append-only file."""
         values, found = self.values, []
         # With one replica, the guard would block the new master after any failover.
-        if values["replicas"] > 1 and not (
-            values["min_replicas_to_write"] and values["min_replicas_max_lag"]
-        ):
+        if values["replicas"] > 1 and not self.replicas_to_write:
             lag_ns = values["min_replicas_max_lag"] or 10 * SECOND
             guarded = self.changed({"min_replicas_to_write": 1, "min_replicas_max_lag": lag_ns})
             found.append(

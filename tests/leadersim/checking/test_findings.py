@@ -54,7 +54,7 @@ def outcome(run: Run, line: str) -> tuple[int, list[str]]:
             controller("quay.io/jetstack/cert-manager-controller:v1.17.0", replicas=1),
             "",
             0,
-            ["stale-leader-after-partition"],
+            ["stale-leader-with-standby"],
         ),
         (
             controller("registry.k8s.io/kube-scheduler:v1.34.1"),
