@@ -608,6 +608,29 @@ findings:
       No election is named {name}, so its requirements were not checked. Correct the name, or remove the
       entry.
     about: An entry of the project file has requirements, but its election is misspelled, renamed or gone.
+  requirement-not-read:
+    severity: inconclusive
+    title: requirements in another project file
+    one: >-
+      The requirements in this file were not checked, because the project file is {project}. Move them there,
+      or choose one file with --project.
+    about: >-
+      One check uses one project file. If a folder has its own, list it under `exclude`, and check it
+      separately with --project.
+  unused-project-file:
+    severity: warning
+    title: other project files
+    one: >-
+      This file is not used, because the project file is {project}. Move its lines there, or choose one file
+      with --project.
+    about: One check uses one project file, so what another states has no effect.
+  guess-stated:
+    severity: warning
+    title: guesses in the project file
+    one: >-
+      Values that are still marked as guesses count as facts ({lines} in this file). Write the real values, and
+      remove the comments.
+    about: The lines that `check` prints for the project file have usual values, which may not be yours.
   not-supported:
     severity: warning
     title: configurations that cannot be simulated

@@ -90,7 +90,7 @@ def deployment_of(election: Election, metrics: Sequence[Metrics]) -> Deployment:
     guessed = [key for key, setting in settings.items() if setting.origin == "guessed"]
     members = election.members or max((each.members or 0 for each in metrics), default=0)
     if not members:
-        members = max(product.usual_members, election.members_at_least, 2 * values.get("quorum", 0) - 1)
+        members = election.likely_members
         guessed.append("members")
     if members > MEMBERS_MAX:
         notes.append(f"only {MEMBERS_MAX} of the {members} members are simulated")

@@ -51,7 +51,8 @@ class Location:
     line: int = 0
 
     def __str__(self) -> str:
-        return f"{self.file}:{self.line}" if self.line else self.file
+        file = "".join(each if each.isprintable() else ascii(each)[1:-1] for each in self.file)
+        return f"{file}:{self.line}" if self.line else file
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,6 +187,12 @@ class Election:
     def values(self) -> dict[str, int]:
         """The configured values by key."""
         return {key: setting.value for key, setting in self.settings.items()}
+
+    @property
+    def likely_members(self) -> int:
+        """The number of members, or else a guess: the usual number, unless the files imply more."""
+        usual = 2 if self.system == "kubernetes" else 3
+        return self.members or max(usual, self.members_at_least, 2 * self.values.get("quorum", 0) - 1)
 
 
 @dataclass(frozen=True, slots=True)

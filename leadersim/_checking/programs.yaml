@@ -1,7 +1,7 @@
 # The Kubernetes controllers whose defaults were read in their source code. These are the defaults of the
 # programs, and not of their charts. The settings are written as in a project file. The other keys are:
 #
-#   image              a pattern for the end of the name of its image or executable
+#   image              a pattern for the last parts of the path of its image or executable
 #   command            a pattern for its subcommand, if the image has several programs
 #   block              a pattern for what identifies its configuration: a kind, a prefix, or a ConfigMap
 #   preset             the preset of the protocol with its timeout of requests (default: controller-runtime)
@@ -30,7 +30,7 @@ programs:
       renew_deadline: [--leader-elect-renew-deadline]
       retry_period: [--leader-elect-retry-period]
     has_config_file: true
-    versions: ["1.32", "1.37"]
+    versions: ["1.24", "1.37"]
     source: kubernetes/kubernetes, cmd/kube-scheduler/app/options/options.go,
       pkg/scheduler/apis/config/v1/defaults.go
 
@@ -47,11 +47,11 @@ programs:
       lease_duration: [--leader-elect-lease-duration]
       renew_deadline: [--leader-elect-renew-deadline]
       retry_period: [--leader-elect-retry-period]
-    versions: ["1.32", "1.37"]
+    versions: ["1.24", "1.37"]
     source: kubernetes/kubernetes, cmd/kube-controller-manager/app/controllermanager.go
 
   - name: cloud-controller-manager
-    image: cloud-controller-manager|(?<![_-])cloud-provider-\w+
+    image: (\w+-)*cloud-controller-manager|cloud-provider-\w+
     preset: kube-controller-manager
     switch: [--leader-elect]
     lease_duration: 15s
@@ -78,12 +78,12 @@ programs:
       renew_deadline: [--leader-election-renew-deadline]
       retry_period: [--leader-election-retry-period]
     has_config_file: true
-    versions: ["1.16", "1.21"]
+    versions: ["1.5", "1.21"]
     source: cert-manager/cert-manager, internal/apis/config/shared/v1alpha1/defaults.go,
       cmd/controller/app/controller.go, cmd/controller/app/options/options.go
 
   - name: cainjector
-    image: cainjector
+    image: (cert-manager-)?cainjector
     block: cainjector
     switch: [--leader-elect]
     lease_duration: 60s
@@ -95,12 +95,12 @@ programs:
       renew_deadline: [--leader-election-renew-deadline]
       retry_period: [--leader-election-retry-period]
     has_config_file: true
-    versions: ["1.16", "1.21"]
+    versions: ["1.6", "1.21"]
     source: cert-manager/cert-manager, internal/apis/config/shared/v1alpha1/defaults.go,
       cmd/cainjector/app/controller.go, cmd/cainjector/app/options/options.go
 
   - name: CSI sidecar
-    image: (csi|external)-(provisioner|attacher|resizer|snapshotter)|snapshot-controller|external-health-monitor-controller
+    image: (csi|(ose-csi-)?external)-(provisioner|attacher|resizer|snapshotter)|(csi-)?(snapshot|external-health-monitor)-controller
     preset: client-go
     switch: [--leader-election]
     elects_by_default: false
@@ -143,6 +143,16 @@ programs:
     scales_with: lease_duration
     versions: ["1.11", "1.15"]
     source: kubernetes/ingress-nginx, pkg/flags/flags.go, internal/ingress/controller/status.go
+
+  - name: ingress-nginx
+    image: ingress-nginx[/_-]controller(-chroot)?
+    preset: client-go
+    lease_duration: 30s
+    renew_deadline: 15s
+    retry_period: 7.5s
+    release_on_cancel: false
+    versions: ["1.0", "1.9"]
+    source: kubernetes/ingress-nginx, internal/ingress/controller/status.go
 
   - name: kube-vip
     image: kube-vip(-iptables)?
@@ -314,7 +324,7 @@ programs:
     source: kubernetes/autoscaler, vertical-pod-autoscaler/pkg/updater/main.go
 
   - name: descheduler
-    image: (?<![_-])descheduler|descheduler[_-]descheduler
+    image: descheduler
     preset: client-go
     switch: [--leader-elect]
     elects_by_default: false
@@ -331,7 +341,7 @@ programs:
       pkg/descheduler/leaderelection.go, pkg/descheduler/descheduler.go
 
   - name: external-secrets
-    image: (?<!kubernetes-)external-secrets
+    image: external-secrets
     command: (?!webhook|certcontroller).*
     switch: [--enable-leader-election]
     elects_by_default: false
@@ -347,7 +357,7 @@ programs:
     source: external-secrets/external-secrets, cmd/controller/root.go
 
   - name: external-secrets cert controller
-    image: (?<!kubernetes-)external-secrets
+    image: external-secrets
     command: certcontroller
     switch: [--enable-leader-election]
     elects_by_default: false
@@ -369,7 +379,7 @@ programs:
     source: kubernetes-sigs/aws-load-balancer-controller, pkg/config/runtime_config.go
 
   - name: Argo Workflows
-    image: (argoproj[_-]|argo-|(?<![_-]))workflow-controller
+    image: (argoproj-|argo-)?workflow-controller
     preset: client-go
     switch: [LEADER_ELECTION_DISABLE]
     lease_duration: 15s
@@ -384,7 +394,7 @@ programs:
     source: argoproj/argo-workflows, cmd/workflow-controller/main.go
 
   - name: Argo Rollouts
-    image: (?<!kubectl-)argo-rollouts
+    image: argo-rollouts
     preset: client-go
     switch: [--leader-elect]
     lease_duration: 15s

@@ -18,8 +18,11 @@ from typing import Annotated, Any, Literal, Self
 from pydantic import AfterValidator, Field, ValidationError, model_validator
 
 from analysis.answers.catalogue import catalogue
-from leadersim._checking.election import Election, Location, Options
+from leadersim._checking.election import Diagnostic, Election, Location, Options
+from leadersim._checking.requirements import Requirement
+from leadersim._checking.systems import SYSTEMS
 from protocols.api import SECOND
+from protocols.sentinel.parameters import PERSISTENCE
 from sim.errors import Problem, ScenarioError, UserError
 from sim.files import read_file
 from sim.schema import yaml_document
@@ -27,21 +30,34 @@ from sim.schema.base import Duration, Model, PositiveDuration, nearest
 from sim.schema.quantities import written_duration
 
 FILE_NAME = ".leadersim.yaml"
+FILE_NAMES = (FILE_NAME, ".leadersim.yml")
+"""The second is never used, only reported."""
 SKIP = "skip"
 """The key that says that an election or workload is not to be checked."""
 
+_GUESS = "# a guess"
 _CHOICES: dict[str, tuple[bool | str, ...]] = {
     "synchronous_mode": (False, True, "quorum"),
     "watchdog": ("off", "automatic", "required"),
-    "persistence": ("rdb", "none", "aof-everysec", "aof-always"),
+    "persistence": PERSISTENCE,
 }
 """How the project file writes the values 0, 1, 2... of a setting that is a choice."""
 
 
-def _known_code(code: str) -> str:
+def _ignorable(code: str) -> str:
     if code not in catalogue().findings:
         raise ValueError(f"unknown code '{code}'{nearest(code, catalogue().findings)}")
+    if code == "no-stable-leader" or (code.startswith("requirement-") and code != "requirement-undecided"):
+        raise ValueError(f"'{code}' cannot be ignored, because a requirement could then fail unnoticed")
     return code
+
+
+def _requirement(text: str) -> str:
+    try:
+        Requirement.parse(text)
+    except UserError as error:
+        raise ValueError(str(error)) from None
+    return text
 
 
 Count = Annotated[int, Field(ge=1, le=1000)]
@@ -89,7 +105,7 @@ class Settings(Model):
     parallel_syncs: Count | None = None
     min_replicas_to_write: Amount | None = None
     min_replicas_max_lag: Duration | None = None
-    persistence: Literal["rdb", "none", "aof-everysec", "aof-always"] | None = None
+    persistence: Literal[PERSISTENCE] | None = None  # type: ignore[valid-type]
 
     @property
     def values(self) -> dict[str, int]:
@@ -105,8 +121,8 @@ class _Shared(Model):
     fsync: PositiveDuration | None = None
     session_timeout: PositiveDuration | None = None
     health_check: PositiveDuration | None = None
-    require: tuple[str, ...] = ()
-    ignore: tuple[Annotated[str, AfterValidator(_known_code)], ...] = ()
+    require: tuple[Annotated[str, AfterValidator(_requirement)], ...] = ()
+    ignore: tuple[Annotated[str, AfterValidator(_ignorable)], ...] = ()
 
     @property
     def options(self) -> Options:
@@ -167,6 +183,7 @@ class Project:
     options: Options = Options()  # noqa: RUF009
     exclude: tuple[str, ...] = ()
     statements: tuple[Statement, ...] = ()
+    diagnostics: tuple[Diagnostic, ...] = ()
 
     def relative(self, file: str | Path) -> str:
         """Return a path as the project file writes it. Of one outside its folder, that is the last part."""
@@ -214,9 +231,39 @@ def find(paths: Sequence[str], named: str | Path | None) -> Project:
     return Project(places[-1])
 
 
+def passed_over(
+    project: Project, paths: Sequence[str], inside: Iterable[Path], is_chosen: bool
+) -> Iterator[Diagnostic]:
+    """Report the other project files `inside` the paths, and those around them unless the user has chosen."""
+    around: set[Path] = set()
+    for path in (Path(os.path.abspath(each)) for each in paths if not project.excludes(each)):
+        for folder in (path, *path.parents):
+            around.update(folder / name for name in FILE_NAMES)
+            if os.path.exists(folder / ".git"):
+                break
+    for file in sorted(set(inside) - around if is_chosen else around.union(inside)):
+        if os.path.isfile(file) and os.path.realpath(file) != os.path.realpath(project.path):
+            code = "requirement-not-read" if _may_require(file) else "unused-project-file"
+            yield Diagnostic(
+                code, Location(os.path.relpath(file)), {"project": str(Location(str(project.path)))}
+            )
+
+
+def _may_require(path: Path) -> bool:
+    try:
+        project = _load(path)
+    except UserError:
+        return True
+    return bool(project.options.require) or any(each.facts.require for each in project.statements)
+
+
 def _load(path: Path) -> Project:
-    project = Project(path)
-    for document in _documents(path):
+    try:
+        text = yaml_document.decode(read_file(path, yaml_document.SIZE_MAX), str(path))
+    except OSError as error:
+        raise UserError(f"{path}: {error.strerror}; name a project file") from None
+    project = Project(path, diagnostics=tuple(_pasted_guesses(path, text)))
+    for document in _documents(path, text):
         try:
             content = _File.model_validate(document.values)
         except ValidationError as error:
@@ -233,11 +280,13 @@ def _load(path: Path) -> Project:
     return project
 
 
-def _documents(path: Path) -> Iterator[yaml_document.Document]:
-    try:
-        text = yaml_document.decode(read_file(path, yaml_document.SIZE_MAX), str(path))
-    except OSError as error:
-        raise UserError(f"{path}: {error.strerror}; name a project file") from None
+def _pasted_guesses(path: Path, text: str) -> Iterator[Diagnostic]:
+    lines = enumerate(map(str.strip, text.split("\n")), 1)
+    if marked := [number for number, line in lines if _GUESS in line and not line.startswith("#")]:
+        yield Diagnostic("guess-stated", Location(str(path), marked[0]), {"lines": len(marked)})
+
+
+def _documents(path: Path, text: str) -> Iterator[yaml_document.Document]:
     lines_before = 0
     # A snippet that was copied from a screen may be indented.
     for part in re.split(r"(?m)^ *--- *\r?$", text, maxsplit=1000):
@@ -257,7 +306,8 @@ def snippet(wanted: Sequence[tuple[Election, Sequence[str]]]) -> str:
     """Return the text to append to the project file in order to state these keys, or "" if there are none."""
     entries: dict[str, dict[str, str]] = {}
     for election, keys in wanted:
-        for key in keys:
+        is_refusal = election.status != "ok" and keys and SKIP not in keys
+        for key in (*keys, *_unknown(election)) if is_refusal else keys:
             lines = entries.setdefault(election.qualified_name or election.name, {})
             lines.setdefault(key, f"{key}: {_proposal(election, key)}")
     for election, _ in wanted:
@@ -272,16 +322,23 @@ def snippet(wanted: Sequence[tuple[Election, Sequence[str]]]) -> str:
     return f"---\nelections:\n{text}" if text else ""
 
 
+def _unknown(election: Election) -> Iterator[str]:
+    """Yield the keys that would be asked for next, once a refusal is answered."""
+    yield from (key for key, setting in election.settings.items() if setting.origin == "guessed")
+    yield from (key for key in SYSTEMS[election.system].client_settings if not getattr(election.options, key))
+    if election.members is None:
+        yield "members"
+
+
 def _proposal(election: Election, key: str) -> str:
     """Return the value of a key as the project file writes it, with a comment if it is not known."""
-    guess = "  # a guess: write the real value"
+    guess = f"  {_GUESS}: write the real value"
+    counts = {"members": election.likely_members, "replicas": election.replicas or 2}
     if key == SKIP:
         return "true  # it is not checked"
-    if key not in election.settings:
-        members = max(election.members_at_least, 2 if election.system == "kubernetes" else 3)
-        usual = {"members": election.members or members, "replicas": election.replicas or 2}
-        return f"{(usual | {'session_timeout': '60s'})[key]}{guess}"
-    setting = election.settings[key]
+    if key in counts:
+        return f"{counts[key]}{guess}"
+    setting = election.settings.get(key) or SYSTEMS[election.system].client_settings[key]
     if key in _CHOICES:
         text = json.dumps(_CHOICES[key][setting.value])
     elif setting.unit in ("count", "flag"):

@@ -60,6 +60,9 @@ def completed(members: list[Draft], statements: list[Statement], top: Options, g
     draft, name = _representative(members), members[0].name
     count = given.members or _stated_count(draft, "members", statements)
     replicas = given.replicas or _stated_count(draft, "replicas", statements)
+    if count == 0 and draft.status != "invalid":
+        draft.refusals, draft.switch = [], ""
+        draft.refuse("disabled", "it is scaled to zero replicas, so no leader is elected")
     status, reasons = _outcome(draft, given.members or max(count or 0, draft.most_replicas))
     return Election(
         draft.system,
@@ -116,6 +119,14 @@ def _stated_count(draft: Draft, key: str, statements: list[Statement]) -> int | 
 
 def _conflict(draft: Draft, location: Location, key: str, value: str, written_at: Location) -> None:
     draft.report("entry-overridden", location, key=key, value=value, where=str(written_at))
+
+
+def lines_in_use(election: Election, statements: list[Statement]) -> Iterator[tuple[Location, str]]:
+    """Yield the place and key of each stated value that an election has."""
+    values = election.values | {"members": election.members, "replicas": election.replicas}
+    for each in statements:
+        stated = each.facts.values | {"members": each.facts.members, "replicas": each.facts.replicas}
+        yield from ((each.location(key), key) for key, value in stated.items() if value == values.get(key))
 
 
 def _representative(members: list[Draft]) -> Draft:

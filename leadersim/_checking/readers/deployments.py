@@ -6,6 +6,7 @@ The files that the user names belong together too, unless two of them have the s
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterator
 from dataclasses import replace
@@ -30,7 +31,7 @@ def deployments(files: dict[Path, File]) -> Iterator[list[Document]]:
         rest = [file for file in rest if not file.is_named]
     folders: dict[Path, list[File]] = {}
     for file in rest:
-        folders.setdefault(file.path.parent, []).append(file)
+        folders.setdefault(_folder(file), []).append(file)
     mounts = {file: list(_mounted(file, files, folders)) for file in rest}
     mounted = {file for found in mounts.values() for file in found}
     for folder, own in folders.items():
@@ -42,6 +43,13 @@ def deployments(files: dict[Path, File]) -> Iterator[list[Document]]:
         if any(file.is_named or file.mentions_election for file in members):
             needed = filter(_is_needed, dict.fromkeys(members))
             yield [replace(document, folder=folder) for file in needed for document in file.documents]
+
+
+def _folder(file: File) -> Path:
+    """Return the folder of its deployment. Where objects are sorted by kind, that is the ConfigMaps' one."""
+    folder = file.path.parent
+    is_kind = folder.name in ("deployments", "statefulsets", "daemonsets")
+    return folder.parent / "configmaps" if is_kind and os.path.isdir(folder.parent / "configmaps") else folder
 
 
 def _is_needed(file: File) -> bool:

@@ -125,7 +125,7 @@ class Document:
     """A file, one YAML document of it, or configuration inside another document.
 
     Attributes:
-        name: The name of the file without its folder, or the key or target file of an inner document.
+        name: The name of the file once it is rendered, or the key or target file of an inner document.
         location: Where it begins.
         lines: Its lines, with `UNKNOWN` for template expressions unless it is valid YAML with them.
         budget: That of its file.
@@ -252,11 +252,12 @@ def with_root(document: Document) -> list[Document]:
 
 def _masked(lines: list[str]) -> list[str]:
     """Replace template expressions, and the values in loops and conditional blocks, with `UNKNOWN`."""
-    masked, depth = [], 0
+    masked, depth = list[str](), 0
     for line in lines:
         words = _STATEMENT.findall(line)
         line = _EXPRESSION.sub(UNKNOWN, _STATEMENT.sub(UNKNOWN, line))
-        if words and not line.replace(UNKNOWN, "").strip():
+        continues_command = masked and masked[-1].rstrip().endswith("\\")  # to which it may add any flag
+        if words and not line.replace(UNKNOWN, "").strip() and not continues_command:
             line = ""
         masked.append(re.sub(r"\b(\d+|true|false)", UNKNOWN, line) if depth > 0 else line)
         depth += sum(word in ("if", "for", "range", "unless") for word in words)
@@ -313,7 +314,7 @@ def _index(document: Document) -> list[Document]:
         text = re.sub(r"^\w+=(?=\{)", "", node.text)  # NAME={...} in a list of variables
         if node.keys:
             document.trails.append(trail)
-        elif (node.source or "\n" in text or text.startswith("{")) and key not in (
+        elif (node.source or "\n" in text or re.match(r"\{(?![{%])", text)) and key not in (
             "command",
             "args",
             "entrypoint",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import difflib
 import re
 from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, field, replace
@@ -53,6 +54,11 @@ def value_of(entry: Entry, unit: Unit) -> int | None:
 def is_placeholder(node: Node) -> bool:
     """Return whether a value is a template or a variable."""
     return bool(_PLACEHOLDER.search(node.text))
+
+
+def letters(name: str) -> str:
+    """Return a name in lower case and without separators."""
+    return re.sub("[^a-z]", "", name[:100].lower())
 
 
 def place(entry: Entry) -> Location:
@@ -143,6 +149,9 @@ class Draft:
         if is_placeholder(node):
             problem = node.problem or f"is a template or an undefined variable; write it out, or {RENDER}"
             self.refuse("unresolved", f"{name} {problem}", place(entry), keys)
+        elif "#" in node.text:
+            reason = f"the comment after {name} is read as part of its value; move it to a line of its own"
+            self.refuse("invalid", reason, place(entry))
         else:
             self.refuse("invalid", f"{name} must be {_EXPECTED[unit]}", place(entry))
         return None
@@ -178,6 +187,16 @@ class Draft:
     def ignore(self, entry: Entry, why: str) -> None:
         """Report a setting that is written but not read."""
         self.report("setting-without-effect", place(entry), setting=printable(entry.name), reason=why)
+
+    def ignore_misspelled(self, entries: Iterable[Entry], names: Iterable[str]) -> list[Entry]:
+        """Report and return the entries that have almost one of these names."""
+        known, found = {letters(name): name for name in names}, []
+        for entry in entries:
+            close = difflib.get_close_matches(letters(entry.name), known, cutoff=0.9)
+            if close and entry.name not in known.values():
+                self.ignore(entry, f"the setting is spelled {known[close[0]]}")
+                found.append(entry)
+        return found
 
     def validate(self, check: Callable[..., Iterable[str]]) -> None:
         """Apply the protocol's rules to the values, and report the first broken one in the file's names."""

@@ -29,13 +29,14 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     """Yield a draft for each member of an etcd cluster."""
     files = [document for document in documents if document.root.keys.keys() & _FILE_KEYS]
     for process in processes:
-        if _is_member(process):
+        has_settings = process.flags or any(process.variable(_variable(n)) for n in (*UNITS, "config-file"))
+        if _is_member(process) and (
+            has_settings or not any(map(process.hosts, files))
+        ):  # else its file counts
             yield _of_process(process, files)
     for document in files:
         if not document.used:
-            yield _read(
-                Draft("etcd", document, document.label, document.location), _keys(document), "{}", KEYED
-            )
+            yield _of_file(Draft("etcd", document, document.label, document.location), document)
     for document in documents:
         for trail in document.trails:
             if entries := _ansible(trail[-1][1].keys):
@@ -55,8 +56,11 @@ def _ansible(keys: dict[str, Node]) -> dict[str, Entry]:
     return {name: Entry(key, keys[key], KEYED) for name, key in spelled.items() if keys.get(key)}
 
 
-def _keys(document: Document) -> dict[str, Entry]:
-    return {name: Entry(name, document.root[name], KEYED) for name in NAMES if document.root[name]}
+def _of_file(draft: Draft, document: Document, process: Process | None = None) -> Draft:
+    # Go's decoder of JSON, through which etcd reads YAML, ignores case.
+    entries = [Entry(name.lower(), node, KEYED) for name, node in document.root.keys.items() if node]
+    draft.ignore_misspelled(entries, UNITS)
+    return _read(draft, {entry.name: entry for entry in entries}, "{}", KEYED, process)
 
 
 def _variable(name: str) -> str:
@@ -76,7 +80,7 @@ def _of_process(process: Process, files: list[Document]) -> Draft:
                 draft.ignore(entry, "etcd reads only its configuration file if it has one")
         for document in process.files(files, config.node.text):
             document.used = True
-            return _read(draft, _keys(document), "{}", KEYED, process)
+            return _of_file(draft, document, process)
         return _read(draft, {}, "{}", KEYED, process, in_file(config))
     for name in filter(variables.__contains__, flags):
         both = " and ".join(f"{e.name} (line {place(e).line})" for e in (flags[name], variables[name]))

@@ -13,8 +13,8 @@ from functools import cached_property
 from pathlib import Path
 
 from leadersim._checking.election import Location
-from leadersim._checking.project import FILE_NAME, Project
-from leadersim._checking.readers.documents import Budget, Document, Unreadable, parse
+from leadersim._checking.project import FILE_NAMES, Project
+from leadersim._checking.readers.documents import Budget, Document, Node, Unreadable, parse
 from leadersim._checking.readers.programs import of_image
 from sim.file_kinds import FileKind, mismatch
 from sim.files import read_file
@@ -23,9 +23,17 @@ SIZE_MAX = 16 << 20
 """Bundles of operators reach several MiB, most of it in resource definitions."""
 STDIN = "<stdin>"
 
+UNREAD_KINDS = (
+    "ZookeeperCluster", "Zookeeper", "ZooKeeper", "EtcdCluster", "Etcd", "RedisSentinel", "SGCluster",
+    "VaultService",
+)  # fmt: skip
+"""The custom resources from which operators create clusters, and whose defaults are not known."""
+CLOUD_NATIVE_PG = "postgresql.cnpg.io/v1"
+"""Its kind is only `Cluster`."""
+
 _OTHER_FOLDERS = (".git", ".github", ".venv", "vendor", "node_modules", "testdata")
 _CONFIGURATION = re.compile(
-    r".*\.(ya?ml|json|hcl|conf|cfg|env|service|properties|j2|tpl|tmpl|template|erb|dynamic(\.\w+)?)"
+    r"(?s).*\.(ya?ml|json|hcl|conf|cfg|env|service|properties|j2|tpl|tmpl|template|erb|dynamic(\.\w+)?)"
     r"|[a-z][\w-]*|Procfile|Kustomization"
 )
 # Each begins with plain text, which is searched many times faster than one pattern with alternatives.
@@ -39,6 +47,7 @@ _MENTIONS = (
     "sentinel(:| monitor| down-after)", "redis-sentinel", "--sentinel", "kube-(scheduler|controller)[a-z-]*:",
     r"server \{\s*enabled", "execstart=.*(etcd|consul|kube-)",
     r"image\W.{0,200}(etcd|zookeeper|consul|patroni|spilo)",
+    rf"kind\W+({'|'.join(UNREAD_KINDS).lower()})\b", CLOUD_NATIVE_PG,
 )  # fmt: skip
 _DEFINITION = "\nkind: CustomResourceDefinition"
 
@@ -53,7 +62,7 @@ class File:
         is_named: False if it was found in a directory.
         errors: Why it, or a part of it, cannot be read.
         is_built: Whether it is part of a kustomization that has been built.
-        lacks_base: Whether it is a kustomization whose base exists, but is not among the files.
+        lacks: If it is a kustomization, its references to what is not among the files.
     """
 
     name: str
@@ -61,7 +70,7 @@ class File:
     is_named: bool
     errors: list[Unreadable] = field(default_factory=list)
     is_built: bool = False
-    lacks_base: bool = False
+    lacks: list[Node] = field(default_factory=list)
 
     @cached_property
     def path(self) -> Path:
@@ -72,7 +81,7 @@ class File:
     def text(self) -> str:
         """Its content, or "" if it cannot be read."""
         try:
-            text = _text(self.name)
+            text = _text(self.name, may_be_program=not (self.is_named or self.path.suffix))
         except Unreadable as error:
             self.errors.append(error)
             return ""
@@ -82,7 +91,7 @@ class File:
     def whole(self) -> Document:
         """It as one document that has not been parsed."""
         return Document(
-            self.path.name,
+            re.sub(r"\.(j2|tpl|tmpl|template|erb)$", "", self.path.name),
             Location(self.name, 1),
             self.text.split("\n"),
             Budget(self.name),
@@ -110,7 +119,7 @@ class File:
         """Whether it has a word of an election, a known image, or a workload that the project file names."""
         text = "".join(part for part in self.text.split("\n---") if _DEFINITION not in part).lower()
         text = re.sub(r"\n *#.*", "", f"\n{text}")
-        if any(re.search(pattern, text) for pattern in _MENTIONS):
+        if has_word_of_election(text):
             return True
         names = (re.split("[/:]", each.pattern)[-1] for each in self.project.statements if each.facts.values)
         if "containers" in text and any(name in text for name in names):
@@ -124,13 +133,19 @@ class File:
         return None if self.is_named else next((f for f in folders if os.path.isfile(f / "Chart.yaml")), None)
 
 
+def has_word_of_election(text: str) -> bool:
+    """Return whether a text in lower case has a word that belongs to an election."""
+    return any(re.search(pattern, text) for pattern in _MENTIONS)
+
+
 def _is_code(text: str) -> bool:
     """Return whether it is a script, a unit test of a chart, or a test cluster of kind."""
-    return text.startswith("#!") or "\nsuite:" in f"\n{text}" or "apiVersion: kind.x-k8s.io" in text
+    is_kind = re.search(r"apiVersion\W+kind\.(x-|sigs\.)k8s\.io", text)
+    return text.startswith("#!") or "\nsuite:" in f"\n{text}" or bool(is_kind)
 
 
-def collect(paths: Sequence[str], project: Project) -> dict[Path, File]:
-    """Return the files by their absolute paths. The path `-` is standard input."""
+def collect(paths: Sequence[str], project: Project) -> tuple[dict[Path, File], list[Path]]:
+    """Return the files by absolute path, and the other project files. The path `-` is standard input."""
     files: dict[Path, File] = {}
     for path in paths:
         if path != "-" and os.path.isdir(path):
@@ -141,7 +156,8 @@ def collect(paths: Sequence[str], project: Project) -> dict[Path, File]:
             file = File(STDIN if path == "-" else path, project, is_named=True)
             files[file.path] = file
     files.pop(Path(os.path.abspath(project.path)), None)
-    return {path: file for path, file in files.items() if path.name != FILE_NAME}
+    projects = [path for path in files if path.name in FILE_NAMES]
+    return {path: file for path, file in files.items() if path not in projects}, projects
 
 
 def _walk(top: str, project: Project) -> Iterator[str]:
@@ -149,15 +165,17 @@ def _walk(top: str, project: Project) -> Iterator[str]:
 
     def is_wanted(folder: str, name: str) -> bool:
         path = os.path.normpath(os.path.join(folder, name))
-        return name.isprintable() and not (path in ignored or os.path.islink(path) or project.excludes(path))
+        return not (path in ignored or os.path.islink(path) or project.excludes(path))
 
-    for folder, folders, names in os.walk(top):
+    errors: list[OSError] = []
+    for folder, folders, names in os.walk(top, onerror=errors.append):
         folders[:] = sorted(
             name for name in folders if name not in _OTHER_FOLDERS and is_wanted(folder, name)
         )
         for name in sorted(names):
             if _CONFIGURATION.fullmatch(name) and is_wanted(folder, name):
                 yield os.path.normpath(os.path.join(folder, name))
+    yield from (os.path.normpath(error.filename) for error in errors)  # reported like unreadable files
 
 
 def _ignored_by_git(folder: str) -> set[str]:
@@ -174,7 +192,7 @@ def _ignored_by_git(folder: str) -> set[str]:
     return {os.path.normpath(os.path.join(folder, name)) for name in os.fsdecode(listed.stdout).split("\0")}
 
 
-def _text(file: str) -> str:
+def _text(file: str, may_be_program: bool) -> str:
     try:
         if file == STDIN:
             data = sys.stdin.buffer.read(SIZE_MAX + 1)
@@ -185,6 +203,8 @@ def _text(file: str) -> str:
             data = read_file(Path(file), SIZE_MAX)
     except OSError as error:
         raise Unreadable(Location(file), f"{error.strerror}; name a configuration file") from None
+    if may_be_program and b"\0" in data:
+        return ""
     if len(data) > SIZE_MAX or data.count(b"\n") > SIZE_MAX // 32:
         raise Unreadable(Location(file), "this is too large to read; pass only the part with the election")
     # PowerShell redirects to UTF-16. Other encodings occur only in comments.

@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from leadersim._checking.readers.documents import Document, replicas
+from leadersim._checking.readers.documents import UNKNOWN, Document, replicas
 from leadersim._checking.readers.draft import Draft, place, unwritten, value_of
-from leadersim._checking.readers.processes import KEYED, Entry, Process, in_file
+from leadersim._checking.readers.processes import KEYED, Entry, Process, basename, in_file
 from protocols.lease import consul as lock
 from protocols.raft.hashicorp import CONSUL, NOMAD, VAULT
 
@@ -159,7 +159,8 @@ def _consul(files: list[Document], processes: list[Process]) -> Iterator[Draft]:
     files = [document for document in files if any(_last([document], *path) for path in paths)]
     parts = [document for document in files if not _last([document], "server")]
     for process in processes:
-        if process.runs("consul") or (process.executable == "agent" and "consul" in process.image):
+        is_agent = process.runs("consul") and process.subcommand in ("", "agent", "consul")
+        if is_agent or (process.executable == "agent" and "consul" in process.image):
             yield from _consul_process(process, files)
     for document in sorted(files, key=parts.__contains__):
         draft = Draft("consul", document, document.label, document.location, "Consul")
@@ -187,7 +188,10 @@ def _consul_process(process: Process, files: list[Document]) -> Iterator[Draft]:
     ]
     documents = process.files(files, path) + inline or beside
     role, expected = _last(documents, "server"), process.flag("bootstrap-expect")
-    elsewhere = in_file(config or path) if path and not documents else ""
+    # A file of a ConfigMap that has no setting of the election is not a document.
+    content = process.workload.file(basename(path)).text if process.workload else ""
+    is_passed = documents or (content and not re.search(rf"{UNKNOWN}|\{{[{{%]|multiplier", content))
+    elsewhere = in_file(config or path) if path and not is_passed else ""
     if any(flag.name.endswith("-hcl") and "raft_multiplier" in flag.node.text for flag in process.flags):
         elsewhere = "is set by -hcl; pass that text as a file"
     is_server = process.flag("server") or expected or (role and role.node.text != "false")

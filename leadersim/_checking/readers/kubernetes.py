@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from leadersim._checking.election import Setting, Unit
 from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, printable, replicas
-from leadersim._checking.readers.draft import Draft, place, unwritten, value_of
+from leadersim._checking.readers.draft import Draft, letters, place, unwritten, value_of
 from leadersim._checking.readers.processes import (
     KEYED,
     Entry,
@@ -38,6 +38,7 @@ _NAMES = {
     "switch": r"(.*enable|use)?leaderelect(ion)?(enabled?)?|.*leaderelect(ion)?enabled?|vipleaderelection",
     "off": r"(disable|no)leaderelect(ion)?|leaderelect(ion)?disabled?",
 }
+_FIELDS = ("leaseDuration", "renewDeadline", "retryPeriod")
 _READ_AS_PROCESSES = ("extraArgs", "extra_args", "args", "environment", "env", "extraEnv", "containers")
 _SWITCHES_OF_BLOCKS = ("enable", "enabled", "disable", "disabled")
 _ABOUT_ELECTION = re.compile("leaderelect|renewdeadline")
@@ -48,8 +49,9 @@ _LIKE_A_TIMER = re.compile(
 )
 
 
-def _plain(name: str) -> str:
-    return re.sub("[^a-z]", "", name[:100].lower())
+def _version(image: str) -> Version | None:
+    """Return the version of an image. A digest may be of any age, so it gets one that no program covers."""
+    return version_of(image) or ((0, 0) if "@" in image else None)
 
 
 def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
@@ -93,12 +95,12 @@ def other_workloads(processes: list[Process], drafts: list[Draft]) -> list[Draft
 
 def _of_block(document: Document, trail: Trail, prefix: str, entries: list[Entry]) -> Draft:
     image = next(filter(None, (image_of(node) for _, node in reversed(trail))), "")
-    program = known(image, version=version_of(image), block=f"{prefix} {_kind(document)} {_map(trail)}")
+    program = known(image, version=_version(image), block=f"{prefix} {_kind(document)} {_map(trail)}")
     name = f"{document.label_at(trail)}:{printable(prefix)}".removesuffix(":")
     draft = Draft(
         "kubernetes", document, name, trail[-1][1].location, members=replicas(document.outer + trail)
     )
-    return _read(draft, program, entries, version_of(image), has_block=not prefix)
+    return _read(draft, program, entries, _version(image), has_block=not prefix)
 
 
 def _completes(block: Draft, drafts: list[Draft]) -> bool:
@@ -131,7 +133,7 @@ def _blocks(document: Document) -> Iterator[tuple[Trail, str, list[Entry]]]:
             continue
         if any(name in _READ_AS_PROCESSES for name, _ in trail):
             continue
-        is_block = bool(_BLOCK.fullmatch(_plain(key)) or "leader-election" in _map(trail))
+        is_block = bool(_BLOCK.fullmatch(letters(key)) or "leader-election" in _map(trail))
         groups: dict[str, list[Entry]] = {}
         for entry in _entries(node, is_block):
             prefix = entry.name.partition("_leader_elect")[0] if "_leader_elect" in entry.name else ""
@@ -141,7 +143,7 @@ def _blocks(document: Document) -> Iterator[tuple[Trail, str, list[Entry]]]:
             if (
                 (is_block and (timers or switch or node["resourceName"] or node["namespace"]))
                 or (switch and (timers or re.search(rf"\$|{{{{|{UNKNOWN}", switch.node.text)))
-                or any(_ABOUT_ELECTION.search(_plain(timer.name)) for timer in timers)
+                or any(_ABOUT_ELECTION.search(letters(timer.name)) for timer in timers)
                 or (is_block and known("", block=_map(trail)).name)
             ):
                 has_block = True
@@ -159,7 +161,7 @@ def _blocks(document: Document) -> Iterator[tuple[Trail, str, list[Entry]]]:
 def _entries(node: Node, is_block: bool) -> Iterator[Entry]:
     """Yield the settings of a mapping. In a block, a key such as `ttl` is named `leaderElection.ttl`."""
     for name, value in node.keys.items():
-        if _LIKE_A_TIMER.search(_plain(name)):
+        if _LIKE_A_TIMER.search(letters(name)):
             if value.keys:
                 value = Node(UNKNOWN, value.location, problem="is not a plain value; write it out")
         elif is_block:
@@ -175,7 +177,7 @@ def _entries(node: Node, is_block: bool) -> Iterator[Entry]:
 
 
 def _is_like_a_timer(entry: Entry) -> bool:
-    name = _plain(entry.name)
+    name = letters(entry.name)
     is_timer = _LIKE_A_TIMER.search(name) or any(_last([entry], key) for key in TIMERS)
     return bool(is_timer or ("leaderelect" in name and value_of(entry, "duration")))
 
@@ -183,7 +185,7 @@ def _is_like_a_timer(entry: Entry) -> bool:
 def _timers(entries: list[Entry]) -> dict[str, Entry | None]:
     """Return the written timers. Any prefix will do if it is that of the only renew deadline."""
     written = {key: _last(entries, key) for key in TIMERS}
-    prefixes = {m[1] for entry in entries if (m := re.match("(.*?)(lease)?renewdead", _plain(entry.name)))}
+    prefixes = {m[1] for entry in entries if (m := re.match("(.*?)(lease)?renewdead", letters(entry.name)))}
     if len(prefixes) == 1 and not any(written.values()):
         return {key: _last(entries, key, *prefixes) for key in TIMERS}
     return written
@@ -191,7 +193,9 @@ def _timers(entries: list[Entry]) -> dict[str, Entry | None]:
 
 def _last(entries: list[Entry], key: str, prefix: str = "") -> Entry | None:
     """Return the entry that counts. `--leader-elect-retry-period` is preferred to a `--retry-period`."""
-    found = [entry for entry in entries if re.fullmatch(_NAMES[key], _plain(entry.name).removeprefix(prefix))]
+    found = [
+        entry for entry in entries if re.fullmatch(_NAMES[key], letters(entry.name).removeprefix(prefix))
+    ]
     return max(reversed(found), key=lambda entry: "leader" in entry.name.lower(), default=None)
 
 
@@ -206,9 +210,9 @@ def _program(process: Process) -> Program:
     is_shown = any("elect" in flag.name.lower().replace("select", "") for flag in process.flags)
     if (is_job or process.installer == "chart") and not is_shown:
         return known("")
-    program = known(process.executable, process.subcommand, process.version)
+    program = known(process.executable, process.subcommand, _version(process.image))
     if not program.name and (is_shown or not is_helper):
-        return known(process.image, process.subcommand, process.version)
+        return known(process.image, process.subcommand, _version(process.image))
     return program
 
 
@@ -230,8 +234,12 @@ def _of_process(process: Process, blocks: Blocks, documents: list[Document]) -> 
         document.used = True
         program = program if program.name else known("", block=_kind(document))
     entries = [entry for document in files for entry in blocks[document][0][2]] + _arguments(process, program)
-    is_shown = files or _switch(entries) or any(_ABOUT_ELECTION.search(_plain(each.name)) for each in entries)
-    if not (is_shown or program.covers(process.version) or (program.name and program.elects_by_default)):
+    is_shown = (
+        files or _switch(entries) or any(_ABOUT_ELECTION.search(letters(each.name)) for each in entries)
+    )
+    if not (
+        is_shown or program.covers(_version(process.image)) or (program.name and program.elects_by_default)
+    ):
         return None
     draft = _draft(process)
     # The pods of one ReplicaSet have the same name here.
@@ -246,10 +254,10 @@ def _of_process(process: Process, blocks: Blocks, documents: list[Document]) -> 
     is_complete = process.installer != "chart" and not (elsewhere or config or files)
     if is_complete and not program.elects_by_default and not _switch(entries):
         _turn_off(draft, program, Entry(program.switch[0], Node(location=process.location)))
-    _read(draft, program, entries, process.version, bool(files), elsewhere)
+    _read(draft, program, entries, _version(process.image), bool(files), elsewhere)
     used = [entry.node.text for entry in entries]  # as in --leader-elect-retry-period=$(RETRY_PERIOD)
     for entry in _timers([each for name in process.variables if (each := process.variable(name))]).values():
-        if entry and entry.node.text not in used and program.covers(process.version):
+        if entry and entry.node.text not in used and program.covers(_version(process.image)):
             draft.ignore(entry, f"{program.name} does not read this variable")
     return draft
 
@@ -303,6 +311,9 @@ def _read(
     draft.program, draft.variant, draft.only_timer = program.name, program.preset, program.scales_with
     if program.name:
         draft.is_lease_fixed = not ("lease_duration" in program.names or program.has_config_file or has_block)
+    if program.has_config_file and draft.document.root["kind"]:  # the values of a chart have their own names
+        misspelled = draft.ignore_misspelled((each for each in entries if each.template == KEYED), _FIELDS)
+        entries = [each for each in entries if each not in misspelled]
     switch = _switch(entries)
     if switch and draft.parsed(switch, "flag", TIMERS) == bool(_last([switch], "off")):
         _turn_off(draft, program, switch)
@@ -315,13 +326,11 @@ def _read(
             default = replace(default, unit=_unit(draft, program, key, entry))
         can_be_set = key in TIMERS and (key in program.names or program.has_config_file)
         draft.take(key, entry, default, elsewhere if can_be_set else "")
-    if elsewhere and not program.name and not all(written[key] for key in TIMERS):
-        draft.notes.append(f"the timers {elsewhere}")
     for entry in filter(_is_like_a_timer, entries):
         if entry not in written.values() and not any(_last([entry], key) for key in TIMERS):
             what = f"{printable(entry.name)} (line {place(entry).line})"
             draft.notes.append(f"{what} is not read, because it is not known as a timer of this election")
-    draft.verify = lambda draft: _verify(draft, program)
+    draft.verify = lambda draft: _verify(draft, program, elsewhere)
     return draft
 
 
@@ -347,7 +356,7 @@ def _unit(draft: Draft, program: Program, key: str, entry: Entry) -> Unit:
     count = value_of(entry, "count")
     if count is None:
         return "duration"
-    if suffix := re.search(f"({_MS})$|({_S})$", _plain(entry.name)):
+    if suffix := re.search(f"({_MS})$|({_S})$", letters(entry.name)):
         return "ms" if suffix[1] else "s"
     if program.name:
         return program.unit
@@ -359,7 +368,9 @@ def _unit(draft: Draft, program: Program, key: str, entry: Entry) -> Unit:
     return "ms"
 
 
-def _verify(draft: Draft, program: Program) -> None:
+def _verify(draft: Draft, program: Program, elsewhere: str) -> None:
+    if elsewhere and not program.name and any(draft.settings[key].origin == "guessed" for key in TIMERS):
+        draft.notes.append(f"the timers {elsewhere}")
     if leading := draft.settings.get(program.scales_with):
         for key in TIMERS:
             if draft.settings[key].origin != "written":

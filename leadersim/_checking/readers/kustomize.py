@@ -64,19 +64,24 @@ def _patches(root: Node) -> list[Node]:
     return [*root["patchesStrategicMerge"].items, *root["patches"].items, *root["patchesJson6902"].items]
 
 
+def _missing(file: File, references: list[Node], files: dict[Path, File]) -> list[Node]:
+    """Return the paths and URLs that are neither among the files nor excluded."""
+    paths = (each["path"] or each for each in references if not _referenced(file, each, files))
+    return [
+        each
+        for each in paths
+        if re.fullmatch(r"[^\n{]+", each.text)  # and not an inline patch
+        and not file.project.excludes(file.path.parent / each.text)
+    ]
+
+
 def _inputs(file: File, files: dict[Path, File], found: set[File]) -> set[File]:
     """Add a file to `found`, and all that it refers to if it is a kustomization."""
     found.add(file)
     root = _root(file) if file.path.name in NAMES else Node()
     references = [each for key in ("resources", "bases", "components") for each in root[key].items]
-    for reference in references:
-        path = file.path.parent / reference.text
-        if (
-            not _referenced(file, reference, files)
-            and os.path.exists(path)
-            and not file.project.excludes(path)
-        ):
-            file.lacks_base = True
+    file.lacks = _missing(file, references + _patches(root), files)
+    file.lacks += root["helmCharts"].items + root["helmChartInflationGenerator"].items
     for reference in references + _patches(root) + root.all("configMapGenerator", "files"):
         if (other := _referenced(file, reference, files)) and other not in found:
             _inputs(other, files, found)
@@ -91,6 +96,7 @@ class _Build:
     top: File
     generated: list[Document] = field(default_factory=list)
     affixes: list[tuple[str, str]] = field(default_factory=list)
+    is_partial: bool = False
 
     def documents(self) -> list[Document]:
         """Return the objects, and the configuration files inside them."""
@@ -113,6 +119,10 @@ class _Build:
         if file.path.name not in NAMES:
             return [replace(each) for each in file.documents if each.root and not each.outer]
         root = _root(file)
+        self.is_partial = self.is_partial or bool(file.lacks)
+        if _missing(file, _patches(root), self.files):  # it may change anything
+            objects.clear()
+            return objects
         for other in self._each(file, root["resources"].items + root["bases"].items):
             objects += self._built(other, [], (*above, file))
         for generator in root["configMapGenerator"].items:
@@ -154,7 +164,7 @@ class _Build:
         for part in (each for each in parts if each.root and not each.outer):
             own = Node(keys=part.root["metadata"].keys | {"kind": part.root["kind"]})
             targets = self._targets(patch["target"] or own, objects)
-            if not targets:  # its base is elsewhere
+            if not targets and not self.is_partial:  # a missing base is reported only once
                 objects.append(replace(part, doubt=_DOUBT))
             is_selected = patch["target"]["labelSelector"] or patch["target"]["annotationSelector"]
             for target in targets:
@@ -203,6 +213,7 @@ def _set_image(workload: Document, entry: Node) -> None:
     for index, container in enumerate(workload.root["spec"]["template"]["spec"]["containers"].items):
         name, _, tag = container["image"].text.partition(":")
         if name == entry["name"].text:
+            tag = f"@{entry['digest'].text}" if entry["digest"] else tag
             image = entry.saying(f"{entry['newName'].text or name}:{entry['newTag'].text or tag}")
             workload.root = _edited(workload.root, [*path, str(index), "image"], "replace", image)
 

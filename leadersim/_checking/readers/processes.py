@@ -46,6 +46,7 @@ _WRAPPER = re.compile(
 _NOT_PLAIN = re.compile(r"\s*((if|case|for|while|until|function)\s|\w+ *\(\)|[({])|.*(&&|\|\|) *[({]")
 _SETS_VARIABLES = (".", "source", "eval", "read", "unset", "declare", "let", "for")
 _IN_SCRIPT = "depends on the logic of a script; write the value out"
+_IN_TEMPLATE = "may be set by a template; render it first"
 _OPTIONS = re.compile(r"(\w+?)_(?:EXTRA_)?(?:OPTS|ARGS|OPTIONS|FLAGS)")
 _COMPONENTS = {
     "etcd": ("etcd", "etcd-arg"),
@@ -210,6 +211,8 @@ def processes(documents: list[Document], errors: dict[str, list[Unreadable]]) ->
 
 
 def _of_text(base: Process, documents: list[Document]) -> Iterator[Process]:
+    if base.document.is_template and not (base.document.is_named or base.document.outer):
+        base.more_flags = _IN_TEMPLATE
     if any(line.strip() == "[Service]" or line.startswith("ExecStart=") for line in base.document.lines):
         return _unit(base, documents)
     if all(line.strip()[:2] in ("--", "") for line in base.document.lines):  # flags alone
@@ -217,6 +220,8 @@ def _of_text(base: Process, documents: list[Document]) -> Iterator[Process]:
         return iter([_with_flags(base, words)])
     if (variables := _dotenv(base.document)) is not None:
         return _environment(replace(base, variables=variables))
+    if base.document.outer and base.document.outer[0][1].items:  # a string in a list of Ansible tasks
+        return iter(())
     return _script(base, _logical_lines(base.document), documents, is_file=True)
 
 
@@ -236,17 +241,16 @@ def _of_tree(base: Process, documents: list[Document], objects: Objects) -> Iter
             continue
         key, node = trail[-1]
         here = replace(base, location=node.location, variables={})
-        is_service = (
-            len(trail) == 3
-            and trail[1][0] == "services"
-            and (node["image"].text or node["build"] or node["environment"])
-        )
         if node["containers"].items:
             yield from _pod(here, trail, documents, objects)
-        elif is_service:
-            yield from _service(replace(here, name=printable(key)), node, documents)
         elif installer := _installer(trail):
             yield from _control_plane(replace(here, installer=installer, replicas=replicas(trail)), node)
+        elif len(trail) == 2 and key == "services":  # a service that is an alias has no trail of its own
+            for name, service in _services(node).items():
+                done.add(service)
+                here = replace(base, name=printable(name), location=service.location)
+                yield from _service(here, service, documents)
+            continue
         else:
             yield from _helm_values(here, trail)
             continue
@@ -315,9 +319,8 @@ def _script(
         here = replace(base, location=command[0].location if is_file else base.location)
         for process in _command(replace(here, variables=dict(base.variables)), command, documents):
             has_etcd |= process.runs("etcd")
-            is_prose = (
-                is_file and len(command) > 1 and not (process.flags or process.more_flags or process.image)
-            )
+            has_flags = process.flags or process.more_flags != base.more_flags
+            is_prose = is_file and len(command) > 1 and not (has_flags or process.image)
             yield from [] if is_prose else [process]
     if is_file and not has_etcd:
         yield from _environment(base)
@@ -392,7 +395,9 @@ def _with_flags(process: Process, words: list[Node]) -> Process:
     process.flags, is_value = [], False
     for word, following in zip(words, [*words[1:], Node()], strict=False):
         name, equals, value = word.text.partition("=")
-        if name.startswith("-"):
+        if name.startswith(f"--{UNKNOWN}"):
+            process.more_flags = _IN_TEMPLATE
+        elif name.startswith("-"):
             node = word.saying(value if equals else following.text)
             if not equals:
                 node.problem, node.is_expanded = following.problem, following.is_expanded
@@ -555,6 +560,14 @@ def _pod_variables(process: Process, container: Node, workload: Workload) -> Non
         process.variables[variable["name"].text] = node
 
 
+def _services(node: Node) -> dict[str, Node]:
+    return {
+        name: each
+        for name, each in node.keys.items()
+        if each["image"].text or each["build"] or each["environment"]
+    }
+
+
 def _service(process: Process, service: Node, documents: list[Document]) -> Iterator[Process]:
     def interpolated(node: Node) -> Node:
         """Compose takes `$NAME` from the caller's environment, and leaves `$$NAME` to the container."""
@@ -671,5 +684,5 @@ def _with_arguments(process: Process, arguments: Node) -> Process:
         process.flag_style = ("", LISTED if first.keys else ASSIGNED)
     process.flags = [Entry(name, node, process.flag_style[1]) for name, node in _pairs(arguments).items()]
     if any(re.search(rf"{UNKNOWN}|[${{]", flag.name) for flag in process.flags):
-        process.more_flags = "may be set by a template; render it first"
+        process.more_flags = _IN_TEMPLATE
     return process

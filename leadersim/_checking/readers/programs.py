@@ -14,6 +14,9 @@ from sim.schema import yaml_document
 
 Version = tuple[int, int]
 
+# Mirrors flatten a path with underscores, or as mirrored-OWNER-NAME. Any other prefix makes another program.
+_START = r"(^|[/_]|mirrored-(\w+-|sig-storage-)?)"
+
 
 class Program(Settings):
     """One entry of `programs.yaml`. One without a name stands for a program that is not known."""
@@ -57,7 +60,7 @@ def programs() -> tuple[Program, ...]:
 def of_image(image: str) -> list[Program]:
     """Return the programs of an image or executable, from any registry and for any architecture."""
     name = re.sub(r"(-(amd64|arm64|fips|ubi\d*))*(:[^/]*)?$", "", image[:300].partition("@")[0])
-    return [each for each in programs() if each.image and re.search(f"(^|[/_-])({each.image})$", name)]
+    return [each for each in programs() if each.image and re.search(f"{_START}({each.image})$", name)]
 
 
 def known(image: str, command: str = "", version: Version | None = None, block: str = "") -> Program:

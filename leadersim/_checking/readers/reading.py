@@ -9,9 +9,9 @@ from dataclasses import replace
 from pathlib import Path
 
 from leadersim._checking.election import Configuration, Diagnostic, Election, Location, Metrics, Options
-from leadersim._checking.project import Project, Statement, find, joined
-from leadersim._checking.readers import etcd, hashicorp, kubernetes, patroni, sentinel, zookeeper
-from leadersim._checking.readers.completion import clusters, completed, statements_about
+from leadersim._checking.project import Project, Statement, find, joined, passed_over
+from leadersim._checking.readers import etcd, hashicorp, kubernetes, patroni, sentinel, unread, zookeeper
+from leadersim._checking.readers.completion import clusters, completed, lines_in_use, statements_about
 from leadersim._checking.readers.deployments import deployments
 from leadersim._checking.readers.documents import RENDER, Unreadable
 from leadersim._checking.readers.draft import Draft
@@ -31,23 +31,27 @@ def read(
     paths: Iterable[str | os.PathLike[str]],
     options: Options = Options(),  # noqa: B008
     project: str | Path | None = None,
+    may_be_empty: bool = False,
 ) -> Configuration:
     """Return the elections and metrics in these files and directories. The path `-` is standard input.
 
-    A bad configuration raises nothing: it is a diagnostic, of the whole or of an election.
+    A bad configuration raises nothing: it is a diagnostic, of the whole or of an election. So is a named file
+    without an election, unless it `may_be_empty`.
 
     Raises:
         UserError: The project file is wrong.
     """
     names = [os.fspath(path) for path in paths]
     stated = find(names, project)
-    files = collect(names, stated)
+    files, projects = collect(names, stated)
     metrics = {path: found for path, file in files.items() if (found := _metrics(file))}
     files = {path: file for path, file in files.items() if path not in metrics}
     matches, useful = _matches(files, stated)
     _reject_foreign_settings(matches, stated)
-    diagnostics = [each for file in files.values() if (each := _unreadable(file, useful, matches))]
+    suspects = [file for file in files.values() if file.errors or not may_be_empty]
+    diagnostics = [each for file in suspects if (each := _unreadable(file, useful, matches))]
     diagnostics += _unused_entries(matches, stated, names)
+    diagnostics += [*stated.diagnostics, *passed_over(stated, names, projects, is_chosen=project is not None)]
     return Configuration(
         tuple(_elections(matches, stated, options)),
         tuple(metrics.values()),
@@ -75,6 +79,7 @@ def _matches(files: dict[Path, File], project: Project) -> tuple[Matches, set[st
         started = processes(documents, errors)
         drafts = [draft for reader in READERS for draft in reader(documents, started)]
         drafts += kubernetes.other_workloads(started, drafts)
+        drafts += unread.resources(documents, [each for each in drafts if not each.is_latent])
         for draft in drafts:
             if draft.document.doubt and not draft.is_latent:
                 draft.refusals, draft.verify = [], None
@@ -83,7 +88,7 @@ def _matches(files: dict[Path, File], project: Project) -> tuple[Matches, set[st
         if not all(draft.is_latent for draft in drafts):
             # Any Kubernetes object may have contributed, as a role, a ConfigMap or a replica count.
             useful |= {each.location.file for each in documents if each.used or each.root["kind"]}
-    found += ([draft] for draft in _unrendered(files.values(), project))
+    found += ([draft] for draft in unread.files(files.values()))
     order = {name: number for number, name in enumerate(errors)}
     found.sort(key=lambda members: (order.get(members[0].location.file, 0), members[0].location.line))
     matches = [(members, statements_about(members, project)) for members in found]
@@ -92,37 +97,40 @@ def _matches(files: dict[Path, File], project: Project) -> tuple[Matches, set[st
     return matches, useful | {file.name for file in files.values() if file.is_built}
 
 
-def _unrendered(files: Iterable[File], project: Project) -> Iterable[Draft]:
-    """Return a draft for each chart, other template and kustomization that cannot be read as it is."""
-    drafts: dict[Path, Draft] = {}
-    for file in files:
-        is_template = file.chart or (file.errors and file.whole.is_template and not file.is_named)
-        if is_template and file.mentions_election:
-            file.errors.clear()
-            name = project.relative(file.chart / "Chart.yaml") if file.chart else file.whole.path
-            draft = Draft("kubernetes", file.whole, name, file.whole.location)
-            draft.refuse("skipped", f"this template mentions an election; {RENDER}")
-            drafts.setdefault(file.chart or file.path, draft)
-        elif file.lacks_base:
-            draft = Draft("kubernetes", file.whole, file.whole.path, file.whole.location)
-            drafts[file.path] = draft.refuse("skipped", "some of its resources are elsewhere; name them too")
-    return drafts.values()
-
-
 def _elections(matches: Matches, project: Project, options: Options) -> Iterator[Election]:
     found = [
-        (completed(members, statements, project.options, options), members[0])
+        (completed(members, statements, project.options, options), members[0], statements)
         for members, statements in matches
         if (statements or not members[0].is_latent) and not any(each.facts.skip for each in statements)
     ]
+    used = {line for election, _, statements in found for line in lines_in_use(election, statements)}
     seen: list[Election] = []
-    for election, draft in found:
-        if len({(other.system, other.status) for other, _ in found if other.name == election.name}) > 1:
-            election = replace(election, qualified_name=f"{draft.paths[0]}:{election.name}")
+    for election, draft, _ in found:
+        election = _told_apart(
+            election, draft, [other for other, _, _ in found if other.name == election.name]
+        )
+        diagnostics = tuple(
+            each
+            for each in election.diagnostics
+            if each.code != "entry-overridden" or (each.location, each.fields["key"]) not in used
+        )
         if election not in seen:  # several overlays may leave a base as it is
             seen.append(election)
             notes = [f"this is what {draft.document.overlay} builds"] if draft.document.overlay else []
-            yield replace(election, notes=(*election.notes, *notes))
+            yield replace(election, notes=(*election.notes, *notes), diagnostics=diagnostics)
+
+
+def _told_apart(election: Election, draft: Draft, namesakes: list[Election]) -> Election:
+    """Qualify an ambiguous name, and name its overlay in the findings that other overlays lack."""
+    name = f"{draft.paths[0]}:{election.name}"
+    if len({(other.system, other.status) for other in namesakes}) > 1:
+        election = replace(election, qualified_name=name)
+    builds = [other for other in namesakes if draft.document.overlay and other.location == election.location]
+    diagnostics = (
+        each if all(each in other.diagnostics for other in builds) else replace(each, election=name)
+        for each in election.diagnostics
+    )
+    return replace(election, diagnostics=tuple(diagnostics))
 
 
 def _reject_foreign_settings(matches: Matches, project: Project) -> None:
@@ -144,7 +152,7 @@ def _unused_entries(matches: Matches, project: Project, paths: list[str]) -> Ite
     is_whole = any(Path(os.path.abspath(root)).is_relative_to(os.path.abspath(path)) for path in paths)
     if not is_whole:
         unused = [each for each in unused if each.facts.require or each in misspelled]
-        matches = _matches(collect([str(root)], project), project)[0] if unused else []
+        matches = _matches(collect([str(root)], project)[0], project)[0] if unused else []
     has_templates = any(members[0].document.is_template and members[0].refusals for members, _ in matches)
     for each in unused:
         may_be_rendered = has_templates and each not in misspelled and not (is_whole and each.facts.require)

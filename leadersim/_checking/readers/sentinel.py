@@ -183,13 +183,22 @@ def _statements(document: Document) -> Iterator[list[Node]]:
                 yield words[1:]
 
 
-def _of_statements(
-    document: Document, statements: list[list[Node]], servers: list[Directives]
-) -> Iterator[Draft]:
+def _by_master(statements: list[list[Node]]) -> tuple[dict[str, list[list[Node]]], list[Node]]:
+    """Return the directives of each master, and apart from them the names that are surely not monitored."""
     masters: dict[str, list[list[Node]]] = {}
     for words in statements:
         masters.setdefault(words[1].text, []).append(words)
-    is_monitored = any(words[0].text.lower() == "monitor" for words in statements)
+    monitored = {words[1].text for words in statements if words[0].text.lower() == "monitor"}
+    if not monitored or any(is_placeholder(words[1]) for words in statements):
+        return masters, []
+    strays = [masters.pop(master)[0][1] for master in list(masters) if master not in monitored]
+    return masters, strays
+
+
+def _of_statements(
+    document: Document, statements: list[list[Node]], servers: list[Directives]
+) -> Iterator[Draft]:
+    masters, strays = _by_master(statements)
     for master, lines in masters.items():
         name = printable(master).strip(".")
         draft = Draft("sentinel", document, name, lines[0][0].location, "Sentinel")
@@ -212,13 +221,10 @@ def _of_statements(
             elif arguments:
                 key = "quorum" if word == "monitor" else word.replace("-", "_")
                 entries[key] = Entry(word, arguments[-1])
-        if (
-            "quorum" not in entries
-            and is_monitored
-            and not any(map(is_placeholder, (w[1] for w in statements)))
-        ):
-            why = "No such master with specified name"
-            draft.refuse("invalid", f'Sentinel rejects this line ("{why}"); add `sentinel monitor`')
+        if strays:
+            why = 'Sentinel rejects this line ("No such master with specified name")'
+            fix = f"replace {printable(strays[0].text)} with a name that is monitored, such as {name}"
+            draft.refuse("invalid", f"{why}; {fix}", strays[0].location)
         elif "quorum" not in entries:
             draft.refuse(
                 "unresolved",

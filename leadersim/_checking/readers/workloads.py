@@ -74,6 +74,11 @@ class Workload:
         volumes = self.pod.all("volumes") + self.pod.all("volumes", "projected", "sources")
         return [name for volume in volumes if (name := volume["configMap"]["name"].text)]
 
+    def file(self, name: str) -> Node:
+        """Return the content of a file in one of its ConfigMaps."""
+        found = (self.objects.get("ConfigMap", each, self.owner)["data"][name] for each in self.config_maps)
+        return next(filter(None, found), Node())
+
     @property
     def may_write_leases(self) -> bool:
         """Whether a role of its service account names Leases, and allows to change them."""

@@ -71,6 +71,7 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
         if any(re.match(r"(group|weight)\.", key) for key in found):
             draft.refuse("unsupported", "quorums of groups or weights are not simulated; only majorities are")
         entries = {key: Entry(name, found[name]) for key, (name, _) in SETTINGS.items() if name in found}
+        draft.ignore_misspelled((Entry(*each) for each in found.items()), _PROPERTIES.values())
         inserted = [f"{key}=" for key in found if key.startswith((UNKNOWN, "${"))]  # whole lines
         elsewhere = "may be set by a template; render it first" if inserted else ""
         yield _read(draft, entries, servers + inserted, _PROPERTIES, ASSIGNED, {}, elsewhere=elsewhere)

@@ -102,7 +102,6 @@ class System(ABC):
     """The name of the service that chooses the leader, if there is one."""
     leader_noun: ClassVar[str] = "leader"
     member_noun: ClassVar[str] = "member"
-    usual_members: ClassVar[int] = 3
     client_settings: ClassVar[Mapping[str, Setting]] = {}
     """The usual values of the settings that are in the code of clients, and so in no file."""
 

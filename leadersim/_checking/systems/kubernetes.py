@@ -19,7 +19,7 @@ class Kubernetes(Lease):
     only_timer: str = ""
 
     title, protocol, coordinator = "Kubernetes Lease", "kubernetes", "API server"
-    member_noun, usual_members = "replica", 2
+    member_noun = "replica"
     timers = ("lease_duration", "renew_deadline", "retry_period")
     concerns = ("survives.coordinator_hang", "survives.coordinator_outage", "survives.coordinator_latency")
 

@@ -10,9 +10,9 @@ from analysis.answers import say
 from leadersim._checking.systems.base import Alternative, Case, Fault, Values
 from leadersim._checking.systems.database import FAULTS, LAGGING, Database
 from protocols.api import MS, SECOND
+from protocols.sentinel.parameters import PERSISTENCE
 
-_PERSISTENCE = ("rdb", "none", "aof-everysec", "aof-always")
-_APPEND_ONLY = _PERSISTENCE.index("aof-everysec")
+_APPEND_ONLY = PERSISTENCE.index("aof-everysec")
 _RESTART = Case("process_killed", SECOND)
 
 
@@ -146,4 +146,4 @@ class Sentinel(Database):
         numbers = tuple(item for item in self.settings if item[0] != "persistence")
         block = Database.block(replace(self, settings=numbers))
         del block["nodes"]
-        return block | {"sentinels": self.members, "persistence": _PERSISTENCE[self.values["persistence"]]}
+        return block | {"sentinels": self.members, "persistence": PERSISTENCE[self.values["persistence"]]}

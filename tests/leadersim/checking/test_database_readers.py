@@ -61,7 +61,7 @@ FORMS = {
               echo "sentinel down-after-milliseconds m 5000" >> s.conf && redis-sentinel s.conf'
           s2: *sentinel
         """,
-        "sentinel - 2 5000 (180000) (1) 1 (10000) 2",
+        "sentinel 2 2 5000 (180000) (1) 1 (10000) 2",
     ),
     "Bitnami's image": (
         "services: {s: {image: bitnami/redis-sentinel, environment: [REDIS_SENTINEL_QUORUM=3]}}",

@@ -154,11 +154,15 @@ def test_only_an_exact_name_makes_a_container_an_election() -> None:
 
 def test_the_command_line_overrides_an_entry_and_that_the_top_level() -> None:
     with_project(
-        deployment(), "rtt: 1ms\nfsync: 1ms\nrequire: [a]\nelections: {s*: {rtt: 2ms, require: [b]}}"
+        deployment(),
+        "rtt: 1ms\nfsync: 1ms\nrequire: [survives.pause>1s]\n"
+        "elections: {s*: {rtt: 2ms, require: [survives.pause>2s]}}",
     )
     found = read(["a.yaml"], Options(members=4, fsync=SECOND, require=("c",)))
-    assert found.elections[0].options == Options(4, rtt=2 * MS, fsync=SECOND, require=("a", "b", "c"))
-    assert (found.elections[0].members, found.options.require) == (4, ("a", "c"))
+    assert found.elections[0].options == Options(
+        4, rtt=2 * MS, fsync=SECOND, require=("survives.pause>1s", "survives.pause>2s", "c")
+    )
+    assert (found.elections[0].members, found.options.require) == (4, ("survives.pause>1s", "c"))
 
 
 @pytest.mark.parametrize(
@@ -168,7 +172,7 @@ def test_the_command_line_overrides_an_entry_and_that_the_top_level() -> None:
         ("lease_duration: 5", "without a unit"),
         ("ignore: [election-of]", "did you mean 'election-off'"),
         ("tick_time: 2s", "kubernetes has no such setting"),
-        ("skip: true, require: [a]", "remove skip or require"),
+        ("skip: true, require: [survives.pause>1s]", "remove skip or require"),
     ],
 )
 def test_a_wrong_entry_is_an_error_at_its_line(entry: str, said: str) -> None:
@@ -180,8 +184,8 @@ def test_a_wrong_entry_is_an_error_at_its_line(entry: str, said: str) -> None:
 @pytest.mark.parametrize(
     ("entry", "expected"),
     [
-        ("shop2/manager: {require: [a]}", []),
-        ("gone: {require: [a]}", ["required-election-missing"]),
+        ("shop2/manager: {require: [survives.pause>1s]}", []),
+        ("gone: {require: [survives.pause>1s]}", ["required-election-missing"]),
         ("shop/manger: {members: 2}", ["unused-entry"]),
     ],
 )

@@ -93,7 +93,7 @@ EXPECTED = {
     ],
     "k8s-manager-config.yaml": ["kubernetes - invalid 8000 6000 5000"],
     "k8s-operator-bundle.yaml": ["kubernetes 2 90000 45000 2000?"],
-    "k8s-scheduler-configmap.yaml": ["kubernetes 3 24500>24000 16000 2000?"],
+    "k8s-scheduler-configmap.yaml": ["kubernetes 3 24500>24000 16000 (2000)"],
     "k8s-static-pod-shell.yaml": ["kubernetes - 50000 35000 7000"],
     "kubeadm-v1beta3.yaml": [
         "etcd - 300 2500>2400 1?", "kubernetes - 40000 25000 (2000)", "kubernetes - disabled",
