@@ -18,7 +18,6 @@ from protocols.api import Hazard, Remark
 from sim.errors import ScenarioError
 
 MEMBERS_MAX = 15
-USUAL_REPLICAS = 2
 
 
 @dataclass(frozen=True)
@@ -91,7 +90,7 @@ def deployment_of(election: Election, metrics: Sequence[Metrics]) -> Deployment:
     guessed = [key for key, setting in settings.items() if setting.origin == "guessed"]
     members = election.members or max((each.members or 0 for each in metrics), default=0)
     if not members:
-        members = max(product.usual_members, election.members_at_least, 2 * values.get("quorum", 0) - 1)
+        members = election.likely_members
         guessed.append("members")
     if members > MEMBERS_MAX:
         notes.append(f"only {MEMBERS_MAX} of the {members} members are simulated")
@@ -102,8 +101,7 @@ def deployment_of(election: Election, metrics: Sequence[Metrics]) -> Deployment:
     if isinstance(system, Database):
         system = replace(system, health_check_ns=options.health_check or 0, config=election.config)
     if election.system == "sentinel":
-        usual_count = max(USUAL_REPLICAS, values["min_replicas_to_write"] + 1)
-        replicas = usual_count if election.replicas is None else min(election.replicas, MEMBERS_MAX)
+        replicas = min(election.likely_replicas, MEMBERS_MAX)
         system = system.changed({"replicas": replicas})
         if election.replicas is None:
             guessed.append("replicas")
