@@ -226,7 +226,7 @@ class HashicorpRaft(_Protocol):
         """
 
 class Kubernetes(_Protocol):
-    def __init__(self, *, nodes: int | None = None, lease_duration: str | None = None, renew_deadline: str | None = None, retry_period: str | None = None, request_timeout: str | None = None, http2: bool | None = None, release_on_cancel: bool | None = None, identities: str | None = None, is_leader: str | None = None, unsafe: bool | None = None, preset: Literal['controller-runtime', 'kube-controller-manager', 'kube-scheduler', 'client-go', 'openshift', 'openshift-single-node'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, lease_duration: str | None = None, renew_deadline: str | None = None, retry_period: str | None = None, request_timeout: str | None = None, http2: bool | None = None, release_on_cancel: bool | None = None, release_checks_holder: bool | None = None, identities: str | None = None, is_leader: str | None = None, unsafe: bool | None = None, preset: Literal['controller-runtime', 'kube-controller-manager', 'kube-scheduler', 'client-go', 'openshift', 'openshift-single-node'] | None = None) -> None:
         r"""Kubernetes client-go leaderelection: compare-and-swap on a Lease, timed by local clocks
 
         Args:
@@ -237,6 +237,7 @@ class Kubernetes(_Protocol):
             request_timeout: How long a contender waits for a reply (Timeout in rest.Config). 0 derives it as the program of the preset does, which by default is half of renew_deadline but at least 1 s.
             http2: Use HTTP/2, which keeps its connection after a request has timed out, until a ping fails. HTTP/1.1 (DISABLE_HTTP2) opens a new one.
             release_on_cancel: Release the Lease when the leader gets SIGTERM or fails to renew (ReleaseOnCancel), so that its successor need not wait for it to expire.
+            release_checks_holder: Release the Lease only if it still names this contender, as client-go 0.38 does. In 0.34 to 0.37, a replaced leader can release the Lease of its successor.
             identities: Comma-separated fixed identities of the contenders, which must be distinct. If empty, each process start generates a new identity.
             is_leader: How the application decides that it is the leader: between OnStartedLeading and OnStoppedLeading (callbacks), or by calling IsLeader(), which compares identities and ignores expiry (identity).
             unsafe: Allow parameters that fail the protocol's or workload's checks.

@@ -1,6 +1,6 @@
 """Kubernetes leader election: client-go's LeaderElector on a Lease in the API server.
 
-kube-controller-manager, kube-scheduler and most operators use it. Source: k8s.io/client-go 0.38,
+kube-controller-manager, kube-scheduler and most operators use it. Source: k8s.io/client-go 0.37,
 tools/leaderelection/leaderelection.go and resourcelock; the names are those of that code. The presets name
 their own sources.
 """
@@ -113,6 +113,15 @@ class KubernetesParameters:
         "Release the Lease when the leader gets SIGTERM or fails to renew (ReleaseOnCancel), so that its "
         "successor need not wait for it to expire.",
     )
+    release_checks_holder: bool = parameter(
+        False,
+        "flag",
+        "Release the Lease only if it still names this contender, as client-go 0.38 does. In 0.34 to 0.37, a "
+        "replaced leader can release the Lease of its successor.",
+        requires="release_on_cancel",
+        kind="safeguard",
+        mitigation=(True, "needs client-go 0.38"),
+    )
     hold_for: int = parameter(
         0,
         "duration",
@@ -219,6 +228,8 @@ def notices(parameters: KubernetesParameters) -> Iterator[str]:
         yield Remark(f"request_timeout is {seconds(timeout)} ({origin.get(parameters.timeout_rule)})")
     if lease % SECOND:
         yield f"lease_duration is rounded down to {lease // SECOND} s, because the Lease stores whole seconds"
+    if parameters.release_on_cancel and not parameters.release_checks_holder:
+        yield Remark("a replaced leader can release its successor's Lease, as in client-go 0.34 to 0.37")
     takeover = f"a standby may take over after {seconds(parameters.waiting)}"
     if parameters.unnoticed:
         takeover += " (it compares renewal times in whole seconds)"
@@ -255,7 +266,8 @@ def conditions(parameters: KubernetesParameters) -> dict[str, Assumptions | None
 
     IsLeader() only compares identities, so a partitioned leader that relies on it never stops. Otherwise, if
     the timers leave a margin, the guarantee holds until a leader uses it up by a release after a failed
-    renewal (`LeaderElector.run`) or by a late reply (`LeaderElector._watch_margin`).
+    renewal (`LeaderElector.run`) or by a late reply (`LeaderElector._watch_margin`), or releases the Lease of
+    its successor (`LeaderElector.release`).
     """
     if parameters.unsafe:
         return {}
@@ -538,13 +550,17 @@ class LeaderElector(TcpContender):
         return (yield from self._write(UpdateLease(self.next_request(), record, version), deadline))
 
     def release(self, term: int | None) -> Script:
-        """Write a one-second record without a holder, if the Lease is still this contender's (tryRelease)."""
+        """Write a one-second record without a holder, if this contender last saw itself lead (tryRelease)."""
         deadline = self.host.now() + self.parameters.renew_deadline
         while True:
             reply = yield from self._ask(GetLease(self.next_request()), deadline)
             lease = reply and reply.lease
-            if lease is None or not self._is_leader() or lease.record.holder_identity != self.identity:
+            if lease is None or not self._is_leader():
                 return
+            if lease.record.holder_identity != self.identity:
+                if self.parameters.release_checks_holder:
+                    return
+                self.host.note("condition_broken", "exclusive_leadership")
             wall = self.host.wall()
             record = LeaderElectionRecord("", 1, wall, wall, lease.record.leader_transitions)
             reply = yield from self._ask(
@@ -701,7 +717,7 @@ PRESETS = (
     ),
     _preset(
         "client-go", "The example program of client-go; the library itself has no defaults",
-        "client-go 0.38: examples/leader-election/main.go",
+        "client-go 0.37: examples/leader-election/main.go",
         (60, 15, 5), "none", True,
     ),
     _preset("openshift", "OpenShift's operators", _LIBRARY_GO, (137, 107, 26), "renew-deadline", True),

@@ -281,8 +281,8 @@ def test_a_release_clears_the_holder_for_a_second_on_a_fresh_version() -> None:
 
 
 def test_a_release_is_retried_after_a_conflict_unless_the_lease_changed_hands() -> None:
-    """tryRelease calls itself after a conflict, and leaves another holder's Lease alone."""
-    solo, exited = leader(release_on_cancel=True), []
+    """tryRelease calls itself after a conflict, and since 0.38 leaves another holder's Lease alone."""
+    solo, exited = leader(release_on_cancel=True, release_checks_holder=True), []
     solo.sent()
     solo.hear(Stop(lambda: exited.append(True)))
     solo.hear(WriteReply(sees(solo, lease("n1", 9)).request, None))
@@ -290,6 +290,17 @@ def test_a_release_is_retried_after_a_conflict_unless_the_lease_changed_hands() 
 
     assert sees(solo, lease("n2", 10)) is None
     assert exited
+
+
+def test_before_0_38_a_release_clears_the_lease_of_a_successor() -> None:
+    """tryRelease asks IsLeader(), which knows only the cached record, and writes to the version just read."""
+    solo = leader(release_on_cancel=True)
+    solo.sent()
+    solo.hear(Stop(lambda: None))
+
+    asked = sees(solo, lease("n2", 10))
+
+    assert (asked.record.holder_identity, asked.resource_version) == ("", 10)
 
 
 def test_a_cancelled_leader_stops_before_it_releases() -> None:

@@ -1,0 +1,18 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: kubernetes-releases-successor
+description: With ReleaseOnCancel in client-go 0.34 to 0.37, a replaced leader releases the Lease of its successor, and two healthy replicas lead.
+duration: 45s
+seed: 2  # the renewal must time out, and another replica must poll before the successor renews: about one run in four
+# `release_checks_holder: true` simulates the fix of client-go 0.38.
+protocol: {name: kubernetes, preset: controller-runtime, release_on_cancel: true}
+network: {latency: {uniform: [1ms, 3ms]}}
+disk: {fsync: 1ms}
+faults:
+  # The pause begins while the API server stores a renewal.
+  - {when: {event: saving, nth: 3}, pause: leader, for: {uniform: [23s, 25s]}}
+preconditions: [leader_changes >= 1]
+expect:
+  # The successor loses a valid Lease, and goes on leading until its renew deadline of 10 s has passed.
+  leader_changes: 2
+  split_brain_time: ">= 10s"
