@@ -10,7 +10,7 @@
 
 kubernetes:
   compared_with: [real code]
-  agreement: It agrees with client-go 0.37.4 in 30 of 30 combinations of settings and faults.
+  agreement: It agrees with client-go 0.37.4 in 33 of 33 combinations of settings and faults.
   deviations:
     - The API server is one process with a durable Lease. There is no load balancer, no etcd behind it, and no
       rate limiting. It executes a request that the client has already cancelled, so after a short partition
@@ -19,7 +19,11 @@ kubernetes:
     - There is no TLS handshake, and a read is not retried within the same attempt after a connection reset.
     - A controller starts and stops in no time. It does not synchronise its caches before it leads, does not drain
       its reconcilers before it releases the Lease, and has no liveness probe.
-    - Coordinated leader election is not modelled. Older releases of client-go release the Lease differently.
+    - Coordinated leader election is not modelled, nor is the recovery mode of client-go 0.38.
+    - By default a replaced leader can release its successor's Lease, as in client-go 0.34 to 0.37;
+      `release_checks_holder` gives the fix of 0.38. Releases before 0.34 do not have that bug, but their release
+      fails after SIGTERM during a renewal, and those before 0.37 do not retry it after a conflict. The model
+      has neither of these two delays.
   presets:
     controller-runtime kube-controller-manager kube-scheduler:
       compared_with: [real code]

@@ -6,15 +6,14 @@ import sys
 
 import click
 
-from tools.conformance.build import build
-from tools.conformance.combinations import LIBRARIES, Combination
+from sim.errors import UserError
+from tools.conformance.combinations import LIBRARIES
 from tools.conformance.known import waived, with_experiments
 from tools.conformance.outcomes import (
     COUNTS,
     MODEL_SEEDS,
     QUANTILES,
     SEEDS,
-    Outcome,
     cells,
     differences,
     misses_split_brain,
@@ -22,17 +21,6 @@ from tools.conformance.outcomes import (
     recorded,
     write,
 )
-
-
-def run_library(combination: Combination, seeds: int) -> list[Outcome]:
-    """Run the real library once for each seed."""
-    from tools.conformance.wasm import Instance
-
-    runs = []
-    for outcome in outcomes(combination, range(seeds), real=True):
-        runs.append(outcome)
-        Instance.free_all()
-    return runs
 
 
 @click.command()
@@ -47,8 +35,6 @@ def run_library(combination: Combination, seeds: int) -> list[Outcome]:
 @click.option("--model-seeds", default=MODEL_SEEDS, help="Runs of the model in each combination.")
 def main(names: tuple[str, ...], run: str, fault: str, model_seeds: int) -> None:
     """Compare the models with the libraries NAMES (default: all). Each column shows library / model."""
-    if run != "none":
-        build()
     failed = False
     for library in (library for library in LIBRARIES if library.name in names or not names):
         click.echo(f"\n{library.name:24}" + "".join(f"{title:>18}" for title in (*QUANTILES, *COUNTS)))
@@ -57,7 +43,7 @@ def main(names: tuple[str, ...], run: str, fault: str, model_seeds: int) -> None
             if fault not in combination.fault:
                 continue
             if run == "all" or (run == "missing" and not real):
-                real[:] = run_library(combination, SEEDS)
+                real[:] = outcomes(combination, range(SEEDS), real=True)
                 write(library, [row for row in table if row[1]])
             if not real:
                 sys.exit(f"the table of {library.name} lacks {combination.fault}: use --run missing")
@@ -74,4 +60,7 @@ def main(names: tuple[str, ...], run: str, fault: str, model_seeds: int) -> None
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except UserError as error:
+        sys.exit(str(error))

@@ -11,14 +11,15 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any
 
-from tools.conformance.models import WRITE_INTERVAL_MS
+from tools.conformance.build import MODULES
+from tools.conformance.models import WRITE_INTERVAL_MS, with_writes
 
 Settings = dict[str, Any]
-"""The flags of a Go program, and `nodes`. Durations are whole milliseconds, as other numbers do not occur."""
+"""The settings of a Go program. Durations are whole milliseconds, as other numbers do not occur."""
 
 
 def ms(duration: float) -> str:
-    """Return a duration in milliseconds as both Go and a scenario write it."""
+    """Return a duration in milliseconds as a scenario writes it."""
     return f"{round(duration)}ms"
 
 
@@ -27,7 +28,7 @@ class Disturbance:
     """What happens in a run. Times are milliseconds.
 
     Attributes:
-        fault: The fault, without its time.
+        fault: The fault. Unless it has a trigger, it starts after the warm-up.
         observed: How long the run continues after the latest start of the fault.
         blocks: For how long the fault allows no election. This is not counted as failover time.
         background: Further keys of the scenario, such as `clocks`.
@@ -46,7 +47,6 @@ class Library:
     Attributes:
         name: The name of its table.
         program: The directory of its program in `go`.
-        module: Its Go module.
         defaults: The library's default settings.
         draw: Returns valid settings at random.
         disturbances: Returns the disturbances for some settings, by name.
@@ -58,7 +58,6 @@ class Library:
 
     name: str
     program: str
-    module: str
     defaults: Settings
     draw: Callable[[Random], Settings]
     disturbances: Callable[[Settings], dict[str, Disturbance]]
@@ -66,6 +65,11 @@ class Library:
     model: Callable[[Settings], dict[str, Any]]
     extra: tuple[tuple[str, Settings], ...] = ()
     has_log: bool = True
+
+    @property
+    def module(self) -> str:
+        """Its Go module."""
+        return MODULES[self.program]
 
     def combinations(self) -> Iterator[Combination]:
         """Yield every combination. The draws are seeded by name, so that adding a fault changes no other."""
@@ -107,21 +111,20 @@ class Combination:
         """Return the scenario for the real library, or for its model. They differ only in the protocol."""
         protocol, disturbance = self.library.model(self.settings), self.disturbance
         if real:
-            flags = [f"-{key}={value}" for key, value in _written(self.settings).items() if key != "nodes"]
+            protocol = {"name": f"{__package__}.libraries:{self.library.program}", **_written(self.settings)}
             if self.library.has_log:
-                flags.append(f"-write_interval={ms(WRITE_INTERVAL_MS)}")
-            name = f"{__package__}.libraries:{self.library.program}"
-            protocol = {"name": name, "nodes": self.settings["nodes"], "flags": " ".join(flags)}
+                protocol["write_interval"] = ms(WRITE_INTERVAL_MS)
         elif self.library.has_log:
-            protocol["name"] = f"{__package__}.models:{protocol['name'].replace('-', '_')}"
+            protocol["name"] = with_writes(protocol["name"])
         start = self.library.warm_up(self.settings)
+        time = {} if "when" in disturbance.fault else {"at": f"{ms(start)}..{ms(1.25 * start)}"}
         return {
             "schema": 2,
             "duration": ms(1.25 * start + disturbance.observed),
             "protocol": protocol,
             "network": NETWORK,
             "disk": {"fsync": "1ms"},
-            "faults": [{"at": f"{ms(start)}..{ms(1.25 * start)}", **disturbance.fault}],
+            "faults": [time | disturbance.fault],
             **(disturbance.background or {}),
             **self.experiment,
         }
@@ -181,7 +184,6 @@ def _draw_etcd(random: Random) -> Settings:
 ETCD = Library(
     "etcd-raft",
     "etcdraft",
-    "go.etcd.io/raft/v3",
     {"nodes": 3, "heartbeat_interval": 100, "election_timeout": 1000, "pre_vote": True},
     _draw_etcd,
     lambda settings: _raft(settings["election_timeout"], settings["election_timeout"]),
@@ -214,7 +216,6 @@ def _hashicorp_model(settings: Settings) -> dict[str, Any]:
 HASHICORP = Library(
     "hashicorp-raft",
     "hashicorp",
-    "github.com/hashicorp/raft",
     {
         "nodes": 3,
         "heartbeat_timeout": 1000,
@@ -256,6 +257,14 @@ def _lease(settings: Settings) -> dict[str, Disturbance]:
         "graceful stop": Disturbance({"stop": "leader"}, takeover, background=UNTIL_REPLACED),
         "long pause": Disturbance({"pause": "leader", "for": ms(takeover)}, takeover + lease),
         "short pause": Disturbance({"pause": "leader", "for": ms(lease)}, takeover + lease),
+        "pause in a renewal": Disturbance(
+            {
+                "when": {"event": "saving", "nth": 3},
+                "pause": "leader",
+                "for": {"uniform": [ms(takeover), ms(takeover + retry)]},
+            },
+            takeover + lease,
+        ),
         "leader partitioned": Disturbance({"isolate": "leader"}, takeover + renew),
         "short partition": Disturbance({"isolate": "leader", "for": ms(0.8 * renew)}, takeover + renew),
         "slow server": slow(0.3 * renew),
@@ -282,7 +291,6 @@ def _draw_client_go(random: Random) -> Settings:
 CLIENT_GO = Library(
     "client-go",
     "clientgo",
-    "k8s.io/client-go",
     {
         "nodes": 3,
         "lease_duration": 15_000,
@@ -297,6 +305,7 @@ CLIENT_GO = Library(
     (
         ("graceful stop", {"release_on_cancel": True}),
         ("leader partitioned", {"release_on_cancel": True}),
+        ("pause in a renewal", {"release_on_cancel": True}),
         ("leader partitioned", {"lease_duration": 2000, "renew_deadline": 1500, "retry_period": 250}),
         (
             "slow server",

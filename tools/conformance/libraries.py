@@ -1,37 +1,154 @@
-"""The Go programs as protocols. They take their settings as command-line flags."""
+"""The Go programs as protocols. Their settings, except `nodes` and `version`, become command-line flags."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from itertools import count
-from typing import Any
+import re
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, fields, replace
+from functools import cache
+from importlib.util import find_spec
+from typing import TYPE_CHECKING, Any
 
-from protocols.api import Group, Host, ProtocolSpec, RestartPolicy, Role, parameter
+from filelock import FileLock
+
+from protocols.api import Group, Host, ProtocolSpec, Role, parameter
+from protocols.etcd.cluster import ClusterParameters, check_timers
+from protocols.lease import kubernetes
+from protocols.lease.kubernetes import KubernetesParameters
+from protocols.raft.hashicorp import LIBRARY, LibraryParameters
+from protocols.raft.parameters import inherited
+from sim.errors import UserError
+from tools.conformance.build import BUILT, build, numbers
 from tools.conformance.machine import Journal, Program
+
+if TYPE_CHECKING:
+    from tools.conformance.wasm import Module
+
+
+@cache
+def load(program: str, version: str = "") -> Module:
+    """Return the machine code of a program, which is built if necessary."""
+    if not re.fullmatch(r"(v\d+\.\d+\.\d+[-.\w]*)?", version):
+        raise UserError(f"version must be a release such as v1.7.0, not '{version}'")
+    folder = BUILT / f"{program}-{version or 'pinned'}"
+    folder.mkdir(parents=True, exist_ok=True)
+    with FileLock(folder / "lock"):
+        path = build(folder, program, version)
+        if not find_spec("wasmtime"):
+            raise UserError("the Go libraries need wasmtime: pip install --editable '.[conformance]'")
+        from tools.conformance.wasm import Module
+
+        return Module(path)
 
 
 @dataclass(frozen=True, slots=True)
-class Flags:
-    """The parameters of a program."""
+class Common:
+    """The settings that are not passed to the program."""
 
     nodes: int = parameter(3, "count", "Number of contenders.", 1)
-    flags: str = parameter("", "text", "The command line of each contender.")
+    version: str = parameter("", "text", "The release of the library. If empty, go/go.mod decides.")
+
+    def flags(self) -> Iterator[str]:
+        """Yield the command line of a contender."""
+        for field in fields(self)[len(fields(Common)) :]:
+            value, unit = getattr(self, field.name), field.metadata["unit"]
+            if unit == "duration":
+                yield f"-{field.name}={value}ns"
+            elif value or unit == "flag":  # a count is 0 unless it is given
+                yield f"-{field.name}={value}"
 
 
-def _protocol(program: str, server: str = "", restart: RestartPolicy = "never") -> ProtocolSpec:
-    terms = count(1)  # for a program that prints none
+@dataclass(frozen=True, slots=True)
+class Raft(Common):
+    """The settings of both Raft libraries."""
 
-    def contender(host: Host, group: Group, parameters: Flags, journal: Any) -> Program:
-        return Program(program, parameters.flags.split(), host, group, journal, terms)
-
-    def serve(host: Host, group: Group, parameters: Flags, journal: Any) -> Program:
-        return Program(server, [], host, group, journal, terms)
-
-    roles = [Role("contender", "n", lambda parameters: parameters.nodes, contender, Journal)]
-    roles += [Role("server", "s", lambda parameters: 1, serve, Journal)] if server else []
-    return ProtocolSpec(program, program, Flags, tuple(roles), lambda parameters: (), restart=restart)
+    pre_vote: bool = inherited("pre_vote", True)
+    write_interval: int = parameter(0, "duration", "The time between the leader's proposals. 0 means none.")
 
 
-clientgo = _protocol("clientgo", "apiserver", "kubelet")
-etcdraft = _protocol("etcdraft")
-hashicorp = _protocol("hashicorp")
+@dataclass(frozen=True, slots=True)
+class Etcd(Raft):
+    """The settings of `go/etcdraft`."""
+
+    heartbeat_interval: int = inherited("heartbeat_interval", of=ClusterParameters)
+    election_timeout: int = inherited("election_timeout", of=ClusterParameters)
+
+
+@dataclass(frozen=True, slots=True)
+class Hashicorp(Raft):
+    """The settings of `go/hashicorp`."""
+
+    heartbeat_timeout: int = inherited("heartbeat_timeout", of=LibraryParameters)
+    election_timeout: int = inherited("election_timeout", of=LibraryParameters)
+    leader_lease_timeout: int = inherited("leader_lease_timeout", of=LibraryParameters)
+    leadership_transfer: bool = parameter(False, "flag", "Call LeadershipTransfer on SIGTERM.")
+    nonvoters: int = parameter(0, "count", "How many of the last nodes have no vote.")
+
+
+@dataclass(frozen=True, slots=True)
+class ClientGo(Common):
+    """The settings of `go/clientgo`."""
+
+    lease_duration: int = inherited("lease_duration", of=KubernetesParameters)
+    renew_deadline: int = inherited("renew_deadline", of=KubernetesParameters)
+    retry_period: int = inherited("retry_period", of=KubernetesParameters)
+    release_on_cancel: bool = inherited("release_on_cancel", of=KubernetesParameters)
+
+
+def _check_etcd(settings: Etcd) -> Iterator[str]:
+    return check_timers(settings.heartbeat_interval, settings.election_timeout)
+
+
+def _check_hashicorp(settings: Hashicorp) -> Iterator[str]:
+    yield from LIBRARY.check(settings)
+    if settings.nonvoters >= settings.nodes:
+        yield "nonvoters must be fewer than nodes"
+    if settings.pre_vote and settings.version and numbers(settings.version) < (1, 7):
+        yield "hashicorp/raft has no pre-vote before v1.7.0; set pre_vote to false"
+
+
+def _check_client_go(settings: ClientGo) -> Iterator[str]:
+    timers = settings.lease_duration, settings.renew_deadline, settings.retry_period
+    return kubernetes.check(KubernetesParameters(settings.nodes, *timers))
+
+
+def _protocol(
+    program: str, parameters: type, rules: Callable[[Any], Iterable[str]], server: str = "", **traits: Any
+) -> ProtocolSpec:
+    def check(settings: Common) -> list[str]:
+        """Apply the rules, and build the programs now, so that it happens before any worker starts."""
+        broken = list(rules(settings))
+        if not broken:
+            load(program, settings.version)
+            if server:
+                load(server)
+        return broken
+
+    def contender(host: Host, group: Group, settings: Common, journal: Any) -> Program:
+        if isinstance(settings, Hashicorp) and settings.nonvoters:  # the metrics must know who has a vote
+            voters = settings.nodes - settings.nonvoters
+            host.note("membership", group.servers[:voters], (), group.servers[voters:])
+        return Program(load(program, settings.version), [program, *settings.flags()], host, group, journal)
+
+    def serve(host: Host, group: Group, settings: Common, journal: Any) -> Program:
+        return Program(load(server), [server], host, group, journal)
+
+    roles = [Role("contender", "n", lambda settings: settings.nodes, contender, Journal)]
+    if server:
+        roles.append(Role("server", "s", lambda settings: 1, serve, Journal))
+    return ProtocolSpec(program, program, parameters, tuple(roles), check, **traits)
+
+
+clientgo = _protocol("clientgo", ClientGo, _check_client_go, "apiserver", restart="kubelet")
+etcdraft = _protocol("etcdraft", Etcd, _check_etcd, quorum="to_serve", restart="never")
+hashicorp = _protocol("hashicorp", Hashicorp, _check_hashicorp, quorum="to_serve", restart="never")
+
+
+@dataclass(frozen=True, slots=True)
+class OldEtcd(Etcd):
+    """The last release with the pre-vote deadlock as a default, because `leadersim fuzz` has no `--set`."""
+
+    version: str = inherited("version", "v3.2.32", of=Common)
+
+
+old_etcdraft = replace(etcdraft, parameters=OldEtcd)

@@ -1,7 +1,7 @@
 """A Go program as a simulated process: WASI preview 1, implemented on `protocols.api.Host`.
 
 Go seeds its scheduler and its maps from `random_get`, and time passes only in `poll_oneoff`, so a run depends
-only on its seed. A program prints `leading`, optionally with a term, and `following`. Its files are:
+only on its seed. A program prints `leading` with its term, and `following`. Its files are:
 
 - `/net/dial/HOST:PORT` and `/net/listen/HOST:PORT`, which give sockets on `protocols.tcp`;
 - `/dev/signal`, which gives a byte for each SIGTERM;
@@ -12,14 +12,15 @@ from __future__ import annotations
 
 import signal
 from collections import deque
-from collections.abc import Iterator
 from dataclasses import dataclass, field
 from struct import iter_unpack, pack_into
+from typing import TYPE_CHECKING
 
 from protocols.api import SECOND, Group, Handler, Host, NodeId, Stop, message, record
 from protocols.tcp import Connection, Connections
-from tools.conformance import wasm
-from tools.conformance.build import BUILT
+
+if TYPE_CHECKING:
+    from tools.conformance.wasm import Module
 
 EAGAIN, EBADF, ECONNREFUSED, ENOENT, EPIPE = 6, 8, 14, 44, 64
 TERMINAL, DIRECTORY, REGULAR, STREAM = 2, 3, 4, 6
@@ -80,13 +81,13 @@ class Program:
     """One process. The methods with the names of WASI calls return an error number, or None on success."""
 
     def __init__(
-        self, name: str, flags: list[str], host: Host, group: Group, journal: Journal, terms: Iterator[int]
+        self, module: Module, arguments: list[str], host: Host, group: Group, journal: Journal
     ) -> None:
-        self.host, self.journal, self.terms = host, journal, terms
+        self.module, self.host, self.journal = module, host, journal
         nodes = dict.fromkeys((*group.contenders, *group.servers))
         address = {node: f"10.0.0.{number}:{PORT}" for number, node in enumerate(nodes, 1)}
         self.node_at = {at: node for node, at in address.items()}
-        self.arguments = [name, *flags]
+        self.arguments = arguments
         self.environment = [
             f"ADDRESS={address[host.id]}",
             f"SERVERS={','.join(map(address.__getitem__, group.servers))}",
@@ -99,13 +100,13 @@ class Program:
         self.connections = Connections(host, self._delivered, self._changed, opened=self._changed)
         self.handlers: dict[type, Handler] = {Stop: self._on_stop}
         self.timer = host.timer("poll", self._run)
-        self.instance = wasm.Instance(wasm.load(BUILT / f"{name}.wasm"), self)
-        self.memory = self.instance.memory
         self.watched: list[tuple[int, int, File]] = []
 
     # The process --------------------------------------------------------------------------------
 
     def start(self) -> None:
+        self.instance = self.module.instantiate(self)
+        self.memory = self.instance.memory
         self._run()
 
     def _on_stop(self, source: NodeId, stop: Stop) -> None:
@@ -177,7 +178,7 @@ class Program:
         word, *term = line.split()
         self.host.follow("stepped down")
         if word == "leading":
-            self.host.lead(int(term[0]) if term else next(self.terms))
+            self.host.lead(int(term[0]))
 
     def _sizes(self, texts: list[str], count: int, size: int) -> None:
         pack_into("<I", self.memory, count, len(texts))

@@ -37,6 +37,11 @@ class Writer(NoService):
             self._member.propose(NOOP)
 
 
+def with_writes(model: str) -> str:
+    """Return the name under which a scenario finds a model with this workload."""
+    return f"{__name__}:{model.replace('-', '_')}"
+
+
 def _writing(spec: ProtocolSpec) -> ProtocolSpec:
     role: Any = spec.roles[0]
     create, lossless = (partial(each, service=Writer) for each in (role.create, role.create_lossless))

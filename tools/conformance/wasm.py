@@ -7,10 +7,14 @@ from __future__ import annotations
 
 import ctypes
 import hashlib
-from functools import cache
+import signal
+import threading
+import weakref
+from collections.abc import Iterator
+from contextlib import contextmanager
 from importlib.metadata import version
 from pathlib import Path
-from typing import Any, ClassVar
+from typing import Any
 
 import wasmtime
 from wasmtime import _ffi as ffi
@@ -24,6 +28,40 @@ _Call = ctypes.CFUNCTYPE(
     ctypes.c_size_t, ctypes.c_void_p, ctypes.c_void_p, ctypes.POINTER(ctypes.c_int32), ctypes.c_size_t
 )
 _NO_FINALIZER = ctypes.CFUNCTYPE(None, ctypes.c_void_p)()
+_resources: dict[weakref.ref[Instance], tuple[Any, wasmtime.Store]] = {}
+"""The suspended call and the memory of each instance, which must be freed in this order."""
+
+
+@contextmanager
+def _uninterrupted() -> Iterator[None]:
+    """Defer Ctrl-C and SIGTERM: an exception at the start of a callback from wasmtime aborts the process."""
+    if threading.current_thread() is not threading.main_thread():  # only that one runs signal handlers
+        yield
+        return
+    received: list[int] = []
+    handlers = {
+        number: signal.signal(number, lambda caught, frame: received.append(caught))
+        for number in (signal.SIGINT, signal.SIGTERM)
+    }
+    try:
+        yield
+    finally:
+        for number, handler in handlers.items():
+            signal.signal(number, handler)
+        if received:
+            signal.raise_signal(received[0])
+
+
+def _free_unreachable() -> None:
+    """Free the instances of earlier runs, and of killed processes.
+
+    The simulator does not tell a process that it has ended, but each run ends as garbage. A finalizer would
+    not do, because it could run in the middle of a call from another instance.
+    """
+    for instance in [instance for instance in _resources if instance() is None]:
+        future, store = _resources.pop(instance)
+        ffi.wasmtime_call_future_delete(future)
+        store.close()
 
 
 class Module:
@@ -39,13 +77,21 @@ class Module:
         if not compiled.exists():
             for outdated in path.parent.glob(f"{path.stem}.*.cwasm"):
                 outdated.unlink()
-            compiled.write_bytes(wasmtime.Module.from_file(self.engine, path).serialize())
+            partial = path.with_suffix(".partial")  # Ctrl-C must not leave half a file under the final name
+            partial.write_bytes(wasmtime.Module.from_file(self.engine, path).serialize())
+            partial.replace(compiled)
         self.code = wasmtime.Module.deserialize_file(self.engine, str(compiled))
         self.linker = wasmtime.Linker(self.engine)
         self.running: Instance
         self._resumed = ffi.wasmtime_func_async_continuation_callback_t(lambda _: not self.running.waits_in)
         imports = {(each.module, each.name): each.type for each in self.code.imports}
         self._callbacks = [self._define(*names, kind) for names, kind in imports.items()]
+
+    def instantiate(self, system: Any) -> Instance:
+        """Return a new process, which has not run yet."""
+        with _uninterrupted():
+            _free_unreachable()
+            return Instance(self, system)
 
     def _define(self, space: str, name: str, kind: Any) -> Any:
         """Link an import. Return the callback, which must be kept alive."""
@@ -77,19 +123,14 @@ class Module:
         return callback
 
 
-load = cache(Module)
-
-
 class Instance:
     """One process of a program. Its imports are the methods of `system`, except those in `SUSPENDING`."""
-
-    alive: ClassVar[list[Instance]] = []
 
     def __init__(self, module: Module, system: Any) -> None:
         self.module, self.system = module, system
         self.waits_in: tuple[Any, ...] = ()
         self.error: BaseException | None = None
-        self._store = store = wasmtime.Store(module.engine)
+        store = wasmtime.Store(module.engine)
         store.set_limits(memory_size=MEMORY_BYTES)
         self._failure = ctypes.POINTER(ffi.wasm_trap_t)(), ctypes.POINTER(ffi.wasmtime_error_t)()
         context, instance = store._context(), ffi.wasmtime_instance_t()
@@ -111,18 +152,13 @@ class Instance:
         self.memory = memoryview((ctypes.c_char * MEMORY_BYTES).from_address(base)).cast("B")
         self._start = export(b"_start")._func
         self._future = ffi.wasmtime_func_call_async(context, self._start, None, 0, None, 0, *self._failure)
-        Instance.alive.append(self)
+        _resources[weakref.ref(self)] = self._future, store
 
     def resume(self) -> None:
         """Run until the next suspending call. `waits_in` is then its name and its arguments."""
-        self.module.running, self.waits_in = self, ()
-        if ffi.wasmtime_call_future_poll(self._future):
+        with _uninterrupted():
+            self.module.running, self.waits_in = self, ()
+            has_ended = ffi.wasmtime_call_future_poll(self._future)
+            del self.module.running  # it would keep the whole run alive
+        if has_ended:
             raise self.error or RuntimeError("the program trapped")
-
-    @classmethod
-    def free_all(cls) -> None:
-        """Free every instance. The simulator does not tell a process that it was killed or has ended."""
-        while cls.alive:
-            instance = cls.alive.pop()
-            ffi.wasmtime_call_future_delete(instance._future)
-            instance._store.close()

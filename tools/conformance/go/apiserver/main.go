@@ -16,10 +16,10 @@ import (
 )
 
 type lease struct {
-	APIVersion string            `json:"apiVersion"`
-	Kind       string            `json:"kind"`
-	Metadata   map[string]string `json:"metadata"`
-	Spec       json.RawMessage   `json:"spec"`
+	APIVersion string          `json:"apiVersion"`
+	Kind       string          `json:"kind"`
+	Metadata   map[string]any  `json:"metadata"` // Before v0.34, client-go sends a null in it.
+	Spec       json.RawMessage `json:"spec"`
 }
 
 func main() {

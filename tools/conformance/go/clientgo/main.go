@@ -16,6 +16,17 @@ import (
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 )
 
+// A countingLock remembers the number of transitions that it last wrote, from which the term follows.
+type countingLock struct {
+	resourcelock.Interface
+	transitions int
+}
+
+func (l *countingLock) Update(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+	l.transitions = record.LeaderTransitions
+	return l.Interface.Update(ctx, record)
+}
+
 func main() {
 	var election leaderelection.LeaderElectionConfig
 	flag.DurationVar(&election.LeaseDuration, "lease_duration", 0, "")
@@ -35,10 +46,11 @@ func main() {
 	if err != nil {
 		panic(err)
 	}
-	election.Lock = lock
+	counted := &countingLock{Interface: lock}
+	election.Lock = counted
 	election.Callbacks = leaderelection.LeaderCallbacks{
 		OnStartedLeading: func(ctx context.Context) {
-			fmt.Println("leading")
+			fmt.Println("leading", counted.transitions+1)
 			<-ctx.Done()
 			fmt.Println("following")
 		},
