@@ -15,7 +15,7 @@ BIN := .venv/bin
 PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile
 PYTEST := $(BIN)/python -m pytest
 
-.PHONY: help setup demo test slow lint verify fix browser notebook bench soak corpus alarms calibrate conformance gallery servers sockets matrix wheel page docs site clean
+.PHONY: help setup demo test slow lint verify fix browser notebook bench soak corpus alarms calibrate conformance bugs gallery servers sockets matrix wheel page docs site clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -74,10 +74,14 @@ calibrate: .venv/.installed-dev ## compare with published and measured fail-over
 	$(if $(DATA),,$(BIN)/python -m tools.calibration.yearly)
 
 conformance: .venv/.installed-dev ## run client-go and two Raft libraries in the simulator, and compare the models; needs Go (an hour)
-	@$(BIN)/python -m tools.conformance.build
 	$(PIP) --editable '.[conformance]'
 	$(BIN)/python -m tools.conformance
 	$(BIN)/python -m tools.conformance.page
+
+bugs: .venv/.installed-dev ## reproduce known bugs of those libraries, as docs/upstream-bugs.md has them; needs Go (half an hour at first)
+	@$(PIP) --editable '.[conformance]'
+	@$(BIN)/python -m tools.bugs
+	@$(BIN)/python -m tools.bugs.page
 
 gallery: .venv/.installed-dev ## run libraries that elect leaders under faults, and write docs/gallery.md (minutes)
 	$(BIN)/python -m tools.gallery

@@ -127,8 +127,9 @@ def test_screens_are_real(page: Path, shown: Shown, request: pytest.FixtureReque
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
-def test_scenarios_are_valid(page: Path, shown: Shown) -> None:
+def test_scenarios_are_valid(page: Path, shown: Shown, monkeypatch: pytest.MonkeyPatch) -> None:
     """A scenario can be run, and so can the last scenario with the keys of a fragment."""
+    monkeypatch.setattr("tools.conformance.libraries.load", lambda *program: None)  # it would need Go
     text = page.read_text("utf-8")
     write_files(text)
     files = {content for _, content in FILE.findall(text)}

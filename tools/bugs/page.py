@@ -1,0 +1,66 @@
+"""Writes the generated sections of docs/upstream-bugs.md from the recordings. It needs no Go."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from tests.support.paths import ROOT
+from tools.bugs.catalogue import BUGS, Bug
+from tools.bugs.runs import Seeds, model_of, recorded, run_model
+from tools.conformance.page import renewed
+
+PAGE = ROOT / "docs" / "upstream-bugs.md"
+NAMES = {"clientgo": "client-go", "etcdraft": "etcd", "hashicorp": "hashicorp/raft"}
+
+
+def share(bug: Bug, seeds: Seeds) -> str:
+    """Return how many runs showed the symptom, such as `3/10`."""
+    return f"{len(seeds.with_symptom)}/{bug.seeds}"
+
+
+def summary() -> Iterator[str]:
+    """Yield a table with a row for each bug."""
+    yield from ("| library | bug | affected | runs with it | fixed | runs with it |", "|---" * 6 + "|")
+    for bug in BUGS:
+        releases, anchor = recorded(bug).releases, re.sub(r"[^\w -]", "", bug.title).replace(" ", "-").lower()
+        cells = " | ".join(f"{each} | {share(bug, releases[each])}" for each in (bug.affected, bug.fixed))
+        yield f"| {NAMES[bug.library.program]} | [{bug.title}](#{anchor}) | {cells} |"
+    yield ""
+
+
+def bugs() -> Iterator[str]:
+    """Yield a section for each bug."""
+    for bug in BUGS:
+        recording = recorded(bug)
+        shares = ", ".join(f"{share(bug, seeds)} on {each}" for each, seeds in recording.releases.items())
+        seed = recording.releases[bug.affected].with_symptom[0]
+        yield f"### {bug.title}\n\n**{NAMES[bug.library.program]}.** {bug.description}\n\n{bug.upstream}\n"
+        yield f"```yaml\n{bug.path.read_text('utf-8')}```\n"
+        yield f"**Symptom.** {bug.symptom.__doc__} Runs with it: {shares}.\n"
+        yield f"    leadersim run {bug.path.relative_to(ROOT).as_posix()} --trust --seed {seed}\n"
+        yield f"This is that run, on {bug.affected}:\n"
+        yield from (f"    {line}".rstrip() for line in recording.lanes)
+        yield ""
+
+
+def models() -> Iterator[str]:
+    """Run the models, and yield a table of the releases that they behave like."""
+    yield from ("| bug | model | runs with it | behaves like |", "|---|---|---|---|")
+    for bug in filter(model_of, BUGS):
+        seeds = run_model(bug)
+        like = bug.affected if seeds.with_symptom else bug.fixed
+        yield f"| {bug.title} | `{model_of(bug)}` | {share(bug, seeds)} | {like} |"
+    yield ""
+
+
+def text() -> str:
+    """Return the page with its sections renewed."""
+    page = PAGE.read_text("utf-8")
+    for section in (summary, bugs, models):
+        page = renewed(page, section.__name__, section())
+    return page
+
+
+if __name__ == "__main__":
+    PAGE.write_text(text(), "utf-8")

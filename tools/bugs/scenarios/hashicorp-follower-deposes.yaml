@@ -1,0 +1,10 @@
+schema: 2
+duration: 28s
+protocol:
+  name: tools.conformance.libraries:hashicorp
+  version: v1.3.9
+  pre_vote: false
+network: {latency: {uniform: [1ms, 3ms]}}
+faults:
+  - {at: 5s, crash: a follower, restart_after: {uniform: [12s, 16s]}}
+expect: {leadership_lost: 0}

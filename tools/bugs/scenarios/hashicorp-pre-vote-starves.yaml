@@ -1,0 +1,11 @@
+schema: 2
+duration: 30s
+protocol:
+  name: tools.conformance.libraries:hashicorp
+  version: v1.7.0
+  nodes: 5
+network: {latency: {uniform: [1ms, 3ms]}}
+faults:
+  - {at: 5s, crash: n1, restart_after: 5s}
+  - {at: 5s, partition: [[n2], [n3], [n4], [n5]]}  # only n1 reaches a majority
+expect: {longest_outage: < 15s}
