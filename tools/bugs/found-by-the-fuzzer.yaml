@@ -1,16 +1,11 @@
 schema: 2
 name: fuzz-etcdraft
-description: 'convergence is violated: no leader served after everything except n3 was healed'
-seed: 6
-duration: 111215ms
-liveness: {heal_at: 15s, within: 96s, crash: leader}
+description: 'convergence is violated: no leader served after everything except n1 was healed'
+seed: 10
+duration: 103135ms
+liveness: {heal_at: 7s, within: 96s, crash: minority}
 protocol: {name: 'tools.conformance.libraries:old_etcdraft'}
-network: {latency: 6ms}
-clocks:
-  drift:
-    uniform: [-9000ppm, 9000ppm]
-  offset:
-    uniform: [-400000us, 400ms]
+network: {latency: 2ms}
 faults:
-- {until: 21215ms, every: 4s, first: 1s, jitter: 4424389us, stop: leader, restart_after: 5500ms}
+- {until: 13135ms, every: 4s, first: 1s, pause: a server, for: 6s}
 expect: safety
