@@ -205,7 +205,7 @@ class Check:
                 warnings=counts[Severity.WARNING],
             )
         ]
-        if skipped := sum(each.election.status == "skipped" for each in self._assessments):
+        if skipped := sum(each.code == "workload-skipped" for each in self.findings):
             sentences.append(say("check-skipped", count=skipped))
         if verdicts:
             met, unmet, unknown = map(verdicts.count, (True, False, None))

@@ -160,6 +160,6 @@ def _outcome(draft: Draft, replicas: int) -> tuple[Status, list[Diagnostic]]:
         return status, [reason]
     missing = tuple(dict.fromkeys(key for _, each in draft.refusals for key in each.missing))
     reason = replace(reason, missing=(SKIP,) if SKIP in missing else missing)
-    if status == "unresolved" and draft.document.is_template and not draft.document.is_named:
+    if status == "unresolved" and not draft.document.is_named:  # a sound repository may leave values open
         return "skipped", [replace(reason, code="workload-skipped")]
     return status, [reason]

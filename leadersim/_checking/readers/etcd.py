@@ -72,7 +72,8 @@ def _of_process(process: Process, files: list[Document]) -> Draft:
     draft.program = process.installer if process.installer in INSTALLERS else ""
     flags = {name: entry for name in NAMES if (entry := process.flag(name))}
     variables = {name: entry for name in NAMES if (entry := process.variable(_variable(name)))}
-    if (proxy := process.flag("proxy") or process.variable("ETCD_PROXY")) and proxy.node.text != "off":
+    proxy = process.flag("proxy") or process.variable("ETCD_PROXY")
+    if proxy and proxy.node.text in ("on", "readonly"):
         return draft.refuse("disabled", "this etcd is a proxy; pass the configuration of a member")
     if config := process.flag("config-file") or process.variable("ETCD_CONFIG_FILE"):
         for name, entry in [*flags.items(), *variables.items()]:

@@ -116,13 +116,16 @@ class File:
 
     @cached_property
     def mentions_election(self) -> bool:
-        """Whether it has a word of an election, a known image, or a workload that the project file names."""
+        """Whether it shows an election, or may have a workload that the project file names."""
+        names = (re.split("[/:]", each.pattern)[-1] for each in self.project.statements if each.facts.values)
+        return self.shows_election or ("containers" in self.text and any(name in self.text for name in names))
+
+    @cached_property
+    def shows_election(self) -> bool:
+        """Whether it has a word of an election, or a known image."""
         text = "".join(part for part in self.text.split("\n---") if _DEFINITION not in part).lower()
         text = re.sub(r"\n *#.*", "", f"\n{text}")
         if has_word_of_election(text):
-            return True
-        names = (re.split("[/:]", each.pattern)[-1] for each in self.project.statements if each.facts.values)
-        if "containers" in text and any(name in text for name in names):
             return True
         return any(of_image(image) for image in set(re.findall(r'image"?: *["\']?([^\s"\']+)', text)))
 

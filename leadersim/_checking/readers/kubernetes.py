@@ -287,9 +287,6 @@ def _elsewhere(process: Process, program: Program, config: Entry | None, documen
 def _turn_off(draft: Draft, program: Program, switch: Entry) -> None:
     name, value = printable(switch.name), "false" if _last([switch], "off") else "true"
     draft.switch = switch.template.format(name=name, value=value)
-    draft.refuse(
-        "disabled", f"the election is off; set {draft.switch} before you add replicas", place(switch)
-    )
     workload = draft.source.workload if isinstance(draft.source, Process) else None
     if workload and workload.kind == "DaemonSet":
         # Most programs in a DaemonSet serve only their own node, but the control plane never does.
@@ -297,6 +294,8 @@ def _turn_off(draft: Draft, program: Program, switch: Entry) -> None:
             draft.most_replicas = 2
         else:
             draft.switch = ""
+    fix = f"set {draft.switch} before you add replicas" if draft.switch else "each pod serves its own node"
+    draft.refuse("disabled", f"the election is off; {fix}", place(switch))
 
 
 def _read(

@@ -141,9 +141,13 @@ class _Build:
     def _generate(self, file: File, generator: Node, objects: list[Document]) -> None:
         name = generator["name"]
         root = Node(keys={"kind": Node("ConfigMap"), "metadata": Node(keys={"name": name})})
-        for other in self._each(file, generator["files"].items):
-            self.generated = [d for d in self.generated if (d.owner, d.name) != (name.text, other.path.name)]
-            self.generated += [replace(each, outer=(("", root), *each.outer)) for each in other.documents]
+        for reference in generator["files"].items:
+            key = Path(reference.text.partition("=")[0]).name
+            self.generated = [d for d in self.generated if (d.owner, d.name) != (name.text, key)]
+            for other in self._each(file, [reference]):
+                self.generated += [
+                    replace(d, name=key, outer=(("", root), *d.outer)) for d in other.documents
+                ]
         pairs = ((each, *each.text.partition("=")) for each in generator["literals"].items)
         root.keys["data"] = Node(keys={key: each.saying(value.strip('"')) for each, key, _, value in pairs})
         root.keys["data"].location = generator.location

@@ -625,7 +625,7 @@ def _installer(trail: Trail) -> str:
     if key == "services" and node["etcd"] and (root["nodes"] or node["etcd"]["extra_args"]):
         return "rke"
     is_k3s = any(
-        re.fullmatch(r"(etcd|kube-[a-z-]+|kubelet)-arg\+?|cluster-init|tls-san", name) for name in node.keys
+        re.fullmatch(r"(etcd|kube-(?!proxy)[a-z-]+)-arg\+?|cluster-init|tls-san", name) for name in node.keys
     )
     return "k3s" if is_k3s else ""
 

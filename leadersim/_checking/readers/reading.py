@@ -164,7 +164,7 @@ def _unused_entries(matches: Matches, project: Project, paths: list[str]) -> Ite
 
 def _unreadable(file: File, useful: set[str], matches: Matches) -> Diagnostic | None:
     is_kustomization = file.is_built and file.path.name in NAMES
-    if file.errors and (file.is_named or is_kustomization or file.mentions_election):
+    if file.errors and (file.is_named or is_kustomization or file.shows_election):
         location, reason = file.errors[0].args
     elif file.is_named and file.name not in useful:
         location, reason = Location(file.name), _nothing_in(file, matches)

@@ -231,7 +231,10 @@ def _of_statements(
                 "no `sentinel monitor` is here; pass the file of a running sentinel",
                 missing=["quorum"],
             )
-        elif any(line.strip() == UNKNOWN for line in document.lines) and len(entries) < 3:
+        elif (
+            any(re.match(rf"\s*(sentinel {UNKNOWN}|{UNKNOWN}\s*$)", line) for line in document.lines)
+            and len(entries) < 3
+        ):
             draft.refuse("unresolved", f"the timers may be set by a template; {RENDER}", missing=_DECISIVE)
         known = {word: {each for each in found if "$" not in each} for word, found in known.items()}
         draft.members = len(known["known-sentinel"]) + 1 if known["known-sentinel"] else None

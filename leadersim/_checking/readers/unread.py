@@ -19,7 +19,7 @@ def files(found: Iterable[File]) -> Iterable[Draft]:
     drafts: dict[Path, Draft] = {}
     for file in found:
         is_template = file.chart or (file.errors and file.whole.is_template and not file.is_named)
-        if is_template and file.mentions_election:
+        if is_template and file.shows_election:
             file.errors.clear()
             name = file.project.relative(file.chart / "Chart.yaml") if file.chart else file.whole.path
             draft = _skipped(file.whole, name, f"this template mentions an election; {RENDER}")
@@ -47,7 +47,9 @@ def resources(documents: list[Document], drafts: list[Draft]) -> Iterator[Draft]
     read |= {node for draft in drafts for _, node in draft.document.outer}
     for document in (each for each in documents if each.root["spec"] and each.root not in read):
         kind, name = document.root["kind"].text, document.label_at((("", document.root),))
-        if kind in UNREAD_KINDS or (document.root["apiVersion"].text, kind) == (CLOUD_NATIVE_PG, "Cluster"):
+        is_postgres = (document.root["apiVersion"].text, kind) == (CLOUD_NATIVE_PG, "Cluster")
+        has_sentinels = kind.startswith(("Redis", "Valkey")) and document.root["spec"]["sentinel"]
+        if kind in UNREAD_KINDS or is_postgres or has_sentinels:
             yield _skipped(document, name, f"what an operator makes of this {kind} is not known")
         elif kind in _RELEASES and has_word_of_election(_content(document)):
             yield _skipped(document, name, f"the values of this {kind} mention an election; {RENDER}")

@@ -151,3 +151,50 @@ def test_skipping_one_overlay_leaves_another_with_the_same_name() -> None:
 def test_a_named_log_is_explained() -> None:
     write({"a.txt": 'E0102 03:04:05.000006 1 main.go:7] "leader election lost"\n'})
     assert "leadersim show" in told(read(["a.txt"]))
+
+
+GENERATOR = "configMapGenerator: [{{name: v, behavior: merge, files: [{}.yaml=values.yaml]}}]"
+STATUSES = {
+    "a broken fixture with the name of a stated container": (
+        {
+            "x/p.yaml": "containers: [{name: m}]\nsecret: %s",
+            FILE_NAME: "elections: {a/m: {lease_duration: 9s}}",
+        },
+        [],
+    ),
+    "a file that is mounted from elsewhere": (
+        {"a.service": "ExecStart=/etcd --config-file /e.yml"},
+        ["skipped"],
+    ),
+    "a proxy only if a template says so": ({"a.service.j2": "ExecStart=/etcd --proxy={{ p }}"}, ["skipped"]),
+    "an agent of k3s": ({"a.yaml": "server: {tls-san: [a]}\nagent: {kubelet-arg: [b]}"}, ["ok", "ok"]),
+    "options from a loop": (
+        {"s.conf.j2": "sentinel monitor m h 1 2\nsentinel {{ key }} m {{ value }}"},
+        ["skipped"],
+    ),
+    "sentinels of an operator": (
+        {"a.yaml": "kind: RedisReplication\nspec:\n  sentinel: {size: 3}"},
+        ["skipped"],
+    ),
+    "files of one name under two keys": (
+        {
+            "base/kustomization.yaml": GENERATOR.format("base"),
+            "base/values.yaml": "leaderElection: {enabled: true}",
+            "prod/kustomization.yaml": "resources: [../base]\n" + GENERATOR.format("prod"),
+            "prod/values.yaml": "colour: blue",
+        },
+        ["ok"],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", STATUSES)
+def test_no_election_is_invented_or_lost(name: str) -> None:
+    files, statuses = STATUSES[name]
+    for path, text in files.items():
+        Path(path).parent.mkdir(exist_ok=True)
+        Path(path).write_text(text)
+    found = read(["."])
+
+    assert [each.status for each in found.elections] == statuses
+    assert "unreadable-file" not in [each.code for each in found.diagnostics]
