@@ -167,7 +167,7 @@ STATUSES = {
         ["skipped"],
     ),
     "a proxy only if a template says so": ({"a.service.j2": "ExecStart=/etcd --proxy={{ p }}"}, ["skipped"]),
-    "an agent of k3s": ({"a.yaml": "server: {tls-san: [a]}\nagent: {kubelet-arg: [b]}"}, ["ok", "ok"]),
+    "an agent of k3s": ({"server.yaml": "tls-san: [a]", "agent.yaml": "kubelet-arg: [b]"}, ["ok", "ok"]),
     "options from a loop": (
         {"s.conf.j2": "sentinel monitor m h 1 2\nsentinel {{ key }} m {{ value }}"},
         ["skipped"],
