@@ -132,7 +132,9 @@ def test_election_time_is_what_was_compared_with_the_go_libraries(is_whole: bool
 def test_election_time_is_the_time_from_the_fault_to_the_next_election(protocol: str, is_whole: bool) -> None:
     """The time in which the fault allows no election is left out."""
     coverage = Coverage(protocol, is_whole)
-    cases = product(disturbances(protocol), [None, *matrix.workloads(protocol)])
+    # A trigger fits only the protocol of its library, which the test above covers.
+    timed = [each for each in disturbances(protocol) if "when" not in each.fault]
+    cases = product(timed, [None, *matrix.workloads(protocol)])
 
     for seed, (disturbance, workload) in enumerate(coverage.choose(cases, sample=4)):
         written = scenario(protocol, [{"at": window(protocol), **disturbance.fault}], workload)
