@@ -378,7 +378,7 @@ Consul, Vault and Nomad:
 
   raft-no-leader:
     summary: this agent knows of no leader
-    messages: [No cluster leader]
+    messages: [No cluster leader, active cluster node not found, "leadership lost, stopping active operation"]
     meaning: This agent knows of no leader. That is only its own view, and does not show the cause.
     remedy: Search the servers' logs for the messages of the related entries.
     see: [raft-quorum-lost, raft-leader-missed, raft-votes-missing, raft-not-a-voter]

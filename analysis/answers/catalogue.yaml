@@ -920,10 +920,10 @@ findings:
     title: default timers that are unsafe once there is a standby
     one: >-
       With a second replica, a partition can leave a stale leader: it acts for up to {acting:seconds}, and is
-      replaced after {waiting:seconds}. Set {fix} before you add one.
+      replaced after {waiting:seconds}. Set {fix} if you run two.
     about: >-
-      This is `stale-leader-after-partition` for one replica with the defaults of its program. A second one
-      then runs only during a rolling update.
+      This is `stale-leader-after-partition` for a program with its default timers, of which the files show no
+      second replica. One also runs during a rolling update.
   unsafe-timers-in-code:
     severity: note
     title: timers without a safety margin that are fixed in the program

@@ -86,7 +86,7 @@ def _lease_timers(deployment: Deployment) -> Iterator[Diagnostic]:
         yield Diagnostic("unsafe-timers", deployment.location(*system.timers), fields)
     elif deployment.election.is_lease_fixed and not is_chosen:
         yield Diagnostic("unsafe-timers-in-code", deployment.location(), fields)
-    elif not system.has_standby and not is_chosen:
+    elif (deployment.election.members or 1) == 1 and not is_chosen:
         yield Diagnostic("stale-leader-with-standby", deployment.location(), fields)
     elif acting_ns > parameters.waiting:
         yield Diagnostic("stale-leader-after-partition", deployment.location(*system.timers), fields)

@@ -207,6 +207,11 @@ def _consul_server(
     for document in documents:
         document.used = True
     _count(draft, expected or _last(documents, "bootstrap_expect"))
+    alone = _last(documents, "bootstrap")
+    if alone and value_of(alone, "flag") and (draft.members or 0) > 1:  # agent/config/builder.go
+        draft.refuse(
+            "invalid", "bootstrap and bootstrap_expect exclude each other; remove bootstrap", place(alone)
+        )
     return _read(draft, documents, "performance", elsewhere=elsewhere)
 
 

@@ -83,6 +83,8 @@ def outcome(run: Run, line: str) -> tuple[int, list[str]]:
         (ETCD, "--members 5 --rtt 100ms --fsync 800ms", 0, []),
         (ETCD, "--rtt 101ms", 0, ["timeout-below-ten-round-trips"]),
         (ETCD, "--fsync 1s", 0, ["slow-fsyncs"]),
+        ("server = true\nbootstrap = true\nbootstrap_expect = 3", "", 1, ["would-not-start"]),
+        ("cluster-init: true", "", 0, ["stale-leader-with-standby", "release-of-successor"]),
         ("server = true\nbootstrap_expect = 2", "", 1, ["two-voters"]),
         (ZOOKEEPER, "--members 2 --session-timeout 30s", 1, ["two-voters"]),
         (ZOOKEEPER, "--members 3 --session-timeout 25s", 0, ["session-too-short"]),
