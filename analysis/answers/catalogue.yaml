@@ -937,7 +937,7 @@ findings:
     severity: note
     title: a release of the successor's Lease
     one: >-
-      With ReleaseOnCancel, client-go v0.34 to v0.37 can release a successor's Lease after a long pause, so
+      With ReleaseOnCancel, client-go v0.34 to v0.37 can release a successor's Lease after a pause or partition, so
       that two replicas lead. Version 0.38 fixes that.
     about: >-
       The files do not show which client-go the program was built with; its go.mod does. controller-runtime
@@ -1631,6 +1631,7 @@ phrases:
     a timeout of over {count:,} heartbeats takes too long to check; write a scenario
   check-too-few-runs: This system has too few runs for that percentile; require {figure}.
   check-set: Set {changes:and}.
+  check-then-no-guarantee: With that, a partition can leave a stale leader.
   check-no-solution: None of the settings that were tried meets all requirements.
   check-at-least: at least {size}
   check-under: under {size}

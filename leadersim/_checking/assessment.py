@@ -239,6 +239,9 @@ def _unmet(
     found: Assessment, deployment: Deployment, requirement: Requirement, measured: Measurement
 ) -> Diagnostic:
     fix = say("check-set", changes=found.recommended) if found.recommended else say("check-no-solution")
+    best = found.proposal and found.proposal.system
+    if found.recommended and isinstance(best, Lease) and best.margin_ns is None:
+        fix = f"{fix} {say('check-then-no-guarantee')} {best.explanation('no_split_brain.partition')}".strip()
     fields = {
         "requirement": str(requirement),
         "value": measured.figures[requirement.figure].text,

@@ -44,8 +44,8 @@ ETCD_BY_VALUE = {
 
 def release(module: str, folder: Path = SOURCE) -> str:
     """Return the release of a Go module, or of `go` itself, that a go.mod pins, such as `1.8.0`."""
-    words = (folder / "go.mod").read_text("utf-8").split()
-    return words[words.index(module) + 1].removeprefix("v")
+    text = (folder / "go.mod").read_text("utf-8")
+    return str(re.findall(rf"(?m)^(?:require)?\s*{re.escape(module)} v?(\d\S*)(?: //.*)?$", text)[0])
 
 
 def numbers(version: str) -> tuple[int, ...]:

@@ -103,7 +103,7 @@ def _check_hashicorp(settings: Hashicorp) -> Iterator[str]:
     yield from LIBRARY.check(settings)
     if settings.nonvoters >= settings.nodes:
         yield "nonvoters must be fewer than nodes"
-    if settings.pre_vote and settings.version and numbers(settings.version) < (1, 7):
+    if settings.pre_vote and (0,) < numbers(settings.version) < (1, 7):
         yield "hashicorp/raft has no pre-vote before v1.7.0; set pre_vote to false"
 
 

@@ -95,6 +95,8 @@ raft-not-a-voter:
   - 'raft: heartbeat timeout reached, not part of a stable configuration or a non-voter, not triggering a leader election'
 raft-no-leader:
   - 'rpc error: No cluster leader'
+  - '* local node not active but active cluster node not found'
+  - '[WARN]  core: leadership lost, stopping active operation'
 zookeeper-silence:
   - '[Worker #1] Client session timed out, have not heard from server in 4000ms'
 zookeeper-slow-fsync:

@@ -225,6 +225,16 @@ def test_a_failed_requirement_of_safety_needs_no_run(simulated: list[str]) -> No
     assert (result.status, simulated) == ("fail", [])
 
 
+def test_a_recommendation_says_if_it_gives_up_the_guarantee(simulated: list[str]) -> None:
+    """The guarantee needs a session of 13 ticks, which is 26 s."""
+    Path("zoo.cfg").write_text("tickTime=2000\ninitLimit=10\nsyncLimit=5")
+    result = leadersim.check(
+        "zoo.cfg", require="failover_time.max < 20s", members=3, session_timeout="30s", detail="findings"
+    )
+
+    assert "a partition can leave a stale leader" in result.findings[0].text
+
+
 def test_a_failover_gate_warns_of_a_single_replica(simulated: list[str]) -> None:
     result = leadersim.check("a.yaml", require="failover_time.p50 < 30s", members=1)
 

@@ -68,8 +68,9 @@ def test_each_command_names_the_right_one(command: str, capsys: pytest.CaptureFi
         code = status(command.format(file).split())
         text, errors = capsys.readouterr()
 
-        if command.startswith("check"):  # there it is a finding
-            assert (code, errors, RIGHT[file] in text.splitlines()[0]) == (2, "", True), text
+        if command.startswith("check"):  # there it is a finding, and a directory may have no election
+            expected = (0, "", False) if Path(file).is_dir() else (2, "", True)
+            assert (code, errors, RIGHT[file] in text.splitlines()[0]) == expected, text
             continue
         assert (code, text, errors.count("\n")) == (2, "", 1), (file, text, errors)
         assert errors.endswith(f"{RIGHT[file]}\n")
