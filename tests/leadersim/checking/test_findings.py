@@ -179,7 +179,7 @@ def test_pasting_what_is_printed_decides_the_requirement(run: Run) -> None:
     text = run(*shlex.split(line))[1]
     Path(".leadersim.yaml").write_text(text[text.index("---\n") : text.index("INCONCLUSIVE")])
 
-    assert outcome(run, line) == (0, [])
+    assert outcome(run, line) == (0, ["guess-stated"])
 
 
 def test_a_code_is_ignored_only_for_its_election(run: Run) -> None:
