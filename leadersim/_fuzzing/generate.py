@@ -30,6 +30,7 @@ from leadersim._fuzzing.random_parameters import ParameterSampler, timeouts_of
 from leadersim._fuzzing.targeted_faults import bad_network, churn, lost_replies, targeted_faults
 from protocols import registry
 from protocols.api import Assumptions, ProtocolSpec, fields_of_kind
+from sim.cluster.fault_model import strictest_assumptions
 from sim.rng.streams import Seed, Stream
 from sim.schema.quantities import duration
 from sim.workloads.registry import keeps_log
@@ -296,12 +297,9 @@ class CaseGenerator:
 
     def _fault_model(self, rng: Stream, parameters: Any) -> Assumptions:
         """Return the protocol's assumptions, usually tightened by those of its conditional guarantees."""
-        tolerates, conditions = self.spec.assumed(parameters), self.spec.conditions(parameters)
-        strict = rng.chance(0.7)
-        for condition in conditions.values():
-            if condition is not None and strict:
-                tolerates = _stricter(tolerates, condition)
-        return tolerates
+        if rng.chance(0.7):
+            return strictest_assumptions(self.spec, parameters)
+        return self.spec.assumed(parameters)
 
     def _victims(self, tolerates: Assumptions) -> tuple[str, ...]:
         """Return the only nodes that may crash, or () if any number may be down at once."""
@@ -399,13 +397,3 @@ def _disk(rng: Stream, fsync_ns: float) -> Entry:
     # The ratio of p99 to median is fixed, because the distribution's table is cached for each ratio.
     slow = {"lognormal": {"median": us(fsync), "p99": us(4 * fsync)}}
     return {"fsync": rng.choice((us(fsync), slow)), "torn_writes": rng.choice(("0%", "50%", "100%"))}
-
-
-def _stricter(first: Assumptions, second: Assumptions) -> Assumptions:
-    """Return the assumptions that satisfy both arguments."""
-    stricter: dict[str, Any] = {}
-    for limit in fields(Assumptions):
-        values = [getattr(first, limit.name), getattr(second, limit.name)]
-        known = [value for value in values if value is not None]
-        stricter[limit.name] = min(known, default=None)
-    return Assumptions(**stricter)

@@ -15,6 +15,13 @@ COUNTS = (1, 2, 3, 5, 10)
 """Values for count settings. Tiny logs, snapshots and batches make a short run reach their limits."""
 NODES = (2, 3, 3, 3, 4, 5)
 NEVER_SAMPLED = ("unsafe",)
+LARGE_COUNT = 50
+"""A limit with at least this default is out of the reach of a few hundred steps."""
+
+
+def is_processing_time(field: Field[Any]) -> bool:
+    """Return whether a setting is a delay that only calibrates a model, and costs a step each time."""
+    return bool(field.metadata["internal"] and field.metadata["unit"] == "duration_range" and field.default[0])
 
 
 def timeouts_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
@@ -82,6 +89,35 @@ class ParameterSampler:
                     current = new
             waiting = refused
         return current
+
+    def for_steps(self, current: Any, rng: Stream) -> Any:
+        """Return the settings, changed so that few steps reach much of the protocol.
+
+        Clusters become small, limits such as the length of a log tiny, and processing times zero.
+        """
+        for field in self._fields:
+            unit = field.metadata["unit"]
+            value: Any
+            if field.name in self.sizes and getattr(current, field.name) > 3:
+                value = 3
+            elif unit == "count" and field.default >= LARGE_COUNT:
+                value = rng.choice((1, 1, 2, 3, 5))
+            elif is_processing_time(field):
+                value = (0, 0)
+            else:
+                continue
+            if rng.chance(0.85 if is_processing_time(field) else 0.6):
+                current = self.changed(current, field.name, value) or current
+        return self._as_written(current)
+
+    def changed(self, current: Any, name: str, value: Any) -> Any:
+        """Return the settings with one changed, or None if they are then invalid or that one is kept."""
+        new = self._as_written(replace(current, **{name: value}))
+        return new if self._allowed({name: value}) and self.is_valid(new) else None
+
+    def _as_written(self, current: Any) -> Any:
+        """Return the settings as a file would give them, which leaves out those without an effect."""
+        return replace(self.default, **{each.name: getattr(current, each.name) for each in effective_fields(current)})
 
     def _shuffled(self, rng: Stream) -> list[Field[Any]]:
         return sorted(self._fields, key=lambda field: rng.word())

@@ -14,10 +14,10 @@ Only contenders and servers are measured, and only up to the time of the violati
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from dataclasses import dataclass, fields
+from typing import TYPE_CHECKING, Any
 
-from protocols.api import SECOND, Assumptions
+from protocols.api import SECOND, Assumptions, ProtocolSpec
 from sim.schema.quantities import written_duration
 from sim.trace.records import BoundMeasured
 
@@ -74,6 +74,16 @@ def bounds_of(world: World, scenario: Scenario) -> tuple[Bound, ...]:
         Bound("pause", "{} was paused for", assumed.pause_ns, must_tolerate.pause_ns),
         Bound("delay", "a message on {} took", assumed.delay_ns, must_tolerate.delay_ns),
     )
+
+
+def strictest_assumptions(spec: ProtocolSpec, parameters: Any) -> Assumptions:
+    """Return the fault model within which all guarantees of a protocol hold, also the conditional ones."""
+    every = [spec.assumed(parameters), *filter(None, spec.conditions(parameters).values())]
+    strictest: dict[str, Any] = {}
+    for limit in fields(Assumptions):
+        values = [getattr(assumed, limit.name) for assumed in every]
+        strictest[limit.name] = min((value for value in values if value is not None), default=None)
+    return Assumptions(**strictest)
 
 
 class FaultModel:

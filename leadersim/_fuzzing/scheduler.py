@@ -1,0 +1,326 @@
+"""Chooses the steps of an execution at random. Nothing here knows a particular protocol.
+
+Uniform choices would hardly ever elect a leader. The scheduler therefore delivers messages and completes
+saves until none is left, and only then makes a random *move*, such as a timeout, a request or a partition. A
+move may also interrupt that work, at random or just after an event, and then hits the node of the event.
+
+Each test case has other weights, and leaves some moves out altogether (Groce et al., "Swarm Testing", ISSTA
+2012).
+"""
+
+from __future__ import annotations
+
+from bisect import bisect
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from functools import partial
+from itertools import accumulate, product
+from typing import Any
+
+from protocols.api import ChangeMembers, NodeId
+from sim.rng.streams import Stream
+from sim.steps.execution import Action, Execution, Impossible, Sent, Step
+
+Move = Callable[[NodeId], None]
+
+EVENTS = (
+    "led", "service_led", "followed", "campaigned", "vote_granted", "leader_known", "appended", "committed",
+    "truncated", "restored", "membership", "started", "save_pending", "save_completed", "requested",
+)  # fmt: skip
+"""The events that a move can follow. So can the arrival of each class of message."""
+TIMERS_MAX = 30
+"""The most timers that one move fires."""
+
+
+class Scheduler:
+    """Drives one execution. `timeouts_ns` are the time scales of the protocol."""
+
+    def __init__(self, execution: Execution, rng: Stream, timeouts_ns: Sequence[int]) -> None:
+        self._execution = execution
+        self._world = world = execution.world
+        self._rng = rng
+        self._timeouts_ns = timeouts_ns
+        self._nodes = list(execution.machines)
+        self._ready: list[Sent | NodeId] = []  # messages to deliver, and nodes with a save to complete
+        self._held: list[Sent] = []  # lost, unless a move releases them
+        self._cut: set[tuple[NodeId, NodeId]] = set()
+        self._stuck_disk: NodeId | None = None
+        self._planned: dict[int, tuple[Move, NodeId]] = {}  # by turn
+        self._turn = self._progress_at = self.elections = 0
+        self._reactions: list[Move] = []
+        # What distinguishes this test case from others.
+        self._patience = rng.choice((60, 150, 400))  # all faults end after so many turns without progress
+        self._reorder = rng.choice((0, 0.1, 0.5, 1))
+        self._interrupt = rng.choice((0.01, 0.03, 0.1, 0.2))
+        self._duplicate = rng.choice((0, 0, 0.02, 0.2))
+        self._slow_disk = rng.choice((0, 0, 0.1, 1))
+        self._reactive = rng.choice((0, 0.1, 0.2, 0.4))
+        most = rng.choice((0, 0.05, 0.3, 0.7))
+        self._hold: dict[str, float] = defaultdict(lambda: rng.choice((0, 0, 0, most / 5, most)))  # by class
+        self._triggers: dict[str, tuple[Move, float, int] | None] = {}
+        world.listen("sent", lambda node, sent: self._ready.append(sent))
+        world.listen("save_pending", lambda node, record: self._ready.append(node))
+        world.listen("committed", self._on_progress)
+        world.listen("led", self._on_elected)
+        world.listen("service_led", self._on_elected)
+
+    def drive(self, turns: int) -> None:
+        """Take steps for so many turns, or until the first violation."""
+        rng, ready = self._rng, self._ready
+        moves, weights = self._draw_moves()
+        for event in EVENTS:
+            self._world.listen(event, partial(self._react, event))
+        while self._turn < turns and self._execution.violation is None:
+            self._turn += 1
+            if self._turn in self._planned:
+                move, node = self._planned.pop(self._turn)
+                move(node)
+            elif ready and not rng.chance(self._interrupt):
+                work = ready.pop(rng.randrange(0, len(ready)) if rng.chance(self._reorder) else 0)
+                if isinstance(work, Sent):
+                    self._deliver(work)
+                else:
+                    self._complete_save(work)
+            elif self._turn > self._progress_at + self._patience:
+                self._progress_at = self._turn
+                self._heal("")
+                self._restart_all("")
+            else:
+                move, target = moves[bisect(weights, rng.random() * weights[-1])]
+                if target == self._leader and not self._world.leading:
+                    move = self._follower_timer
+                move(target())
+
+    def _draw_moves(self) -> tuple[list[tuple[Move, Callable[[], NodeId]]], list[float]]:
+        """Return the moves, each with the function that chooses its node, and their cumulative weights."""
+        rng, leader, anyone, victim = self._rng, self._leader, self._anyone, self._victim
+        faults = rng.choice((0.05, 0.15, 0.5))
+        elections = rng.choice((0.1, 0.3, 1))  # some bugs need a leader that lasts
+        needed: list[tuple[Move, Callable[[], NodeId], float]] = [
+            (self._follower_timer, anyone, 4 * elections),
+            (self._timer, leader, 4),
+            (self._heal, anyone, 3 * faults),
+            (self._restart_all, anyone, 3 * faults),
+        ]
+        optional: list[tuple[Move, Callable[[], NodeId], float]] = [
+            (self._timer, anyone, 2 * elections),
+            (self._wait, anyone, 1),
+            (self._release, victim, 3),
+            (self._isolate, victim, 4 * faults),
+            (self._partition, victim, 4 * faults),
+            (self._crash, victim, 2 * faults),
+            (self._bounce, victim, 2 * faults),
+            (self._block_disk, victim, faults),
+        ]
+        self._reactions = [self._isolate, self._isolate, self._partition, self._release, self._timer]
+        self._reactions += [self._crash, self._bounce, self._bounce, self._block_disk, self._depose]
+        if any(machine.tcp.programs for machine in self._execution.machines.values()):
+            optional.append((self._disconnect, victim, 3 * faults))
+            self._reactions.append(self._disconnect)
+        commands: list[tuple[Action, Move, Callable[[], NodeId], float]] = [
+            ("request", partial(self._request, "put"), leader, 5),
+            ("request", partial(self._request, "get"), leader, 3),
+            ("request", self._retry, leader, 0.5),
+            ("request", partial(self._request, "get"), anyone, 0.5),
+            ("transfer", self._transfer, leader, 1),
+            ("members", self._change_members, leader, 3),
+            ("campaign", partial(self._do, "campaign"), anyone, 0.5 * elections),
+            ("resign", partial(self._do, "resign"), leader, 0.5),
+        ]
+        for action, move, target, weight in commands:
+            if any(self._execution.supports(node, action) for node in self._nodes):
+                optional.append((move, target, weight))
+                self._reactions.append(move)
+        weights = [weight * rng.choice((0.5, 1, 2)) for _, _, weight in needed]
+        weights += [weight * rng.choice((0, 0.3, 1, 1, 3)) for _, _, weight in optional]
+        return [(move, target) for move, target, _ in needed + optional], list(accumulate(weights))
+
+    def _take(self, step: Step) -> None:
+        if self._execution.violation is None:
+            try:  # noqa: SIM105  `suppress` would cost a tenth of the time
+                self._execution.take(step)
+            except Impossible:
+                pass
+
+    def _do(self, action: Action, node: NodeId) -> None:
+        self._take(Step(action, node))
+
+    # Events -------------------------------------------------------------------------------------
+
+    def _on_progress(self, node: NodeId, *values: Any) -> None:
+        self._progress_at = self._turn
+
+    def _on_elected(self, node: NodeId, term: int) -> None:
+        self.elections += 1
+        self._on_progress(node)
+
+    def _react(self, event: str, node: NodeId, *values: Any) -> None:
+        """Plan the move that follows an event in this test case, if there is one."""
+        rng = self._rng
+        if event not in self._triggers:
+            drawn = rng.choice(self._reactions), rng.choice((0.1, 0.3, 0.7)), rng.choice((1, 4, 12))
+            self._triggers[event] = drawn if rng.chance(self._reactive) else None
+        if trigger := self._triggers[event]:
+            move, chance, within = trigger
+            if rng.chance(chance):
+                self._planned[self._turn + 1 + rng.randrange(0, within)] = move, node
+
+    # Routine work -------------------------------------------------------------------------------
+
+    def _deliver(self, sent: Sent) -> None:
+        step, rng = sent.step, self._rng
+        if sent.channel is not None and sent.has_arrived:
+            return
+        if (step.source, step.node) in self._cut or rng.chance(self._hold[step.value]):
+            self._held.append(sent)
+            return
+        if sent.channel is None and self._duplicate and rng.chance(self._duplicate):
+            self._held.append(sent)
+        self._run_handler(step)
+        self._react(step.value, step.node)
+
+    def _run_handler(self, step: Step) -> None:
+        """Take a step in which the node may save. Short stalls are easier to shrink than one slow disk."""
+        if self._slow_disk and step.node not in self._world.stalled and self._rng.chance(self._slow_disk):
+            self._do("stall_disk", step.node)
+        self._take(step)
+
+    def _complete_save(self, node: NodeId) -> None:
+        pending = self._world.stalled.get(node)
+        if pending and node != self._stuck_disk:
+            self._do("complete_save" if len(pending) > 1 else "resume_disk", node)
+
+    # The nodes that moves hit -------------------------------------------------------------------
+
+    def _anyone(self) -> NodeId:
+        return self._rng.choice(self._nodes)
+
+    def _leader(self) -> NodeId:
+        """Return a node that considers itself leader, even if it is deposed, or else any node."""
+        return self._rng.choice(list(self._world.leading) or self._nodes)
+
+    def _victim(self) -> NodeId:
+        return self._leader() if self._rng.chance(0.5) else self._anyone()
+
+    # Moves: time --------------------------------------------------------------------------------
+
+    def _fire_next(self, nodes: Sequence[NodeId]) -> None:
+        execution = self._execution
+        if timer := execution.next_timer(self._nodes if execution.is_punctual else nodes):
+            self._run_handler(Step("timer", *timer))
+
+    def _follower_timer(self, _: NodeId) -> None:
+        self._fire_next([node for node in self._nodes if node not in self._world.leading])
+
+    def _timer(self, node: NodeId) -> None:
+        """Fire the next timer of a node, or all up to a later one."""
+        due = self._execution.machines[node].due
+        if due and self._rng.chance(0.2):
+            self._fire_until(self._rng.choice(list(due.values())), [node])
+        else:
+            self._fire_next([node])
+
+    def _fire_until(self, until_ns: int, nodes: Sequence[NodeId]) -> bool:
+        """Fire the timers that are due by a true time. Return False if there are too many."""
+        execution = self._execution
+        for _ in range(TIMERS_MAX):
+            timer = execution.next_timer(nodes)
+            if timer is None or execution.machines[timer[0]].due[timer[1]] > until_ns:
+                return True
+            self._fire_next(nodes)
+        return False
+
+    def _wait(self, _: NodeId) -> None:
+        execution = self._execution
+        until_ns = execution.now_ns + int(self._rng.choice(self._timeouts_ns) * self._rng.random())
+        if execution.is_punctual and not self._fire_until(until_ns, self._nodes):
+            return
+        if until_ns > execution.now_ns:
+            self._take(Step("wait", "", until_ns - execution.now_ns))
+
+    # Moves: the network -------------------------------------------------------------------------
+
+    def _isolate(self, *side: NodeId) -> None:
+        others = [node for node in self._nodes if node not in side]
+        outwards, inwards = set(product(side, others)), set(product(others, side))
+        self._set_cut(outwards | inwards if self._rng.chance(0.6) else self._rng.choice((outwards, inwards)))
+
+    def _partition(self, node: NodeId) -> None:
+        self._isolate(node, *(other for other in self._nodes if self._rng.chance(0.3)))
+
+    def _depose(self, node: NodeId) -> None:
+        """Isolate a leader, and let the node time out."""
+        self._isolate(self._leader())
+        self._fire_next([node])
+
+    def _heal(self, _: NodeId) -> None:
+        self._set_cut(set())
+        self._unblock_disk()
+
+    def _set_cut(self, cut: set[tuple[NodeId, NodeId]]) -> None:
+        """Replace the partition. TCP then sends again what has not arrived."""
+        self._cut = cut
+        self._ready.extend({id(sent.channel): sent for sent in self._held if sent.channel}.values())
+        self._held = [sent for sent in self._held if sent.channel is None]
+
+    def _release(self, node: NodeId) -> None:
+        """Deliver one old message, or the last few of its link. Rare classes are as likely as common ones."""
+        rng, old = self._rng, [sent for sent in self._held if sent.step.node == node]
+        if not old:
+            return
+        kind = rng.choice(list(dict.fromkeys(sent.step.value for sent in old)))
+        chosen = [rng.choice([sent for sent in old if sent.step.value == kind])]
+        if rng.chance(0.4):
+            chosen = [sent for sent in old if sent.step.source == chosen[0].step.source][-6:]
+        for sent in chosen:
+            self._held.remove(sent)
+            self._take(sent.step)
+
+    def _disconnect(self, node: NodeId) -> None:
+        self._take(Step("disconnect", node, self._victim()))
+
+    # Moves: processes and disks -----------------------------------------------------------------
+
+    def _crash(self, node: NodeId) -> None:
+        actions: tuple[Action, ...] = ("crash", "crash", "power_off", "stop")
+        self._do(self._rng.choice(actions), node)
+
+    def _bounce(self, node: NodeId) -> None:
+        self._crash(node)
+        self._do("restart", node)
+
+    def _restart_all(self, _: NodeId) -> None:
+        for node in self._nodes:
+            if node not in self._world.processes:
+                self._do("restart", node)
+
+    def _block_disk(self, node: NodeId) -> None:
+        self._unblock_disk()
+        self._stuck_disk = node
+        self._do("stall_disk", node)
+
+    def _unblock_disk(self) -> None:
+        if node := self._stuck_disk:
+            self._ready.extend([node] * len(self._world.stalled.get(node, ())))
+        self._stuck_disk = None
+
+    # Moves: the client and the administrator ----------------------------------------------------
+
+    def _request(self, operation: str, node: NodeId) -> None:
+        self._run_handler(Step("request", node, operation, number=len(self._execution.operations) + 1))
+
+    def _retry(self, node: NodeId) -> None:
+        if recent := list(self._execution.operations.values())[-5:]:
+            operation = self._rng.choice(recent)
+            self._run_handler(Step("request", node, operation.command[0], number=operation.serial))
+
+    def _transfer(self, node: NodeId) -> None:
+        roles = self._world.roles
+        self._take(Step("transfer", node, self._rng.choice([n for n in roles if roles[n] is roles[node]])))
+
+    def _change_members(self, node: NodeId) -> None:
+        rng, contenders = self._rng, self._world.group.contenders
+        change: dict[str, tuple[NodeId, ...]] = defaultdict(tuple)
+        for member in rng.sample(contenders, rng.choice((1, 1, 1 + rng.randrange(0, len(contenders))))):
+            change[rng.choice(("voters", "voters", "voters", "removed", "learners"))] += (member,)
+        self._take(Step("members", node, ChangeMembers(**change)))

@@ -1,0 +1,234 @@
+"""Shrinks a list of steps for as long as it violates the same property.
+
+A candidate is replayed leniently: an impossible step is left out, and a delivery names the step that sent its
+message, so that it survives the deletion of others. If that message no longer exists, the newest one of its
+class stands in for it (Scott et al., "Minimizing Faulty Executions of Distributed Systems", NSDI 2016).
+
+The work is counted in steps, so the result does not depend on the speed of the machine.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import asdict, fields, replace
+from itertools import combinations
+from typing import NamedTuple
+
+from leadersim._cases.oracle import Finding
+from leadersim._fuzzing.random_parameters import ParameterSampler, is_processing_time
+from leadersim._steps.verdict import judged
+from protocols.api import ChangeMembers, NodeId
+from sim.rng.streams import Seed
+from sim.steps.execution import Execution, Impossible, Setup, Step
+
+START_STEPS = 30
+"""The cost of starting an execution, in steps."""
+
+
+class _Item(NamedTuple):
+    """A step of the best execution so far, with its position there, from 1.
+
+    For a delivery, `sent_in` is the position of the step that sent the message, or None for the newest
+    message. `rank` is the number of like messages that this step sent before it.
+    """
+
+    step: Step
+    position: int
+    sent_in: int | None = None
+    rank: int = 0
+
+
+class Shrinker:
+    """Holds the smallest execution found so far.
+
+    Args:
+        execution: An execution that has a finding.
+        finding: That finding.
+        sampler: Knows the valid settings.
+        spend: Called with the number of steps of each replay. It ends the shrinking by raising an exception.
+    """
+
+    def __init__(
+        self, execution: Execution, finding: Finding, sampler: ParameterSampler, spend: Callable[[int], None]
+    ) -> None:
+        self.execution = execution
+        self.finding = finding
+        self._sampler = sampler
+        self._spend = spend
+        self._items = list(_items_of(execution))
+        self._rng = Seed(0).stream("shrink")
+
+    def __len__(self) -> int:
+        return len(self._items)
+
+    def delete(self) -> None:
+        """Delete steps, settings and nodes until that no longer helps."""
+        before = None
+        while before != (len(self), self.execution.setup):
+            before = len(self), self.execution.setup
+            self._delete_kinds()
+            self._delete_runs()
+            self._simplify_setup()
+
+    def perturb(self, tries: int) -> None:
+        """Leave a local minimum by random changes, none of which makes the list longer."""
+        rng, nodes = self._rng, list(self.execution.machines)
+        for _ in range(tries if len(self) > 1 else 0):
+            items = self._items.copy()
+            first, second = sorted(rng.randrange(0, len(items)) for _ in range(2))
+            match rng.randrange(0, 7):
+                case 0:
+                    items.insert(first, items.pop(second))
+                case 1:
+                    items.insert(second, items.pop(first))
+                case 2:
+                    items[first] = items[first]._replace(sent_in=None)
+                case 3:
+                    items = _without(items, {items[first].position, items[second].position})
+                case 4:
+                    items = items[:first] + items[first + 1 : second] + items[second + 1 :]
+                case 5:  # a later leader may take the place of an earlier one
+                    one, other = rng.choice(nodes), rng.choice(nodes)
+                    items = items[:first] + _renamed(items[second:], {one: other, other: one})
+                case _:
+                    del items[first]
+            self._keeps(items)
+
+    def tidy(self) -> None:
+        """Deliver each message as soon as it can be, so that only the delays that matter remain."""
+        for index in range(len(self)):
+            items = self._items.copy()
+            sent_in = items[index].sent_in if index < len(items) else None
+            if sent_in is not None and sent_in < index:
+                items.insert(sent_in, items.pop(index))
+                self._keeps(items)
+        serials = {serial: number for number, serial in enumerate(self.execution.operations, 1)}
+        self._keeps([item._replace(step=_rounded(item.step, serials)) for item in self._items])
+
+    def _delete_kinds(self) -> None:
+        """Delete all steps of one node, action, timer or class of message at once."""
+        keys: list[Callable[[Step], object]] = [
+            lambda step: step.node,
+            lambda step: step.action,
+            lambda step: step.value if isinstance(step.value, str) else None,
+        ]
+        for key in keys:
+            for value in dict.fromkeys(key(item.step) for item in self._items):
+                self._keeps([item for item in self._items if key(item.step) != value])
+
+    def _delete_runs(self) -> None:
+        """Delete consecutive steps, many at first (Zeller and Hildebrandt's delta debugging)."""
+        size = (len(self) + 1) // 2
+        while size:
+            for start in reversed(range(0, len(self), size)):
+                self._keeps(self._items[:start] + self._items[start + size :])
+            size //= 2
+
+    def _simplify_setup(self) -> None:
+        sampler = self._sampler
+        self._keeps(self._items, replace(self.execution.setup, drift_ppb={}))
+        self._keeps(self._items, replace(self.execution.setup, seed=0))
+        for field in fields(sampler.default):
+            if field.name in sampler.sizes:
+                self._delete_nodes(field.name)
+            elif is_processing_time(field) and self._keeps_setting(field.name, (0, 0), self._items):
+                continue
+            else:
+                self._keeps_setting(field.name, getattr(sampler.default, field.name), self._items)
+
+    def _delete_nodes(self, setting: str) -> None:
+        """Remove one node or, to keep a majority a majority, two. Those after them move up."""
+        count, group = getattr(self.execution.setup.parameters, setting), self.execution.world.group
+        for nodes in dict.fromkeys((group.contenders, group.servers)):
+            if len(nodes) != count or count <= 3:
+                continue
+            for gone in (*combinations(nodes, 2), *combinations(nodes, 1)):
+                order = [node for node in nodes if node not in gone] + list(gone)
+                items = _renamed(self._items, dict(zip(order, nodes, strict=True)))
+                if self._keeps_setting(setting, count - len(gone), items):
+                    return
+
+    def _keeps_setting(self, name: str, value: object, items: Sequence[_Item]) -> bool:
+        setup = self.execution.setup
+        parameters = self._sampler.changed(setup.parameters, name, value)
+        if parameters is None:
+            return False
+        changed = replace(setup, parameters=parameters)
+        return not changed.drifts_too_much and self._keeps(items, changed)
+
+    def _keeps(self, items: Sequence[_Item], setup: Setup | None = None) -> bool:
+        """Return whether a candidate violates the same property. If so, it becomes the best one."""
+        setup = setup or self.execution.setup
+        if items == self._items and setup == self.execution.setup:
+            return True
+        self._spend(START_STEPS + len(items))
+        execution = Execution(setup)
+        finding = judged(execution, lambda: _replay(execution, items))
+        if finding is None or finding.property != self.finding.property:
+            return False
+        self.execution, self.finding, self._items = execution, finding, list(_items_of(execution))
+        return True
+
+
+def _items_of(execution: Execution) -> Iterator[_Item]:
+    for position, step in enumerate(execution.steps, 1):
+        if step.action == "receive":
+            *earlier, sent = execution.sent[step.source, step.node, step.value][: step.number]
+            yield _Item(step, position, sent.sent_in, sum(each.sent_in == sent.sent_in for each in earlier))
+        else:
+            yield _Item(step, position)
+
+
+def _replay(execution: Execution, items: Iterable[_Item]) -> None:
+    taken_as: dict[int | None, int] = {0: 0}  # the new position of each step, by its old one
+    for step, position, sent_in, rank in items:
+        if step.action == "receive":
+            alike, cause = execution.sent[step.source, step.node, step.value], taken_as.get(sent_in)
+            if not alike:
+                continue
+            same = [sent for sent in alike if sent.sent_in == cause][: rank + 1]
+            step = (same or alike)[-1].step
+        elif not all(node in execution.machines for node in step.nodes):
+            continue
+        try:
+            execution.take(step)
+        except Impossible:
+            continue
+        taken_as[position] = len(execution.steps)
+        if execution.violation is not None:
+            return
+
+
+def _without(items: Iterable[_Item], positions: set[int]) -> list[_Item]:
+    """Return the steps without some, and without the deliveries that these caused."""
+    kept = []
+    for item in items:
+        if item.position in positions or item.sent_in in positions:
+            positions.add(item.position)
+        else:
+            kept.append(item)
+    return kept
+
+
+def _renamed(items: Iterable[_Item], names: Mapping[NodeId, NodeId]) -> list[_Item]:
+    def new(text: str) -> str:  # the name of a timer may contain that of a node
+        return " ".join(names.get(word, word) for word in text.split(" "))
+
+    renamed = []
+    for item in items:
+        action, node, value, source, number = item.step
+        if isinstance(value, str):
+            value = new(value)
+        elif isinstance(value, ChangeMembers):
+            value = ChangeMembers(**{key: tuple(map(new, nodes)) for key, nodes in asdict(value).items()})
+        renamed.append(item._replace(step=Step(action, new(node), value, new(source), number)))
+    return renamed
+
+
+def _rounded(step: Step, serials: Mapping[int, int]) -> Step:
+    """Return a step with a small serial, or a duration of three digits."""
+    if step.action == "request":
+        return step._replace(number=serials[step.number])
+    if step.action == "wait":
+        return step._replace(value=int(float(f"{step.value:.3g}")))
+    return step

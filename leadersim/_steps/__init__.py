@@ -1,0 +1,1 @@
+"""Lists of steps: how one is judged (`verdict`), replayed from a file (`replay`) and drawn (`diagram`)."""

@@ -1,0 +1,503 @@
+"""A cluster that takes one step at a time: deliver this message, fire that timer, complete a save, crash.
+
+A message can be delivered at any later step, any number of times, or never. Loss, delay, duplication and
+partitions therefore need no steps of their own. A TCP connection is established at once, and is then one
+ordered channel in each direction, without acknowledgements or retransmissions.
+
+Time passes when a step fires a timer or waits. The timers of one node fire in order, but those of the other
+nodes become overdue, as in a process pause. If a guarantee assumes a bound on pauses, all timers fire on
+time instead. A step that would break another of the protocol's `Assumptions` is impossible.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from functools import partial
+from math import inf
+from typing import Any, Literal, NamedTuple
+
+from protocols import tcp
+from protocols.api import ChangeMembers, NodeId, ProtocolSpec, Refused, Reply, Request, Stop, TransferLeadership
+from protocols.testing import group_of
+from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
+from sim.engine.clock import BILLION, WALL_EPOCH_NS
+from sim.rng.streams import Seed
+from sim.steps.world import CALLS_MAX, World
+from sim.trace.records import Operation
+from sim.workloads.registry import keeps_log
+
+CLIENT = "c1"
+KEY = "x"
+"""The only key that the client reads and writes."""
+STEP_NS = 1_000
+"""The time that passes after each step, so that no two of them read the same time."""
+
+Command = Literal[
+    "crash", "power_off", "stop", "restart", "stall_disk", "complete_save", "resume_disk", "campaign", "resign"
+]
+Action = Literal["receive", "timer", "wait", "request", "transfer", "members", "disconnect"] | Command
+
+
+class Step(NamedTuple):
+    """One choice of what happens next. docs/steps.md describes the actions.
+
+    Attributes:
+        action: What happens.
+        node: Where it happens; "" for "wait".
+        value: The name of the message class, of the timer or of the other node; "put" or "get"; the
+            nanoseconds to wait; or a `ChangeMembers`. A `Command` has none.
+        source: The sender of the message.
+        number: Which message of that class and sender is meant, from 1, or the serial of a request. 0 means
+            the newest message that has not arrived, or a new request.
+    """
+
+    action: Action
+    node: NodeId
+    value: Any = None
+    source: NodeId = ""
+    number: int = 0
+
+    @property
+    def nodes(self) -> tuple[NodeId, ...]:
+        """The nodes that the step names."""
+        match self.action:
+            case "wait":
+                return ()
+            case "receive":
+                return self.node, self.source
+            case "transfer" | "disconnect":
+                return self.node, self.value
+            case "members":
+                return self.node, *self.value.voters, *self.value.learners, *self.value.removed
+        return (self.node,)
+
+
+@dataclass(frozen=True, slots=True)
+class Setup:
+    """Everything but the steps that determines an execution. `drift_ppb` has the clocks that are not exact."""
+
+    spec: ProtocolSpec
+    parameters: Any
+    seed: int = 0
+    drift_ppb: Mapping[NodeId, int] = field(default_factory=dict)
+    ignore: tuple[str, ...] = ()
+
+    @property
+    def drifts_too_much(self) -> bool:
+        """Whether a clock drifts more than a guarantee of the protocol allows."""
+        ppm = strictest_assumptions(self.spec, self.parameters).clock_rate_ppm
+        return ppm is not None and any(abs(ppb) > ppm * PPB_PER_PPM for ppb in self.drift_ppb.values())
+
+
+class Impossible(Exception):
+    """A step cannot be taken in the current state. The message is a clause that says why."""
+
+
+class TooManyTimers(Exception):
+    """A step was given up halfway, because it spans too much time. The execution cannot continue."""
+
+
+@dataclass(slots=True, eq=False)
+class Sent:
+    """A message that has left its node.
+
+    Attributes:
+        step: The step that delivers it.
+        message: The message, or the TCP packet that carries it.
+        sent_in: The number of steps that had begun when it left.
+        sent_ns: The true time at which it left.
+        channel: What is in flight in its direction of a TCP connection, oldest first. None without TCP.
+        has_arrived: Whether it was delivered.
+    """
+
+    step: Step
+    message: Any
+    sent_in: int
+    sent_ns: int
+    channel: deque[Sent] | None
+    has_arrived: bool = False
+
+
+class _Timer:
+    """Implements `protocols.api.Timer`."""
+
+    __slots__ = ("_machine", "_name", "callback")
+
+    def __init__(self, machine: Machine, name: str, callback: Callable[[], None]) -> None:
+        self._machine = machine
+        self._name = name
+        self.callback = callback
+
+    def set(self, after_ns: int) -> None:
+        machine = self._machine
+        machine.due.pop(self._name, None)  # timers that are due together fire in the order of their setting
+        machine.due[self._name] = machine.execution.now_ns - (-max(0, after_ns) * BILLION // machine.rate)
+
+    def cancel(self) -> None:
+        self._machine.due.pop(self._name, None)
+
+
+class _NeverFires:
+    """The retransmission timer of TCP, which a channel that loses nothing does not need."""
+
+    def set(self, after_ns: int) -> None:
+        pass
+
+    def cancel(self) -> None:
+        pass
+
+
+class Machine:
+    """The `protocols.api.Host` of a node's processes, and the `protocols.tcp.Machine` of its stack.
+
+    Attributes:
+        rate: The nanoseconds that its clock counts in a true second.
+        due: The true deadline of each timer that is set, by name.
+        unanswered: The packets that have arrived while it had no power.
+    """
+
+    def __init__(self, execution: Execution, node: NodeId) -> None:
+        world = execution.world
+        self.execution = execution
+        self.id = node
+        self.random = Seed(execution.setup.seed).stream(f"{node} protocol")
+        self.rate = BILLION + execution.setup.drift_ppb.get(node, 0)
+        self.timers: dict[str, _Timer] = {}
+        self.due: dict[str, int] = {}
+        self.has_power = True
+        self.is_stopping = False
+        self.unanswered: list[Callable[[], None]] = []
+        self.send = partial(world.send, node)
+        self.save = partial(world.save, node)
+        self.exit = partial(world.exit, node)
+        self.lead = partial(world.lead, node)
+        self.follow = partial(world.follow, node)
+        self.note = partial(world.note, node)
+        self.after_saves = partial(world.after_saves, node)
+        self.transmit = partial(execution.transmit, node)
+        self.tcp = tcp.Stack(self, self.now, lambda name, callback: _NeverFires())
+
+    def now(self) -> int:
+        """Return the local monotonic clock, in nanoseconds."""
+        return self.execution.now_ns * self.rate // BILLION
+
+    def wall(self) -> int:
+        """Return the wall clock, which is exact, in nanoseconds since 1970."""
+        return WALL_EPOCH_NS + self.execution.now_ns
+
+    def timer(self, name: str, callback: Callable[[], None]) -> _Timer:
+        """Return the timer with this name. An existing timer keeps its callback."""
+        return self.timers.setdefault(name, _Timer(self, name, callback))
+
+    def noter(self, kind: str) -> Callable[..., None]:
+        """Return a function that reports events of one kind."""
+        return partial(self.note, kind)
+
+    def wake(self, work: Callable[[], None]) -> None:
+        """Let the process handle an event of TCP."""
+        self.execution.world.soon.append(work)
+
+    def on_packet(self, source: NodeId, packet: Any) -> None:
+        """Pass a packet to TCP. Its sender would repeat it until the machine has power."""
+        if self.has_power:
+            self.tcp.handlers[type(packet)](source, packet)
+        else:
+            self.unanswered.append(partial(self.on_packet, source, packet))
+
+
+class Execution:
+    """One sequence of steps. Call `start`, and then `take` for each step.
+
+    Attributes:
+        steps: The steps that were taken.
+        sent: All messages, oldest first, by source, target and the name of their class.
+        operations: The client's operations by serial.
+        violation: The property and the evidence of the first violation that is not ignored, or None.
+    """
+
+    def __init__(self, setup: Setup) -> None:
+        spec, parameters = setup.spec, setup.parameters
+        self.setup = setup
+        self.assumed = strictest_assumptions(spec, parameters)
+        self.is_punctual = self.assumed.pause_ns is not None
+        self.now_ns = 0
+        self.steps: list[Step] = []
+        self.sent: defaultdict[tuple[NodeId, NodeId, str], list[Sent]] = defaultdict(list)
+        self.operations: dict[int, Operation] = {}
+        self.violation: tuple[str, str] | None = None
+        group = replace(group_of(spec, parameters), clients=(CLIENT,) if keeps_log(spec) else ())
+        self.world = World(spec, parameters, group, self._post, self._report)
+        self.machines = {node: Machine(self, node) for node in self.world.roles}
+        self._down_at_once = spec.assumed(parameters).down_at_once
+        self._channels: defaultdict[tuple[NodeId, NodeId, int, bool], deque[Sent]] = defaultdict(deque)
+        self._requests: dict[int, tuple[Request, int]] = {}  # each with the newest term that had answered
+        self._newest_answer = -1
+        self.world.listen("crashed", self._on_crashed)
+
+    def start(self) -> None:
+        """Start all processes."""
+        for machine in self.machines.values():
+            self.world.start(machine)
+        self.world.finish_step()
+
+    def take(self, step: Step) -> None:
+        """Take a step, or raise `Impossible`. Exceptions of the protocol pass through."""
+        self.steps.append(step)
+        try:
+            self._act(step)
+        except Impossible:
+            self.steps.pop()
+            raise
+        self.world.finish_step()
+        if self.is_punctual:
+            self._wait(STEP_NS)
+        else:
+            self.now_ns += STEP_NS
+
+    def _act(self, step: Step) -> None:
+        match step.action:
+            case "receive":
+                self._receive(self.message_of(step))
+            case "wait":
+                self._wait(step.value)
+            case "restart":
+                self._restart(self.machines[step.node])
+            case _ if step.node not in self.world.processes:
+                raise Impossible(f"{step.node} is not running")
+            case "timer":
+                self._fire(self.machines[step.node], step.value)
+            case "crash" | "power_off" | "stop":
+                self._end(self.machines[step.node], step.action)
+            case "stall_disk" | "complete_save" | "resume_disk":
+                self._use_disk(step.node, step.action)
+            case "disconnect":
+                self._disconnect(step.node, step.value)
+            case _:
+                self._command(step)
+
+    def _report(self, property: str, evidence: str) -> None:
+        if self.violation is None and property not in self.setup.ignore:
+            self.violation = property, evidence
+            self.world.note("", "violated")
+
+    # Messages -----------------------------------------------------------------------------------
+
+    def _post(self, source: NodeId, target: NodeId, message: Any, channel: deque[Sent] | None = None) -> None:
+        if target in self.world.group.clients:
+            self._on_reply(source, message)
+            return
+        if target not in self.machines:
+            raise KeyError(f"{source} sent a message to {target!r}, which is not a node")
+        kind = type(getattr(message, "carried", message)).__name__
+        alike = self.sent[source, target, kind]
+        step = Step("receive", target, kind, source, len(alike) + 1)
+        sent = Sent(step, message, len(self.steps), self.now_ns, channel)
+        alike.append(sent)
+        if channel is not None:
+            channel.append(sent)
+        self.world.note(source, "sent", sent)
+
+    def transmit(self, source: NodeId, target: NodeId, packet: Any) -> None:
+        """Carry a packet of TCP. Only data and the end of a connection wait for a step."""
+        match packet:
+            case tcp.Segment() | tcp.Reset():
+                channel = self._channels[source, target, packet.connection, packet.from_opener]
+                self._post(source, target, packet, channel)
+            case tcp.Open() | tcp.Opened():
+                self.world.soon.append(partial(self.machines[target].on_packet, source, packet))
+
+    def message_of(self, step: Step) -> Sent:
+        """Return the message that a step would deliver, or raise `Impossible`."""
+        alike = self.sent[step.source, step.node, step.value]
+        if 0 < step.number <= len(alike):
+            return alike[step.number - 1]
+        if step.number and alike:
+            raise Impossible(f"{step.source} has sent only {len(alike)} {step.value} to {step.node}")
+        for sent in reversed(alike):
+            if not sent.has_arrived:
+                return sent
+        raise Impossible(f"no {step.value} from {step.source} to {step.node} is in flight")
+
+    def _receive(self, sent: Sent) -> None:
+        source, node, world = sent.step.source, sent.step.node, self.world
+        if sent.channel is not None and sent.has_arrived:
+            raise Impossible("the message has arrived already, and TCP does not duplicate it")
+        oldest = sent.channel[0] if sent.channel else sent
+        if self.assumed.delay_ns is not None and self.now_ns - oldest.sent_ns > self.assumed.delay_ns:
+            raise Impossible("the message is older than the longest delay that the protocol assumes")
+        if sent.channel is not None:
+            while not sent.has_arrived:
+                self.machines[node].on_packet(source, self._arrive(sent.channel.popleft()))
+                world.finish_step()
+        elif node not in world.processes:
+            if not self.machines[node].has_power or Refused not in world.handlers[source]:
+                raise Impossible(f"{node} is not running")
+            self._arrive(sent)
+            self._post(node, source, Refused(node))
+        elif type(sent.message) in world.handlers[node]:
+            world.receive(source, node, self._arrive(sent))
+        else:
+            raise Impossible(f"{node} has no handler for {sent.step.value}")
+
+    def _arrive(self, sent: Sent) -> Any:
+        self.world.note(sent.step.node, "received", sent)
+        sent.has_arrived = True
+        return sent.message
+
+    def _disconnect(self, node: NodeId, peer: NodeId) -> None:
+        connections = self.machines[node].tcp.connections.values()
+        broken = [each for each in connections if each.peer == peer and each.is_open and each.opened]
+        if not broken:
+            raise Impossible(f"{node} has no connection to {peer}")
+        for connection in broken:
+            connection.reset()
+            connection.fail("reset")
+
+    # Time ---------------------------------------------------------------------------------------
+
+    def next_timer(self, nodes: Iterable[NodeId]) -> tuple[NodeId, str] | None:
+        """Return the node and the name of the timer that is due first on these nodes, if any is set."""
+        first, first_ns = None, inf
+        for node in nodes:
+            for name, due_ns in self.machines[node].due.items():
+                if due_ns < first_ns:
+                    first, first_ns = (node, name), due_ns
+        return first
+
+    def _fire(self, machine: Machine, name: str) -> None:
+        if name not in machine.due:
+            raise Impossible(f"the timer '{name}' of {machine.id} is not set")
+        nodes = self.machines if self.is_punctual else [machine.id]
+        self._fire_until(machine.due[name], nodes, last=(machine.id, name))
+
+    def _wait(self, duration_ns: int) -> None:
+        until_ns = self.now_ns + duration_ns
+        if self.is_punctual:
+            self._fire_until(until_ns, self.machines)
+        self.now_ns = until_ns
+
+    def _fire_until(self, until_ns: int, nodes: Iterable[NodeId], last: tuple[NodeId, str] | None = None) -> None:
+        """Fire the timers of some nodes in order, up to a true time or up to the timer `last`."""
+        for _ in range(CALLS_MAX):
+            timer = self.next_timer(nodes)
+            if timer is None or self.violation is not None:
+                return
+            machine, name = self.machines[timer[0]], timer[1]
+            if machine.due[name] > until_ns:
+                return
+            self.now_ns = max(self.now_ns, machine.due.pop(name))
+            machine.note("fired", name)
+            machine.timers[name].callback()
+            self.world.finish_step()
+            if timer == last:
+                return
+        raise TooManyTimers(f"more than {CALLS_MAX:,} timers are due within it")
+
+    # Processes and disks ------------------------------------------------------------------------
+
+    def _end(self, machine: Machine, action: Action) -> None:
+        node, world = machine.id, self.world
+        stopping = {each.id for each in self.machines.values() if each.is_stopping}
+        if self._down_at_once is not None and len({node, *stopping, *world.down}) > self._down_at_once:
+            raise Impossible("more nodes would be down at once than the protocol assumes")
+        if action != "stop" or Stop not in world.handlers[node]:
+            machine.has_power = action != "power_off"
+            world.crash(node, machine.has_power)
+        elif machine.is_stopping:
+            raise Impossible(f"{node} is stopping already")
+        else:
+            machine.is_stopping = True
+            world.receive(node, node, Stop(partial(machine.exit, "stopped")))
+
+    def _on_crashed(self, node: NodeId) -> None:
+        machine = self.machines[node]
+        machine.timers.clear()
+        machine.due.clear()
+        machine.is_stopping = False
+        if machine.has_power:
+            machine.tcp.end_programs()
+        else:
+            machine.tcp.power_off()
+
+    def _restart(self, machine: Machine) -> None:
+        if machine.id in self.world.processes:
+            raise Impossible(f"{machine.id} is running")
+        machine.has_power = True
+        self.world.start(machine)
+        self.world.soon.extend(machine.unanswered)
+        machine.unanswered.clear()
+
+    def _use_disk(self, node: NodeId, action: Action) -> None:
+        if action == "stall_disk":
+            self.world.stall_disk(node)
+        elif node not in self.world.stalled:
+            raise Impossible(f"the disk of {node} is not stalled")
+        elif action == "resume_disk":
+            self.world.resume_disk(node)
+        elif self.world.stalled[node]:
+            self.world.complete_save(node)
+        else:
+            raise Impossible(f"{node} has no pending save")
+
+    # The client and the administrator -----------------------------------------------------------
+
+    def supports(self, node: NodeId, action: Action) -> bool:
+        """Return whether a running process can do what a client or an administrator asks for."""
+        world = self.world
+        match action:
+            case "request":
+                return bool(world.group.clients) and Request in world.handlers[node]
+            case "transfer":
+                return TransferLeadership in world.handlers[node]
+            case "members":
+                return node in world.group.contenders and ChangeMembers in world.handlers[node]
+            case "campaign" | "resign":
+                return hasattr(world.processes.get(node), action)
+        return True
+
+    def _command(self, step: Step) -> None:
+        node, world = step.node, self.world
+        if not self.supports(node, step.action):
+            raise Impossible(f"{node} does not support `{step.action}` with these settings")
+        match step.action:
+            case "request":
+                request = self._request(step.value, step.number or max(self._requests, default=0) + 1)
+                world.note(node, "requested", request)
+                world.receive(CLIENT, node, request)
+            case "transfer":
+                world.receive(node, node, TransferLeadership(step.value))
+            case "members":
+                world.receive(node, node, step.value)
+            case "resign" if node not in world.leading:
+                raise Impossible(f"{node} is not a leader")
+            case _:
+                getattr(world.processes[node], step.action)()
+
+    def _request(self, operation: str, serial: int) -> Request:
+        """Return the request with this serial. A put writes its serial, so that all values are distinct."""
+        if serial not in self._requests:
+            if serial < max(self._requests, default=0):
+                raise Impossible(f"there is no request {serial} to repeat")
+            command = ("put", KEY, serial) if operation == "put" else ("get", KEY)
+            self.operations[serial] = Operation(self.now_ns, -1, CLIENT, serial, command, "info", None, 1, "", 0)
+            oldest = next(each.serial for each in self.operations.values() if each.outcome != "ok")
+            self._requests[serial] = Request(CLIENT, serial, oldest, command), self._newest_answer
+        request = self._requests[serial][0]
+        if request.command[0] != operation:
+            raise Impossible(f"request {serial} is not a {operation}")
+        return request
+
+    def _on_reply(self, node: NodeId, reply: Any) -> None:
+        """Let the client have a reply at once, which constrains the order of operations most."""
+        if not isinstance(reply, Reply):
+            return
+        self.world.note(node, "replied", reply)
+        operation = self.operations[reply.serial]
+        if reply.outcome == "ok" and operation.outcome != "ok":
+            self.operations[reply.serial] = replace(
+                operation, completed_at_ns=self.now_ns, outcome="ok", value=reply.value
+            )
+            self._newest_answer = max(self._newest_answer, reply.term)
+            self.world.note(node, "answered_client", reply.term, self._requests[reply.serial][1])

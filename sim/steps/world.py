@@ -1,0 +1,232 @@
+"""The processes of one protocol, with their disks and the invariants, but without clocks or a network."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict, deque
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any
+
+from protocols.api import Group, Handler, Host, NodeId, Process, ProtocolSpec, ReplicatedLog
+from sim import invariants
+from sim.engine.kernel import Livelock
+from sim.engine.node import AcquisitionOrder
+
+CALLS_MAX = 10_000
+"""The number of calls within one step after which a protocol is taken to be in a busy loop."""
+
+
+@dataclass(slots=True)
+class PendingSave:
+    """A record that is not durable yet, and the calls that send the messages behind it."""
+
+    record: Any
+    waiting: list[Callable[[], None]] = field(default_factory=list)
+
+
+class World:
+    """What a `Host` does that does not depend on time. It implements `sim.invariants.View`.
+
+    Args:
+        spec: The protocol.
+        parameters: An instance of its parameters class.
+        group: The names of the nodes.
+        post: Called with the source, the target and the message when a message leaves its node.
+        report: Called with the name of the property and the evidence when a guarantee is violated.
+
+    Attributes:
+        stalled: The pending saves of each node whose disk is stalled. Other disks save at once.
+        leading: The term of each node that considers itself leader, whether contender or server.
+        down: The nodes that count towards `Assumptions.down_at_once`.
+        lapsed: The conditional guarantees that do not hold, or no longer do.
+        soon: The calls that follow as soon as the current handler returns.
+    """
+
+    def __init__(
+        self,
+        spec: ProtocolSpec,
+        parameters: Any,
+        group: Group,
+        post: Callable[[NodeId, NodeId, Any], None],
+        report: Callable[[str, str], None],
+    ) -> None:
+        self.parameters = parameters
+        self.group = group
+        self.servers = group.servers
+        self.roles = {node: role for role in spec.roles for node in getattr(group, f"{role.name}s")}
+        self.storages = {node: role.storage() for node, role in self.roles.items()}
+        self.processes: dict[NodeId, Process] = {}
+        self.handlers: dict[NodeId, Mapping[type, Handler]] = {node: {} for node in self.roles}
+        self.stalled: dict[NodeId, deque[PendingSave]] = {}
+        self.leading: dict[NodeId, int] = {}
+        self.down: set[NodeId] = set()
+        self.soon: deque[Callable[[], None]] = deque()
+        self._post = post
+        self._report = report
+        self._hosts: dict[NodeId, Host] = {}
+        self._starts: Counter[NodeId] = Counter()
+        self._numbering = None if spec.ordered_terms else AcquisitionOrder()
+        self._listeners: defaultdict[str, list[Callable[..., None]]] = defaultdict(list)
+        self._conditions = spec.conditions(parameters)
+        self.lapsed = {name for name, condition in self._conditions.items() if condition is None}
+        self.listen("condition_broken", self._lapse)
+        for kind in ("started",) if spec.assumed(parameters).stable_storage else ("led", "leader_known"):
+            self.listen(kind, lambda node, *values: self.down.discard(node))
+        invariants.attach(self, self.listen, self.report, spec, parameters)
+
+    # Events -------------------------------------------------------------------------------------
+
+    def listen(self, kind: str, listener: Callable[..., None]) -> None:
+        """Call `listener(node, *values)` for each event of a kind."""
+        self._listeners[kind].append(listener)
+
+    def note(self, node: NodeId, kind: str, *values: Any) -> None:
+        """Pass an event to its listeners."""
+        for listener in self._listeners[kind]:
+            listener(node, *values)
+
+    def report(self, property: str, nodes: tuple[str, ...], evidence: str) -> None:
+        """Report a violation, unless the condition of that guarantee was broken earlier."""
+        if property not in self.lapsed:
+            self._report(property, evidence)
+
+    def _lapse(self, node: NodeId, property: str) -> None:
+        if property in self._conditions:  # an unconditional guarantee cannot lapse
+            self.lapsed.add(property)
+
+    # Processes ----------------------------------------------------------------------------------
+
+    def start(self, host: Host) -> None:
+        """Start a process on a host, from the durable state of its node."""
+        node = host.id
+        self._hosts[node] = host
+        process = self.roles[node].create(host, self.group, self.parameters, self.storages[node].copy())
+        self.processes[node], self.handlers[node] = process, process.handlers
+        self.note(node, "started", self._starts[node])
+        self._starts[node] += 1
+        process.start()
+
+    def crash(self, node: NodeId, host_up: bool = True) -> None:
+        """End a process, if it runs. Its pending saves are lost, with the messages that wait for them."""
+        if node not in self.processes:
+            return
+        self.follow(node, "crashed")
+        process, self.handlers[node] = self.processes.pop(node), {}
+        for save in self.stalled.pop(node, ()):
+            self.note(node, "save_lost", save.record)
+        if host_up and hasattr(process, "unsynced"):  # see `UsesPageCache`
+            for record in process.unsynced():
+                self.storages[node].apply(record)
+        self.down.add(node)
+        for name, condition in self._conditions.items():
+            if condition and condition.down_at_once is not None and len(self.down) > condition.down_at_once:
+                self.lapsed.add(name)
+        self.note(node, "crashed")
+
+    def exit(self, node: NodeId, reason: str) -> None:
+        """End a process when its current handler returns."""
+        self.follow(node, reason)
+        self.note(node, "exited", reason)
+        self.soon.appendleft(partial(self.crash, node))
+
+    def receive(self, source: NodeId, node: NodeId, message: Any) -> None:
+        """Call the handler of a message, if the node has one."""
+        handler = self.handlers[node].get(type(message))
+        if handler is not None:
+            handler(source, message)
+
+    def finish_step(self) -> None:
+        """Make the calls that were waiting for a handler to return. Raise `Livelock` if they never end."""
+        calls = 0
+        while self.soon:
+            self.soon.popleft()()
+            calls += 1
+            if calls > CALLS_MAX:
+                raise Livelock(f"more than {CALLS_MAX:,} events within one step")
+
+    def lead(self, node: NodeId, term: int) -> None:
+        """Record that a process considers itself leader."""
+        contends = node in self.group.contenders
+        if contends and self._numbering is not None:
+            term = self._numbering.begin(term)
+        self.leading[node] = term
+        self.note(node, "led" if contends else "service_led", term)
+
+    def follow(self, node: NodeId, reason: str) -> None:
+        """Record that a process has stopped leading, if it was leading."""
+        if self.leading.pop(node, None) is not None:
+            self.note(node, "followed" if node in self.group.contenders else "service_followed", reason)
+
+    # A save is a barrier ------------------------------------------------------------------------
+
+    def save(self, node: NodeId, record: Any) -> None:
+        """Write a record to a node's disk."""
+        if node in self.stalled:
+            self.stalled[node].append(PendingSave(record))
+            self.note(node, "save_pending", record)
+        else:
+            self.storages[node].apply(record)
+            self.note(node, "saved", record)
+
+    def send(self, node: NodeId, to: NodeId, message: Any) -> None:
+        """Send a message once all that the node has saved is durable."""
+        if node in self.stalled and not getattr(message, "overtakes_saves", False):
+            self.after_saves(node, partial(self._leave, node, to), message)
+        else:
+            self._leave(node, to, message)
+
+    def _leave(self, node: NodeId, to: NodeId, message: Any) -> None:
+        if to == node:
+            self.soon.append(partial(self.receive, node, node, message))
+        else:
+            self._post(node, to, message)
+
+    def after_saves(self, node: NodeId, call: Callable[[Any], None], argument: Any) -> None:
+        """Make a call once all that the node has saved is durable."""
+        if pending := self.stalled.get(node):
+            pending[-1].waiting.append(partial(call, argument))
+        else:
+            call(argument)
+
+    def stall_disk(self, node: NodeId) -> None:
+        """Keep a node's further saves pending."""
+        self.stalled.setdefault(node, deque())
+
+    def complete_save(self, node: NodeId) -> None:
+        """Make the oldest pending save durable, and send the messages that waited for it."""
+        save = self.stalled[node].popleft()
+        self.storages[node].apply(save.record)
+        self.note(node, "save_completed", save.record)
+        for call in save.waiting:
+            call()
+
+    def resume_disk(self, node: NodeId) -> None:
+        """Complete all pending saves, and further ones at once."""
+        while self.stalled.get(node):
+            self.complete_save(node)
+        self.stalled.pop(node, None)
+
+    # The view of the invariants -----------------------------------------------------------------
+
+    def log(self, node: str) -> ReplicatedLog | None:
+        """Return the replicated log of a live process, if it has one."""
+        return getattr(self.processes.get(node), "log", None)
+
+    def durable_log(self, node: str) -> ReplicatedLog | None:
+        """Return the replicated log on a node's disk, if it has one."""
+        return getattr(self.storages[node], "log", None)
+
+    def durable_vote(self, node: str) -> tuple[int, str | None] | None:
+        """Return the term and the vote on a node's disk, or None if it stores no votes."""
+        image: Any = self.storages[node]
+        return (image.current_term, image.voted_for) if hasattr(image, "voted_for") else None
+
+    def clock(self, node: str) -> int:
+        """Return the value of a node's monotonic clock."""
+        return self._hosts[node].now()
+
+    def reads_alone(self, node: str) -> bool:
+        """Return whether a live process would answer a read locally; see `LeaseReader`."""
+        process: Any = self.processes.get(node)
+        return hasattr(process, "reads_alone") and bool(process.reads_alone())
