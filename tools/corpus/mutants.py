@@ -16,7 +16,9 @@ from unittest.mock import patch
 from protocols import registry, zookeeper
 from protocols.zookeeper import election, history, recipes, server, service
 from tests.mutants import leases, raft, raft_switches, test_classic, test_etcd, test_zookeeper
+from tests.mutants.held_out import HELD_OUT
 from tests.mutants.patching import PATCHES
+from tests.mutants.subtle import SUBTLE
 
 FILLED = (raft_switches, test_classic, test_etcd)
 """These modules register their mutants when they are imported."""
@@ -79,7 +81,7 @@ def _description(wrong: Any) -> str:
 @cache
 def corpus() -> dict[str, CorpusEntry]:
     """Return all mutants by ID."""
-    entries = [*_raft(), *_leases(), *_patched(), *_zookeeper()]
+    entries = [*_raft(), *_leases(), *_patched(), *_zookeeper(), *_from_source()]
     return {entry.number: entry for entry in sorted(entries, key=lambda entry: entry.number)}
 
 
@@ -110,6 +112,11 @@ def _patched() -> Iterator[CorpusEntry]:
         )
         protocol = CLASSIC.get(number, "etcd-election")
         yield CorpusEntry(number, protocol, description, patch.multiple(target, **wrong))
+
+
+def _from_source() -> Iterator[CorpusEntry]:
+    for number, mutant in (HELD_OUT | SUBTLE).items():
+        yield CorpusEntry(number, mutant.protocol, mutant.defect, mutant.applied())
 
 
 def _zookeeper() -> Iterator[CorpusEntry]:

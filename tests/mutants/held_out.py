@@ -1,0 +1,140 @@
+"""Held-out mutants, which measure the fuzzer on defects that it was not tuned on.
+
+They were written without sight of the search, and fixed before any search ran on them. Do not change them, or
+tune the fuzzer on them. `test_held_out.py` shows that each breaks a safety property.
+"""
+
+from __future__ import annotations
+
+from protocols.client_sessions import KeyValue
+from protocols.etcd.election import wait_deletes
+from protocols.lease.lock_server import LockServer, LockTable
+from protocols.lease.redlock import RedisNode
+from protocols.raft.membership import Membership
+from protocols.raft.reads import Reads
+from protocols.raft.server import Raft
+from protocols.raft.transfer import Transfer
+from protocols.zookeeper.client import ZooKeeperClient
+from protocols.zookeeper.history import History
+from protocols.zookeeper.server import Follower
+from protocols.zookeeper.tree import DataTree
+from tests.mutants.patching import SourceMutant
+
+HELD_OUT = {
+    "N01": SourceMutant(
+        "raft",
+        "A snapshot omits the client sessions, so a retried command is executed again.",
+        KeyValue.snapshot,
+        "tuple(sessions)",
+        "()",
+    ),
+    "N02": SourceMutant(
+        "raft",
+        "A snapshot holds the newest configuration, even if that is not committed.",
+        Membership.snapshot,
+        "ConfiguredState(applied[-1][1], state)",
+        "ConfiguredState(self._newest, state)",
+    ),
+    "N03": SourceMutant(
+        "raft",
+        "A snapshot is labelled with the current term, not with that of its last entry.",
+        Raft._take_snapshot,
+        "self.log.term_at(index)",
+        "self.current_term",
+    ),
+    "N04": SourceMutant(
+        "raft",
+        "A configuration stays in force if it is the first of the truncated entries.",
+        Membership.truncated,
+        ">= index",
+        "> index",
+    ),
+    "N05": SourceMutant(
+        "raft",
+        "A read joins a round of heartbeats that was sent before the read arrived.",
+        Reads._confirm,
+        "self._begin_round()",
+        "if not self._waiting:\n                self._begin_round()",
+    ),
+    "N06": SourceMutant(
+        "raft",
+        "A TimeoutNow of an earlier term is obeyed.",
+        Transfer.on_timeout_now,
+        "message.term == server.current_term and ",
+        "",
+    ),
+    "N07": SourceMutant(
+        "raft",
+        "A vote is saved only if the term changes with it.",
+        Raft.on_request_vote,
+        "self._save_hard_state()",
+        "pass",
+    ),
+    "N08": SourceMutant(
+        "raft",
+        "A leader counts acknowledgements from its earlier terms.",
+        Raft.on_append_entries_reply,
+        "message.term != self.current_term",
+        "message.term > self.current_term",
+    ),
+    "N09": SourceMutant(
+        "zookeeper-ensemble",
+        "TRUNC shortens the log in memory, but not on disk.",
+        History.truncate_after,
+        "self._host.save(Truncated(index))",
+        "pass",
+    ),
+    "N10": SourceMutant(
+        "zookeeper-ensemble",
+        "On UPTODATE a follower commits its whole log, including outstanding proposals.",
+        Follower._take,
+        "self._commit(packet.index)",
+        "self._commit(history.log.last_index)",
+    ),
+    "N11": SourceMutant(
+        "zookeeper-election",
+        "A client relies on the session timeout that it requested, not on the one that was granted.",
+        ZooKeeperClient._resume,
+        "self.timeout = connected.timeout",
+        "pass",
+    ),
+    "N12": SourceMutant(
+        "zookeeper-election",
+        "A sequential znode is numbered by the children that exist, not by all that were created.",
+        DataTree._create,
+        "{parent.created_children:",
+        "{len(self.children[above]):",
+    ),
+    "N13": SourceMutant(
+        "etcd-election",
+        "A contender stops waiting when its predecessor's key is deleted, without looking for older keys.",
+        wait_deletes,
+        'raise ElectionError("compacted")',
+        'raise ElectionError("compacted")\n        return',
+    ),
+    "N14": SourceMutant(
+        "lock-server",
+        "After a restart, the release of an earlier grant is taken for that of the last one.",
+        LockServer.start,
+        "(freed is not None and freed.token == granted.token)",
+        "freed is not None",
+    ),
+    "N15": SourceMutant(
+        "lock-server",
+        "A new request from the holder is taken for a duplicate, and succeeds without extending the lease.",
+        LockTable.acquire,
+        "held.request == asked.request",
+        "held.owner == asked.owner",
+    ),
+    "N16": SourceMutant(
+        "redlock",
+        "A node persists a key only when its value changes, so a restart forgets the extensions.",
+        RedisNode._answer,
+        "self.key = key\n"
+        "            self._dirty = True\n"
+        '            if self.parameters.persistence == "always":',
+        "old, self.key = self.key, key\n"
+        "            self._dirty = True\n"
+        '            if self.parameters.persistence == "always" and key.value != old.value:',
+    ),
+}
