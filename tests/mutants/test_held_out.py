@@ -67,7 +67,8 @@ def retry_after_snapshot() -> bool:
     ask(bench, "c2", "n1", "cas", "k", "old", "new")
     bench.settle()
     assert answer_to(bench, "c2") == [True]
-    bench.reboot("n1", bench.storages["n1"])
+    bench.crash("n1")
+    bench.restart("n1")
     bench.elect("n1")
     ask(bench, "c1", "n1", "put", "k", "old")  # its reply was lost
     ask(bench, "c3", "n1", "get", "k")
@@ -83,7 +84,8 @@ def snapshot_during_failed_change() -> bool:
     bench.deliver(*bench.pending(target="n1"))  # the put is committed, and only n1 has the change
     bench.drop()
     bench.elect("n2")
-    bench.reboot("n1", bench.storages["n1"])
+    bench.crash("n1")
+    bench.restart("n1")
     return members_differ(bench)
 
 
@@ -147,7 +149,8 @@ def restart_between_votes() -> bool:
         bench.fire(candidate, "election")
         for voter in ("n1", "n3"):
             bench.deliver(*bench.pending(source=candidate, target=voter))
-            bench.reboot(voter, bench.storages[voter])
+            bench.crash(voter)
+            bench.restart(voter)
         bench.deliver(*bench.pending(target=candidate))
         bench.drop()
     return {("n2", 2), ("n4", 2)} <= set(bench.led())
@@ -225,14 +228,14 @@ SCENARIOS: dict[str, dict[str, Any]] = {
     "N11": {
         "breaks": "exclusive_leadership",
         "duration": "80s",
-        "settings": {"session_timeout": "90s"},
+        "settings": {"tick_time": "2s", "session_timeout": "90s"},
         "faults": [{"at": "10s", "isolate": "leader"}],
     },
     # n1 returns after its znode is gone, and gets the same number as n3.
     "N12": {
         "breaks": "exclusive_leadership",
         "duration": "100s",
-        "settings": {"session_timeout": "30s"},
+        "settings": {"tick_time": "2s", "session_timeout": "30s"},
         "faults": [
             *IN_ORDER,
             {"at": "10s", "crash": "n1", "restart_after": "40s"},
