@@ -121,17 +121,18 @@ def place_of(error: BaseException) -> str:
     """
     from traceback import walk_tb
 
-    return (user_places(error) or [_place(*each) for each in walk_tb(error.__traceback__)])[-1]
+    return (user_places(error) or [place(*each) for each in walk_tb(error.__traceback__)])[-1]
 
 
 def user_places(error: BaseException) -> list[str]:
     """Return the places in the user's code through which an exception passed, the innermost last."""
     from traceback import walk_tb
 
-    return [_place(frame, line) for frame, line in walk_tb(error.__traceback__) if is_user_code(frame)]
+    return [place(frame, line) for frame, line in walk_tb(error.__traceback__) if is_user_code(frame)]
 
 
-def _place(frame: FrameType, line: int) -> str:
+def place(frame: FrameType, line: int) -> str:
+    """Return a line of a frame's code as `place_of` does."""
     depth = str(frame.f_globals.get("__name__")).count(".") + 1
     if "__path__" in frame.f_globals:  # a package, whose file is one level deeper
         depth += 1
