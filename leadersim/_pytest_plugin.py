@@ -37,6 +37,8 @@ SCENARIO_KEYS = frozenset((
     "preconditions", "expect",
 ))  # fmt: skip
 """The top-level keys of a scenario. They are repeated here so that collection need not import pydantic."""
+STEP_FILE_KEYS = frozenset(("description", "protocol", "seed", "drift", "ignore", "steps", "prevented"))
+_STEP = re.compile(r"^ *- \{?node: \w+,?\s+(receive|timer): ", re.MULTILINE)
 _SUFFIXES = (".yaml", ".yml")
 _REQUIRED_KEYS = {"protocol", "duration"}
 _TYPICAL_KEYS = {"schema", "faults", *_REQUIRED_KEYS}
@@ -142,6 +144,10 @@ class _Collector:
         except OSError:
             return False
         keys = set(_KEY.findall(text))
+        if _STEP.search(text) and get_close_matches("protocol", keys, 1, 0.8):  # even if it is misspelt
+            return True
+        if "steps" in keys and keys <= STEP_FILE_KEYS and _names_protocol(text):
+            return True
         if not keys & _TYPICAL_KEYS:
             return False
         # A misspelt key must not make a safety test disappear.
@@ -188,11 +194,15 @@ def _names_protocol(text: str) -> bool:
 class ScenarioFile(pytest.File):
     """One scenario file. A mistake in it is a collection error that gives the file, line and column."""
 
-    def collect(self) -> Iterator[ScenarioItem | SweepItem]:
+    def collect(self) -> Iterator[pytest.Item]:
         """Yield an item for each seed, or one for all of them if `expect:` names a percentile."""
         from sim.errors import UserError
+        from sim.file_kinds import FileKind, kind_of
         from sim.trace.expectation import default_runs
 
+        if kind_of(self.path) is FileKind.STEPS:
+            yield StepsItem.from_parent(self, name="steps")
+            return
         try:
             scenario = leadersim.load(replay_command.shortest(self.path))
         except UserError as error:
@@ -275,6 +285,25 @@ class SweepItem(pytest.Item):
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
         """Return the summary or the mistake, or the traceback of an unexpected exception."""
+        return _failure(self, excinfo)
+
+    def reportinfo(self) -> tuple[Path, int, str]:
+        """Return the location and the name of the test."""
+        return self.path, 0, f"{self.path.stem} {self.name}"
+
+
+class StepsItem(pytest.Item):
+    """A test that replays a step file."""
+
+    def runtest(self) -> None:
+        """Take the steps. The test fails, with their diagram, unless the replay passes."""
+        result = leadersim.replay(replay_command.shortest(self.path))
+        _record_findings(self, result._answer(), result.ok)
+        if not result.ok:
+            pytest.fail(_rendered(result._answer()), pytrace=False)
+
+    def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
+        """Return the diagram or the mistake, or the traceback of an unexpected exception."""
         return _failure(self, excinfo)
 
     def reportinfo(self) -> tuple[Path, int, str]:

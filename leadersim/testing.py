@@ -7,9 +7,7 @@ the test fires timers, delivers messages and completes disk writes in the order 
 from __future__ import annotations
 
 from protocols.testing import (
-    Bench,
     Effect,
-    Envelope,
     Exited,
     FollowedNow,
     LedNow,
@@ -24,6 +22,7 @@ from protocols.testing import (
     barriers,
     unbarriered,
 )
+from sim.steps.bench import Bench, Envelope
 
 __all__ = [
     "Bench",

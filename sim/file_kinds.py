@@ -18,6 +18,7 @@ class FileKind(Enum):
     """The kinds of file that users pass to commands, each with its name in a sentence."""
 
     SCENARIO = "a scenario"
+    STEPS = "a step file"
     MANIFEST = "a Kubernetes manifest"
     CONFIGURATION = "a configuration file"
     RESULT = "a saved result"
@@ -32,6 +33,7 @@ class FileKind(Enum):
 
 _ADVICE = {
     FileKind.SCENARIO: "use: leadersim run {path}",
+    FileKind.STEPS: "use: leadersim run {path} (in Python: leadersim.replay)",
     FileKind.MANIFEST: "use: leadersim check {path}",
     FileKind.CONFIGURATION: "use: leadersim check {path}",
     FileKind.RESULT: "use: leadersim report {path}",
@@ -45,6 +47,7 @@ _ADVICE = {
 }
 _ADVICE_OF_FUZZ = {
     FileKind.SCENARIO: "use: leadersim fuzz PROTOCOL {path}",
+    FileKind.STEPS: "use: leadersim fuzz PROTOCOL {path}",
     FileKind.PYTHON: "if it defines a protocol SPEC, use: leadersim fuzz {module}:SPEC",
 }
 _SIZE_MAX = 1 << 20
@@ -52,6 +55,8 @@ _TRACES = ("trace.jsonl", "trace.parquet")
 _PARTS = ("result.json", "sweep.json", "close-up.json")
 _OWN_FORMAT = re.compile(r'\s*\{\s*"format":\s*"leadersim-(\w+)"')
 _SCENARIO_KEY = re.compile(r"""^["']?(schema|duration|protocol|faults|workload|expect)["']?:""", re.MULTILINE)
+_STEPS = re.compile(r"""(^|[{,]) *["']?steps["']?:""", re.MULTILINE)
+_PROTOCOL = re.compile(r"""^["']?protocol["']?:|\A\s*\{.*\bprotocol["']?:""", re.MULTILINE | re.DOTALL)
 _INLINE_SCENARIO = re.compile(r"""\s*\{(?=.*\bduration["']?:)(?=.*\bprotocol["']?:)""", re.DOTALL)
 _JSON_OUTPUT = re.compile(r'\s*[\[{](?=.*"findings": \[)(?=.*"text": \{)', re.DOTALL)
 _PAGE = re.compile(r"\s*<(!doctype html|html)", re.IGNORECASE)
@@ -135,6 +140,8 @@ def _of_input(path: Path, text: str) -> FileKind | None:
     if path.suffix == ".py":
         return FileKind.PYTHON
     keys = set(_SCENARIO_KEY.findall(text))
+    if "duration" not in keys and _STEPS.search(text) and _PROTOCOL.search(text):
+        return FileKind.STEPS
     if keys:  # one key may be a faulty scenario, or a coincidence in a configuration
         return FileKind.SCENARIO if len(keys) > 1 else None
     if _MANIFEST.search(text):

@@ -90,6 +90,14 @@ findings:
 
   # Errors: the cluster or a program did not work, or an expectation does not hold -----------------------
 
+  step-impossible:
+    severity: inconclusive
+    title: impossible steps
+    one: "Step {number} cannot be taken ({reason}), so the file may not test what it was written for."
+    about: >-
+      A step file names a message that was not sent, a timer that is not set, or something else that cannot happen at
+      that point. Either a fix prevents the step, and the file should list its number under `prevented`, or the protocol
+      has changed in another way, and the steps must follow. A name that the protocol does not know is never excused.
   simulation-failed:
     severity: error
     title: exceptions
@@ -1508,6 +1516,56 @@ phrases:
   heading-counterexample: The scenario that fails
   heading-never-taken: What never happened
   heading-skipped: Skipped
+  heading-steps: A counterexample of {count:step|steps}
+  heading-step-file: The step file
+
+  # Step files
+  heading-noticed-in: The violation was noticed during these calls
+  steps-passed: No guarantee was violated in {count:step|steps}.
+  steps-prevented: >-
+    No guarantee was violated in {count:step|steps}. The file lists the {others:other|others} as prevented.
+  list-prevented: >-
+    If it is your fix that prevents these steps, add the line `prevented: {numbers}` to the file. Otherwise
+    correct the steps.
+  unknown-timer: "{node} has no timer '{name}'"
+  unknown-message: "{node} knows no message '{name}'"
+  step-start: all nodes start
+  step-impossible: "IMPOSSIBLE: {reason}"
+  step-timer: timer '{name}' fires at {time:.3f} s
+  step-wait: "{value} pass"
+  step-delayed: "{message} (sent in step {number})"
+  step-duplicate: "{message} (duplicate, sent in step {number})"
+  step-request: "client request {serial}: {command}"
+  step-crash: "{node} crashes"
+  step-power-off: "{node} loses power"
+  step-stop: "{node} gets SIGTERM"
+  step-restart: "{node} restarts"
+  step-stall-disk: the disk of {node} stalls
+  step-complete-save: the disk of {node} completes one save
+  step-resume-disk: the disk of {node} resumes
+  step-campaign: "{node} is told to campaign"
+  step-resign: "{node} is told to resign"
+  step-transfer: "{node} is told to transfer the leadership to {value}"
+  step-members: "{node} is told to change the members: {value}"
+  step-disconnect: the connections of {node} to {value} are reset
+  did-campaign: "{node} campaigns in {term_name} {term}"
+  did-vote: "{node} votes for {candidate} in {term_name} {term}"
+  did-lead: "{node} becomes leader in {term_name} {term}"
+  did-follow: "{node} stops leading: {reason}"
+  did-exit: "{node} exits: {reason}"
+  did-append: "{node} appends index {index} of {term_name} {term}"
+  did-truncate: "{node} removes its entries from index {from_index} on"
+  did-commit: "{node} commits up to index {index}"
+  did-restore: "{node} restores a snapshot up to index {index} of {term_name} {term}"
+  did-use-members: "{node} has {members}"
+  did-expire-session: "{node} expires session {session}"
+  did-begin-save: "{node} begins to save {record}"
+  did-save: "{node} has saved {record}"
+  did-lose-save: "{node} loses {record}"
+  did-recover-vote: "its disk has {term_name} {term}, vote: {candidate}"
+  did-recover-log: its log ends at index {index}
+  did-reply: "{node} answers request {serial}: {answer}"
+  did-send: "{node} sends {message} number {nth} to {target}"
 
   # Years ------------------------------------------------------------------------------------------------
 

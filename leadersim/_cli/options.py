@@ -19,6 +19,9 @@ from leadersim._cli.output.console import (
 )
 from leadersim._cli.output.documents import is_document
 
+SAFETY_ONLY = ("preconditions=[]", "expect=safety")
+"""The overrides that --safety stands for."""
+
 
 @dataclass(frozen=True, slots=True)
 class Request:
@@ -63,7 +66,7 @@ class Request:
         if seed is not None and seeds is not None:
             raise click.UsageError("--seed and --seeds exclude each other", click.get_current_context())
         if safety:
-            flags["overrides"] = ("preconditions=[]", "expect=safety", *flags["overrides"])
+            flags["overrides"] = (*SAFETY_ONLY, *flags["overrides"])
         named = words([*flags["protocols"], *flags["overrides"], *flags["vary"]])
         if not allow_code and (trust or modules(named)):
             raise click.UsageError("--dry-run runs no code, so it takes neither --trust nor a module")

@@ -21,7 +21,9 @@ LARGE_COUNT = 50
 
 def is_processing_time(field: Field[Any]) -> bool:
     """Return whether a setting is a delay that only calibrates a model, and costs a step each time."""
-    return bool(field.metadata["internal"] and field.metadata["unit"] == "duration_range" and field.default[0])
+    return bool(
+        field.metadata["internal"] and field.metadata["unit"] == "duration_range" and field.default[0]
+    )
 
 
 def timeouts_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
@@ -117,7 +119,9 @@ class ParameterSampler:
 
     def _as_written(self, current: Any) -> Any:
         """Return the settings as a file would give them, which leaves out those without an effect."""
-        return replace(self.default, **{each.name: getattr(current, each.name) for each in effective_fields(current)})
+        return replace(
+            self.default, **{each.name: getattr(current, each.name) for each in effective_fields(current)}
+        )
 
     def _shuffled(self, rng: Stream) -> list[Field[Any]]:
         return sorted(self._fields, key=lambda field: rng.word())

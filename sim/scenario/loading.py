@@ -22,7 +22,7 @@ from sim.scenario.expectations import conditions
 from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
 from sim.schema import yaml_document as documents
-from sim.schema.base import Context, block_context, collect_errors, keys_of, nearest, synonyms
+from sim.schema.base import Context, Model, block_context, collect_errors, keys_of, nearest, synonyms
 from sim.schema.links import Network
 from sim.schema.quantities import describe
 from sim.schema.trust import Trust
@@ -31,12 +31,13 @@ from sim.trace.expectation import MetricInfo
 from sim.workloads import registry as workloads
 
 S = TypeVar("S", bound=Scenario)
+M = TypeVar("M", bound=Model)
 BLANK = "blank"
 """The name of the shipped file without settings, from which `--set` can build any scenario."""
 
 
-def read_document(path: str | FilePath, trust: Trust) -> Document:
-    """Read and parse a scenario file, or raise ScenarioError."""
+def read_document(path: str | FilePath, trust: Trust, kind: FileKind = FileKind.SCENARIO) -> Document:
+    """Read and parse a scenario or a step file, or raise ScenarioError."""
     name = str(path)
     if not name.isprintable():  # the name appears in every error message
         raise ScenarioError([Problem(ascii(name), 1, 1, "", "cannot be read: its name is not printable")])
@@ -45,7 +46,7 @@ def read_document(path: str | FilePath, trust: Trust) -> Document:
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else str(error)
         raise ScenarioError([Problem(name, 1, 1, "", f"cannot be read: {reason}")]) from None
-    if wrong := mismatch(path, FileKind.SCENARIO):
+    if wrong := mismatch(path, kind):
         raise ScenarioError([Problem(name, 1, 1, "", wrong)])
     return documents.parse(documents.decode(data, name), name)
 
@@ -62,26 +63,18 @@ def build(
 
     `metrics` are the metrics that `expect:` and `preconditions:` may name.
     """
+    if "steps" in document.values and "duration" not in document.values:
+        text = "is a list of steps, not a scenario; use leadersim.replay"
+        raise ScenarioError([Problem(document.name, 1, 1, "", text)])
     if "name" not in document.values:
         document.values = {"name": _default_name(document.name), **document.values}
     _expand_shorthand(document)
     withdrawn = [] if protocol is None else _withdraw_allowances(document, protocol, metrics)
     dropped = () if protocol is None else _switch_protocol(document, protocol, trust)
-    for argument in overrides:
-        try:
-            _override(document, argument)
-        except ScenarioError as error:
-            document.problems += error.problems
-    _expand_shorthand(document)
     changed_blocks = {_path(argument.partition("=")[0].strip())[0] for argument in overrides}
     is_cluster_changed = protocol is not None or not changed_blocks.isdisjoint(("protocol", "workload"))
     context = Context(document, trust, metrics, is_cluster_changed=is_cluster_changed)
-    try:
-        scenario = cls.model_validate(document.values, context=context)
-    except ValidationError as error:
-        raise ScenarioError(_problems(error, document)) from None
-    if document.problems:
-        raise ScenarioError(document.problems)
+    scenario = validated(cls, context, overrides)
     # An override may have set a dropped key again.
     scenario._dropped = tuple(key for key in dropped if key not in document.values["protocol"])
     for key in withdrawn:
@@ -92,6 +85,25 @@ def build(
     scenario._needs_trust = trust.used
     scenario._folder = (trust.folder or FilePath()).absolute()
     return scenario
+
+
+def validated(cls: type[M], context: Context, overrides: Sequence[str]) -> M:
+    """Apply overrides to the document of a context and validate it as `cls`, or raise ScenarioError."""
+    document = context.document
+    _expand_shorthand(document)
+    for argument in overrides:
+        try:
+            _override(document, argument)
+        except ScenarioError as error:
+            document.problems += error.problems
+    _expand_shorthand(document)
+    try:
+        model = cls.model_validate(document.values, context=context)
+    except ValidationError as error:
+        raise ScenarioError(_problems(error, document)) from None
+    if document.problems:
+        raise ScenarioError(document.problems)
+    return model
 
 
 def check_block(key: str, document: Document, metrics: Mapping[str, MetricInfo]) -> None:

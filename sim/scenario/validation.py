@@ -96,9 +96,8 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: Component, context
     commands = {index: fault for index, fault in enumerate(faults) if fault.command is not None}
     if not commands or context.names is None:
         return
-    from protocols.testing import Bench
+    from protocols.testing import samples
 
-    processes = Bench(protocol.spec, protocol.parameters).processes
     errors = [
         (
             (index, fault.name),
@@ -106,9 +105,10 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: Component, context
         )
         for index, fault in commands.items()
         if not all(
-            supports(processes[node], fault.command)
-            for node in _possible_targets(fault.selectors[0], context)
-            if node in processes
+            supports(process, fault.command)
+            for _, _, process in samples(
+                protocol.spec, protocol.parameters, _possible_targets(fault.selectors[0], context)
+            )
         )
     ]
     if errors:

@@ -19,7 +19,16 @@ from math import inf
 from typing import Any, Literal, NamedTuple
 
 from protocols import tcp
-from protocols.api import ChangeMembers, NodeId, ProtocolSpec, Refused, Reply, Request, Stop, TransferLeadership
+from protocols.api import (
+    ChangeMembers,
+    NodeId,
+    ProtocolSpec,
+    Refused,
+    Reply,
+    Request,
+    Stop,
+    TransferLeadership,
+)
 from protocols.testing import group_of
 from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
 from sim.engine.clock import BILLION, WALL_EPOCH_NS
@@ -35,7 +44,15 @@ STEP_NS = 1_000
 """The time that passes after each step, so that no two of them read the same time."""
 
 Command = Literal[
-    "crash", "power_off", "stop", "restart", "stall_disk", "complete_save", "resume_disk", "campaign", "resign"
+    "crash",
+    "power_off",
+    "stop",
+    "restart",
+    "stall_disk",
+    "complete_save",
+    "resume_disk",
+    "campaign",
+    "resign",
 ]
 Action = Literal["receive", "timer", "wait", "request", "transfer", "members", "disconnect"] | Command
 
@@ -76,7 +93,7 @@ class Step(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Setup:
-    """Everything but the steps that determines an execution. `drift_ppb` has the clocks that are not exact."""
+    """Everything but the steps that determines an execution. `drift_ppb` has the inexact clocks."""
 
     spec: ProtocolSpec
     parameters: Any
@@ -378,7 +395,9 @@ class Execution:
             self._fire_until(until_ns, self.machines)
         self.now_ns = until_ns
 
-    def _fire_until(self, until_ns: int, nodes: Iterable[NodeId], last: tuple[NodeId, str] | None = None) -> None:
+    def _fire_until(
+        self, until_ns: int, nodes: Iterable[NodeId], last: tuple[NodeId, str] | None = None
+    ) -> None:
         """Fire the timers of some nodes in order, up to a true time or up to the timer `last`."""
         for _ in range(CALLS_MAX):
             timer = self.next_timer(nodes)
@@ -481,7 +500,9 @@ class Execution:
             if serial < max(self._requests, default=0):
                 raise Impossible(f"there is no request {serial} to repeat")
             command = ("put", KEY, serial) if operation == "put" else ("get", KEY)
-            self.operations[serial] = Operation(self.now_ns, -1, CLIENT, serial, command, "info", None, 1, "", 0)
+            self.operations[serial] = Operation(
+                self.now_ns, -1, CLIENT, serial, command, "info", None, 1, "", 0
+            )
             oldest = next(each.serial for each in self.operations.values() if each.outcome != "ok")
             self._requests[serial] = Request(CLIENT, serial, oldest, command), self._newest_answer
         request = self._requests[serial][0]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import inspect
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from functools import wraps
 from types import CodeType
@@ -13,6 +13,8 @@ from typing import Any
 from unittest.mock import patch
 
 import pytest
+
+from sim.steps.bench import Bench
 
 Test = Callable[[bool], None]
 
@@ -111,3 +113,8 @@ def _nested(code: CodeType) -> Iterator[CodeType]:
         if isinstance(constant, CodeType):
             yield constant
             yield from _nested(constant)
+
+
+def without_invariants() -> AbstractContextManager[Any]:
+    """Let every `Bench` continue after a violation, so that a script can show the harm that follows."""
+    return patch.object(Bench, "_report")

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from protocols.raft import SPEC
+from tests.mutants.patching import without_invariants
 from tests.mutants.raft import Story
 from tests.mutants.raft_switches import CASES, MUTANTS
 
@@ -20,4 +21,5 @@ def test_the_story_distinguishes_the_mutant_from_raft(
 ) -> None:
     """Raft and the mutant each give exactly the result that `known` declares."""
     assert story(SPEC) == right
-    assert story(MUTANTS[number]) == wrong
+    with without_invariants():
+        assert story(MUTANTS[number]) == wrong

@@ -19,7 +19,7 @@ from protocols.tcp import (
     Reset,
     Segment,
 )
-from protocols.testing import Bench
+from sim.steps.bench import Bench
 
 
 class End:

@@ -10,7 +10,6 @@ import pytest
 
 from protocols.api import Group, Handler, Host, ProtocolSpec, Role
 from protocols.testing import (
-    Bench,
     Effect,
     FollowedNow,
     LedNow,
@@ -23,6 +22,7 @@ from protocols.testing import (
     barriers,
     unbarriered,
 )
+from sim.steps.bench import Bench
 
 
 def test_effects_are_recorded_in_order_and_taken_once() -> None:

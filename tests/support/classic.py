@@ -6,7 +6,8 @@ from collections import Counter
 from typing import Any
 
 from protocols.api import ProtocolSpec
-from protocols.testing import Bench, FollowedNow, LedNow, Sent
+from protocols.testing import FollowedNow, LedNow, Sent
+from sim.steps.bench import Bench
 
 
 class ClassicBench(Bench):

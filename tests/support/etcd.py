@@ -12,7 +12,8 @@ from protocols.etcd.election import Contender, Election, ElectionError
 from protocols.etcd.messages import Get, LeaseGrant, LeaseId
 from protocols.etcd.parameters import EtcdParameters
 from protocols.etcd.store import EtcdMachine
-from protocols.testing import Bench, FollowedNow, LedNow, TimerCancelled, TimerSet
+from protocols.testing import FollowedNow, LedNow, TimerCancelled, TimerSet
+from sim.steps.bench import Bench
 
 S = 1_000_000_000
 

@@ -13,8 +13,9 @@ from protocols.raft.log import Appended, HardState, RaftStorage, SnapshotTaken
 from protocols.raft.messages import AppendEntries, RequestVote, RequestVoteReply
 from protocols.raft.parameters import RaftParameters
 from protocols.raft.server import Raft
-from protocols.testing import Bench, Effect, LedNow, Noted, RecordingHost, Saved, Sent, TimerSet
+from protocols.testing import Effect, LedNow, Noted, RecordingHost, Saved, Sent, TimerSet
 from sim.scenario import Scenario
+from sim.steps.bench import Bench
 
 # The scripted draws are the lowest ones, so that an election timer is always set to this.
 TIMEOUT = 150 * MS
@@ -146,6 +147,7 @@ class RaftBench(Bench):
 
     def reboot(self, node: str, image: RaftStorage) -> None:
         """Start a node anew with another disk."""
+        self.ignore.add("term_origin")  # no campaign has produced the term on it
         self.crash(node)
         self.storages[node] = image
         self.restart(node)

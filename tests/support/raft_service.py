@@ -10,7 +10,7 @@ from protocols.raft import make_spec
 from protocols.raft.parameters import RaftParameters
 from protocols.raft.server import Raft
 from protocols.raft.service import Member
-from protocols.testing import Bench
+from sim.steps.bench import Bench
 from tests.support.raft import RaftBench, request
 
 

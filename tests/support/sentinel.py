@@ -10,7 +10,8 @@ from protocols.api import SECOND, Reply, Request, Stop
 from protocols.sentinel import SPEC
 from protocols.sentinel.parameters import SentinelParameters
 from protocols.tcp import PACKETS, Segment
-from protocols.testing import Bench, Sent, TimerCancelled, TimerSet
+from protocols.testing import Sent, TimerCancelled, TimerSet
+from sim.steps.bench import Bench
 
 
 class Deployment(Bench):

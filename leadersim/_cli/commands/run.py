@@ -30,6 +30,7 @@ from leadersim._cli.output.console import (
 from leadersim._cli.output.documents import check_out, write_document
 from leadersim._cli.program import report_exception
 from sim.errors import OUT_OF_MEMORY, Problem, ScenarioError, UserError
+from sim.file_kinds import FileKind, kind_of
 
 if TYPE_CHECKING:
     from analysis.answers import Finding
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
     from sim.engine.recorder import Level
 
 TRACE_LEVELS = ("off", "digest", "summary", "full")
+ONLY_FOR_SCENARIOS = {"--seed", "--seeds", "--trace", "--verify-determinism", "--resume", "--scheduler"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +86,8 @@ def run(
 ) -> Exit:
     """Run scenarios, and report election time, split brain and downtime.
 
-    SCENARIO is a YAML file, a directory, or the name of an example.
+    SCENARIO is a YAML file, a directory, or the name of an example. A step file, as `fuzz` writes it, is
+    replayed and drawn.
 
     \b
     leadersim run leader-crash
@@ -109,6 +112,32 @@ def run(
         from leadersim._cli.commands.baseline import save
 
         return save(request, save_baseline)
+    return _run_files(request, trace, verify)
+
+
+def _run_files(request: Request, trace: Level, verify: bool) -> Exit:
+    """Replay the step files, and then run the scenarios."""
+    from sim.scenario import find
+
+    files = find(request.paths)
+    step_files = [file for file in files if kind_of(file) is FileKind.STEPS]
+    if not step_files:
+        return _run_scenarios(request, trace, verify)
+    from leadersim._cli.commands.steps import replay_all
+
+    scenarios = tuple(str(file) for file in files if file not in step_files)
+    if not scenarios:
+        if unused := sorted(_given_options() & ONLY_FOR_SCENARIOS):
+            raise click.UsageError(f"{unused[0]} has no effect on a step file")
+        return replay_all(step_files, request, with_scenarios=False)
+    of_steps = replay_all(step_files, request, with_scenarios=True)
+    of_scenarios = _run_scenarios(replace(request, paths=scenarios), trace, verify)
+    if of_steps is not Exit.PASS:
+        warn("a step file did not pass; its verdict precedes those of the scenarios")
+    return worst((of_steps, of_scenarios))
+
+
+def _run_scenarios(request: Request, trace: Level, verify: bool) -> Exit:
     if not request.is_many:
         return _run_each(request, trace, verify)
     if trace != "digest" or verify:
@@ -121,14 +150,18 @@ def run(
     return measure(request)
 
 
-def _refuse_unused_options() -> None:
-    """Refuse options that would have no effect in combination with the others."""
+def _given_options() -> set[str]:
     context = click.get_current_context()
-    given = {
+    return {
         option.opts[0]
         for option in context.command.params
         if context.get_parameter_source(str(option.name)) is ParameterSource.COMMANDLINE
     }
+
+
+def _refuse_unused_options() -> None:
+    """Refuse options that would have no effect in combination with the others."""
+    given = _given_options()
     if "--allow" in given and "--baseline" not in given:
         raise click.UsageError("--allow has no effect without --baseline")
     mode = sorted(given & {"--baseline", "--save-baseline", "--dry-run"})
@@ -210,6 +243,11 @@ def _validated(path: Path, request: Request) -> list[Finding]:
     from leadersim._loading import load, notices_of
     from sim.run import build, topology_of
 
+    if kind_of(path) is FileKind.STEPS:
+        from leadersim._cli.commands import steps
+
+        steps.load(path, request)
+        return []
     if request.is_many:
         configurations = plan_sweep(replace(request, paths=(str(path),))).configurations
         scenarios = [configuration.load() for configuration in configurations]

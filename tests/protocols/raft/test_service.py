@@ -9,7 +9,7 @@ from protocols.client_sessions import NOOP, STALE
 from protocols.raft import make_spec, server_role
 from protocols.raft.parameters import RaftParameters, check
 from protocols.raft.service import Member, NoService, Proposal, Propose
-from protocols.testing import Bench
+from sim.steps.bench import Bench
 from tests.support.raft import RaftBench, request
 from tests.support.raft_service import (
     SPEC,

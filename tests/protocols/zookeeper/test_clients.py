@@ -8,7 +8,6 @@ import pytest
 
 from leadersim import run
 from protocols.api import MS
-from protocols.testing import Bench
 from protocols.zookeeper import SPEC
 from protocols.zookeeper.client import CONNECTED, DISCONNECTED, ZooKeeperClient
 from protocols.zookeeper.messages import Forward, Revalidate, WatchedEvent
@@ -16,6 +15,7 @@ from protocols.zookeeper.parameters import ZooKeeperParameters
 from protocols.zookeeper.recipes import Contender
 from protocols.zookeeper.server import Leader, QuorumPeer
 from protocols.zookeeper.service import ClientService
+from sim.steps.bench import Bench
 from sim.trace.records import Message
 from tests.support.zookeeper import NO_STEP_TIME
 

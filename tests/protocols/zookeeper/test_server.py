@@ -7,12 +7,13 @@ from typing import Any
 from leadersim import run
 from protocols.api import Entry, NodeId, Request
 from protocols.tcp import Open, Segment
-from protocols.testing import Bench, LedNow
+from protocols.testing import LedNow
 from protocols.zookeeper import ENSEMBLE
 from protocols.zookeeper.history import AcceptedEpoch, CurrentEpoch, Logged, ZooKeeperStorage
 from protocols.zookeeper.messages import QUORUM, FollowerInfo, Txn, zxid_of
 from protocols.zookeeper.parameters import ZabParameters
 from protocols.zookeeper.server import Leader, QuorumPeer
+from sim.steps.bench import Bench
 from tests.support.zookeeper import NO_STEP_TIME
 
 ALL = ("n1", "n2", "n3")

@@ -8,8 +8,8 @@ import pytest
 
 from protocols import registry
 from protocols.api import MS, Stop
-from protocols.testing import Bench
 from sim.cluster.cluster import Cluster
+from sim.steps.bench import Bench
 from sim.trace.records import Crashed, Exited, FaultStarted, Followed, Started
 from tests.support.faults import at, of, world
 

@@ -1,0 +1,57 @@
+"""The part of `leadersim run` that replays step files."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from analysis.answers import Answer, Step
+from leadersim._cli.options import SAFETY_ONLY, Request
+from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, worst
+from leadersim._cli.output.documents import check_out, write_answers
+from leadersim._replay_command import flags, quoted
+from leadersim._steps.replay import Replayer, load_steps
+from sim.errors import UserError
+from sim.steps.file import StepFile
+
+
+def load(path: Path, request: Request) -> StepFile:
+    """Return a step file with the changes that the options ask for, or raise UserError."""
+    if request.vary or len(request.protocols) > 1:
+        raise UserError(f"{path} is a step file, which takes neither --vary nor several protocols")
+    return load_steps(path, _overrides(request), next(iter(request.protocols), None), request.trusted)
+
+
+def _overrides(request: Request) -> list[str]:
+    """Return the overrides without those of --safety, since a step file checks nothing else anyway."""
+    return [each for each in request.overrides if each not in SAFETY_ONLY]
+
+
+def replay_all(paths: Sequence[Path], request: Request, with_scenarios: bool) -> Exit:
+    """Replay each file once. Only a single one gets its diagram, unless the request is verbose."""
+    document = None if with_scenarios else request.document
+    if request.folder and not with_scenarios:
+        raise UserError(f"--out {request.out}: a step file has no trace; name a file that ends in .html or .md")
+    check_out(document)
+    files = {path: load(path, request) for path in paths}
+    is_brief = request.quiet or ((with_scenarios or len(paths) > 1) and not request.verbose)
+    results = []
+    for path, file in files.items():
+        result = Replayer(file, request.verbose).result(str(path))
+        results.append(result)
+        if request.as_json:
+            sys.stdout.write(json_of(result.as_dict(), indent=None))
+        elif not is_brief:
+            sys.stdout.write(rendered(result._answer()))
+        elif not (request.quiet and result.ok):
+            options = flags(next(iter(request.protocols), None), _overrides(request), request.trusted is True)
+            steps = [] if result.ok else [Step("replay", command=quoted(["leadersim", "run", str(path), *options]))]
+            brief = Answer(conclusion=result._answer().conclusion, steps=steps)
+            sys.stdout.write(rendered(Answer(str(path))) + rendered(brief) + "\n")
+    if document is not None:
+        write_answers(document, [result._answer() for result in results])
+        if not request.quiet:
+            say(f"wrote {document}")
+    return worst(OF_VERDICT[result.status] for result in results)

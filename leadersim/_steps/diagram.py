@@ -1,0 +1,238 @@
+"""The message diagram of an execution: a line for each node, an arrow for each message, and what followed."""
+
+from __future__ import annotations
+
+import re
+import textwrap
+from collections.abc import Iterator
+from dataclasses import asdict, dataclass, field, fields, is_dataclass
+from functools import partial
+from itertools import groupby
+from typing import Any
+
+from analysis.answers import Code, say
+from analysis.formatting import format_duration
+from protocols.api import Entry, NodeId, Reply, Request, label_of
+from protocols.tcp import Reset
+from sim.invariants.base import KINDS
+from sim.steps.execution import Execution, Sent, Step
+
+WIDTH = 80
+TEXT_MIN = 40
+"""The room for text, even if many nodes make the diagram wider than `WIDTH`."""
+VALUE_MAX = 60
+"""The length to which a field, such as the state in a snapshot, is cut unless the diagram is verbose."""
+_PHRASES = {
+    "campaigned": "did-campaign",
+    "vote_granted": "did-vote",
+    "led": "did-lead",
+    "service_led": "did-lead",
+    "followed": "did-follow",
+    "service_followed": "did-follow",
+    "truncated": "did-truncate",
+    "committed": "did-commit",
+    "restored": "did-restore",
+    "session_expired": "did-expire-session",
+}
+_DISK_PHRASES = {"save_pending": "did-begin-save", "save_completed": "did-save", "save_lost": "did-lose-save"}
+_STEP_PHRASES = {
+    "crash": "step-crash",
+    "power_off": "step-power-off",
+    "stop": "step-stop",
+    "restart": "step-restart",
+    "stall_disk": "step-stall-disk",
+    "complete_save": "step-complete-save",
+    "resume_disk": "step-resume-disk",
+    "campaign": "step-campaign",
+    "resign": "step-resign",
+    "transfer": "step-transfer",
+    "disconnect": "step-disconnect",
+    "members": "step-members",
+    "wait": "step-wait",
+}
+
+
+@dataclass(slots=True)
+class _Row:
+    """Something that happened to a node in step `number`, and its effects. A message has a `source`."""
+
+    number: int
+    node: NodeId
+    text: str
+    source: NodeId = ""
+    is_timer: bool = False
+    effects: list[str] = field(default_factory=list)
+    sent: list[Sent] = field(default_factory=list)
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether it is a timer that had no effect on the rest of the diagram."""
+        return self.is_timer and not self.effects and not any(sent.has_arrived for sent in self.sent)
+
+
+class Diagram:
+    """Watches an execution from its start. With `verbose`, it shows every save, message and timer."""
+
+    def __init__(self, execution: Execution, verbose: bool) -> None:
+        self._execution = execution
+        self._verbose = verbose
+        self._nodes = list(execution.machines)
+        self._lane = max(map(len, self._nodes)) + 1
+        self._rows = [_Row(0, "", say("step-start"))]
+        self._number = 0
+        self._sent_in: dict[Sent, int] = {}
+        listen = execution.world.listen
+        for kind in _PHRASES:
+            listen(kind, partial(self._on_note, kind))
+        for kind, phrase in _DISK_PHRASES.items():
+            listen(kind, partial(self._on_disk, phrase))
+        # The notes of a protocol with a log tell what it saves. For any other, only its records do.
+        if verbose or not any(map(execution.world.durable_log, self._nodes)):
+            listen("saved", partial(self._on_disk, "did-save"))
+        listen("started", self._on_started)
+        listen("exited", lambda node, reason: self._effect("did-exit", node, reason=reason))
+        listen("appended", self._on_appended)
+        listen("membership", self._on_membership)
+        listen("replied", self._on_replied)
+        listen("sent", self._on_sent)
+        listen("received", self._on_received)
+        listen("fired", self._on_fired)
+        listen("requested", self._on_requested)
+
+    def begin(self, number: int, step: Step) -> None:
+        """Note that a step is about to be taken."""
+        self._number, value = number, step.value
+        if step.action == "wait":
+            value = format_duration(value, compact=True)
+        elif step.action == "members":
+            value = _members(asdict(value))
+        if step.action in _STEP_PHRASES:
+            self._add(step.node, say(_STEP_PHRASES[step.action], node=step.node, value=value))
+
+    def cancel(self, reason: str) -> None:
+        """Note that the current step cannot be taken."""
+        self._rows = [row for row in self._rows if row.number != self._number]
+        self._add("", say("step-impossible", reason=reason))
+
+    # Events -------------------------------------------------------------------------------------
+
+    def _add(self, node: NodeId, text: str, source: NodeId = "", is_timer: bool = False) -> None:
+        self._rows.append(_Row(self._number, node, text, source, is_timer))
+
+    def _effect(self, phrase: str, node: NodeId, **values: Any) -> None:
+        term_name = self._execution.setup.spec.term_name
+        if node not in self._execution.world.group.contenders:  # servers have terms of their own
+            term_name = "term"
+        self._rows[-1].effects.append(say(phrase, node=node, term_name=term_name, **values))
+
+    def _on_note(self, kind: str, node: NodeId, *values: Any) -> None:
+        self._effect(_PHRASES[kind], node, **dict(zip(KINDS[kind], values, strict=True)))
+
+    def _on_disk(self, phrase: str, node: NodeId, record: Any) -> None:
+        self._effect(phrase, node, record=self._shown(record))
+
+    def _on_started(self, node: NodeId, incarnation: int) -> None:
+        world = self._execution.world
+        if incarnation and (vote := world.durable_vote(node)):
+            self._effect("did-recover-vote", node, term=vote[0], candidate=vote[1] or say("none"))
+        if incarnation and (log := world.log(node)):
+            self._effect("did-recover-log", node, index=log.last_index)
+
+    def _on_appended(self, node: NodeId, prev_index: int, prev_term: int, entries: tuple[Entry, ...]) -> None:
+        for index, entry in enumerate(entries, prev_index + 1):
+            self._effect("did-append", node, index=index, term=entry.term)
+
+    def _on_membership(self, node: NodeId, *groups: tuple[NodeId, ...]) -> None:
+        self._effect("did-use-members", node, members=_members(dict(zip(KINDS["membership"], groups, strict=True))))
+
+    def _on_replied(self, node: NodeId, reply: Reply) -> None:
+        is_read = reply.outcome == "ok" and self._execution.operations[reply.serial].command[0] == "get"
+        self._effect("did-reply", node, serial=reply.serial, answer=reply.value if is_read else reply.label)
+
+    def _on_sent(self, node: NodeId, sent: Sent) -> None:
+        self._sent_in[sent] = self._number
+        self._rows[-1].sent.append(sent)
+        if self._verbose:
+            self._effect("did-send", node, message=sent.step.value, target=sent.step.node, nth=sent.step.number)
+
+    def _on_received(self, node: NodeId, sent: Sent) -> None:
+        message = getattr(sent.message, "carried", sent.message)
+        text = label_of(message)
+        if not isinstance(message, Reset) and (values := self._fields(message)):
+            text += f": {values}"
+        if sent.has_arrived:
+            text = say("step-duplicate", message=text, number=self._sent_in[sent])
+        elif self._sent_in[sent] < self._number - 1:
+            text = say("step-delayed", message=text, number=self._sent_in[sent])
+        self._add(node, text, sent.step.source)
+
+    def _on_fired(self, node: NodeId, name: str) -> None:
+        self._add(node, say("step-timer", name=name, time=self._execution.now_ns / 1e9), is_timer=True)
+
+    def _on_requested(self, node: NodeId, request: Request) -> None:
+        self._add(node, say("step-request", serial=request.serial, command=" ".join(map(str, request.command))))
+
+    def _fields(self, value: Any) -> str:
+        """Return the fields of a message or record, apart from those that have their defaults."""
+        parts = []
+        for each in fields(value) if is_dataclass(value) else ():
+            part = getattr(value, each.name)
+            if self._verbose or part != each.default:
+                text = self._shown(part)
+                if not self._verbose and len(text) > VALUE_MAX:
+                    text = f"{text[:VALUE_MAX]}..."
+                parts.append(f"{each.name}={text}")
+        return " ".join(parts)
+
+    def _shown(self, value: Any) -> str:
+        if isinstance(value, Entry) and not self._verbose:
+            return f"Entry(term={value.term})"
+        if is_dataclass(value):
+            return f"{type(value).__name__}({self._fields(value)})"
+        if isinstance(value, tuple | list):
+            return f"[{', '.join(map(self._shown, value))}]"
+        if type(value) is int and 0 < value >> 32 < 1000 and value & 0xFFFF_FFFF < 1000:  # a zxid
+            return hex(value)
+        return re.sub(" at 0x[0-9a-fA-F]+", "", str(value))
+
+    # Drawing ------------------------------------------------------------------------------------
+
+    def drawn(self) -> Code:
+        """Return the diagram as text, with time running downwards."""
+        digits = len(str(self._number))
+        lanes = "|".ljust(self._lane) * len(self._nodes)
+        wrap = partial(textwrap.wrap, width=max(TEXT_MIN, WIDTH - digits - 2 - len(lanes)), break_on_hyphens=False)
+        lines = [" " * (digits + 2) + "".join(node.ljust(self._lane) for node in self._nodes).rstrip()]
+        previous = None
+        for row in self._visible_rows():
+            first, *rest = wrap(row.text, subsequent_indent="    ") or [""]
+            for effect in row.effects:
+                rest += wrap(effect, initial_indent="=> ", subsequent_indent="    ")
+            number = "" if row.number == previous else row.number
+            lines.append(f"{number:>{digits}}  {self._marked(lanes, row)}{first}")
+            lines += [f"{'':{digits}}  {lanes}{line}" for line in rest]
+            previous = row.number
+        return Code("\n".join(lines))
+
+    def _visible_rows(self) -> Iterator[_Row]:
+        """Yield the rows, without the idle timers that were only due on the way."""
+        for _, group in groupby(self._rows, lambda row: row.number):
+            *earlier, last = group
+            yield from (row for row in earlier if self._verbose or not row.is_idle)
+            yield last
+
+    def _marked(self, lanes: str, row: _Row) -> str:
+        if not row.node:
+            return lanes
+        to = self._nodes.index(row.node) * self._lane
+        if not row.source:
+            return f"{lanes[:to]}*{lanes[to + 1 :]}"
+        start = self._nodes.index(row.source) * self._lane
+        left, right = sorted((start, to))
+        shaft = "-" * (right - left - 2)
+        arrow = f"+{shaft}>|" if start < to else f"|<{shaft}+"
+        return lanes[:left] + arrow + lanes[right + 1 :]
+
+
+def _members(groups: dict[str, tuple[NodeId, ...]]) -> str:
+    return "; ".join(f"{name} {', '.join(nodes)}" for name, nodes in groups.items() if nodes)

@@ -1,0 +1,216 @@
+"""The function `replay`, which takes the steps of a step file, and its result."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from itertools import takewhile
+from pathlib import Path
+from traceback import walk_stack
+from typing import Any
+
+from analysis.answers import LABELS, Answer, Block, Code, Conclusion, Displayed, Finding, Paragraph, Section, Step, say
+from leadersim._arguments import Overrides, checked, settings
+from leadersim._steps.diagram import Diagram
+from leadersim._steps.verdict import judged
+from protocols import api, tcp
+from sim.errors import is_our_module, place
+from sim.file_kinds import FileKind
+from sim.run import EXCEPTION
+from sim.scenario.loading import read_document, validated
+from sim.schema import yaml_document
+from sim.schema.base import Context, nearest
+from sim.schema.trust import Trust, Trusted
+from sim.steps import execution as engine
+from sim.steps.file import StepFile
+
+
+@dataclass(frozen=True, repr=False, eq=False)
+class Replay(Displayed):
+    """The result of `replay`. `print` shows its message diagram and its verdict, as `leadersim run` does.
+
+    Attributes:
+        name: The path of the file.
+        status: "fail" after a violation or an exception. Otherwise "inconclusive" if a step could not be taken
+            that the file does not list as `prevented`, and "pass" if not.
+        findings: The findings, with the one that decides the status first.
+        impossible: Why each step that was not taken is impossible, by its number from 1.
+
+    Example:
+        >>> import leadersim
+        >>> leadersim.replay({"protocol": "raft", "steps": [{"node": "n1", "do": "restart"}]}).impossible
+        {1: 'n1 is running'}
+    """
+
+    name: str
+    status: str
+    findings: tuple[Finding, ...]
+    impossible: dict[int, str]
+    _shown: Answer
+
+    @property
+    def ok(self) -> bool:
+        """Whether the status is "pass"."""
+        return self.status == "pass"
+
+    def __bool__(self) -> bool:
+        """Return `ok`."""
+        return self.ok
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the attributes, and under `text` what the screen shows, as `--json` prints them."""
+        impossible = [{"step": number, "reason": reason} for number, reason in self.impossible.items()]
+        return {"name": self.name, "status": self.status, "impossible": impossible, **self._shown.as_dict()}
+
+    def _answer(self) -> Answer:
+        return self._shown
+
+
+@checked
+def replay(
+    steps: Path | str | Mapping[str, Any],
+    overrides: Overrides = (),
+    protocol: str | None = None,
+    *,
+    trusted: Trusted = True,
+) -> Replay:
+    """Take the steps of a step file, such as a counterexample of `fuzz`, and check the protocol's guarantees.
+
+    Args:
+        steps: The path of the file, or a mapping with its keys.
+        overrides: Values to change, as for `load`.
+        protocol: A protocol to use instead of the file's. It must have the settings that the file gives.
+        trusted: As for `load`.
+
+    Returns:
+        A `Replay`, which is true if it passed. An exception in the protocol is one of its findings.
+
+    Raises:
+        ScenarioError: The file is unreadable or invalid.
+
+    Example:
+        >>> import leadersim
+        >>> steps = [{"node": "n1", "timer": "election"}, {"node": "n2", "receive": "RequestVote", "from": "n1"}]
+        >>> leadersim.replay({"protocol": "raft", "steps": steps}).status
+        'pass'
+    """
+    name = "" if isinstance(steps, Mapping) else str(steps)
+    return Replayer(load_steps(steps, overrides, protocol, trusted)).result(name)
+
+
+def load_steps(
+    source: Path | str | Mapping[str, Any],
+    overrides: Overrides = (),
+    protocol: str | None = None,
+    trusted: Trusted = True,
+) -> StepFile:
+    """Read and validate a step file, or raise ScenarioError. The arguments are those of `replay`."""
+    if isinstance(source, Mapping):
+        trust, document = Trust(None, trusted), yaml_document.of_mapping(source, "<mapping>")
+    else:
+        trust = Trust(Path(source).parent, trusted)
+        document = read_document(source, trust, FileKind.STEPS)
+    changes = [f"protocol.name={protocol}"] if protocol else []
+    return validated(StepFile, Context(document, trust, {}), [*changes, *settings(overrides)])
+
+
+class Replayer:
+    """Takes the steps of a file as soon as it is created. Steps after an impossible one are still tried.
+
+    Attributes:
+        finding: The first violation or exception, or None.
+    """
+
+    def __init__(self, file: StepFile, verbose: bool = False) -> None:
+        self._file = file
+        self._execution = engine.Execution(file.setup)
+        self._diagram = Diagram(self._execution, verbose)
+        self._impossible: dict[int, str] = {}
+        self._inexcusable: list[Finding] = []  # why it is inconclusive even if `prevented` lists the step
+        self._calls: list[str] = []
+        self._execution.world.listen("violated", self._note_calls)
+        self.finding = judged(self._execution, self._drive)
+
+    def _drive(self) -> None:
+        for number, written in enumerate(self._file.steps, 1):
+            if self._execution.violation is not None:
+                return
+            self._diagram.begin(number, written.step)
+            try:
+                self._execution.take(written.step)
+            except engine.Impossible as error:
+                unknown = self._unknown_name(written.step)
+                self._cancel(number, unknown or str(error), is_excusable=not unknown)
+            except engine.TooManyTimers as error:
+                self._cancel(number, str(error), is_excusable=False)
+                return
+
+    def _cancel(self, number: int, reason: str, is_excusable: bool) -> None:
+        self._impossible[number] = reason
+        self._diagram.cancel(reason)
+        if not is_excusable:
+            self._inexcusable.append(Finding("step-impossible", {"number": number, "reason": reason}))
+
+    def _unknown_name(self, step: engine.Step) -> str:
+        """Say so if a step names a timer or a message that the process does not know, as after a rename."""
+        world = self._execution.world
+        if step.action not in ("timer", "receive") or step.node not in world.processes:
+            return ""
+        machine = self._execution.machines[step.node]
+        if step.action == "timer":
+            phrase, known = "unknown-timer", list(machine.timers)
+        else:
+            phrase, known = "unknown-message", [cls.__name__ for cls in world.handlers[step.node]]
+            if machine.tcp.programs:  # only the built-in protocols use TCP, whose payloads have no handlers
+                modules = [module for name, module in sys.modules.copy().items() if _is_built_in(name)]
+                known += [name for module in modules for name in vars(module)]
+        if step.value in known:
+            return ""
+        return say(phrase, node=step.node, name=step.value) + nearest(step.value, known)
+
+    def _note_calls(self, _: str) -> None:
+        """Note which lines of the protocol were running when the invariant was violated."""
+        for frame, line in walk_stack(sys._getframe()):
+            module = frame.f_globals.get("__name__", "")
+            if frame.f_code is judged.__code__:
+                break
+            if (_is_built_in(module) and module != tcp.__name__) or not is_our_module(module):
+                self._calls.insert(0, place(frame, line))
+
+    def result(self, name: str = "") -> Replay:
+        """Return the verdict and the diagram. `name` is that of the file."""
+        file, advice = self._file, []
+        unexpected = [number for number in self._impossible if number not in file.prevented]
+        status, text, deciding = "inconclusive", "", None
+        if self.finding is not None:
+            status, deciding = "fail", self.finding.for_answer()
+        elif self._inexcusable:
+            deciding = self._inexcusable[0]
+        elif unexpected:
+            first = unexpected[0]
+            deciding = Finding("step-impossible", {"number": first, "reason": self._impossible[first]})
+            advice.append(Step("next", say("list-prevented", numbers=list(self._impossible))))
+        else:
+            phrase = "steps-prevented" if self._impossible else "steps-passed"
+            status, text = "pass", say(phrase, count=len(self._execution.steps), others=len(self._impossible))
+        findings = () if deciding is None else (deciding,)
+        blocks: list[Block] = [self._diagram.drawn()]
+        if self._calls:
+            calls = Code("\n".join(f"  {call}" for call in self._calls))
+            blocks.append(Section(say("heading-noticed-in"), [calls]))
+        conclusion = Conclusion(status, LABELS[status], text, deciding)
+        answer = Answer(name, list(self._subject()), (), blocks, findings, conclusion, advice)
+        return Replay(name, status, findings, self._impossible, answer)
+
+    def _subject(self) -> Iterator[Paragraph]:
+        if self._file.description:
+            yield Paragraph(self._file.description)
+        written = self._file._as_written()
+        for key in ("protocol", "drift", "ignore"):
+            if key in written:
+                yield Paragraph(f"{key}: {yaml_document.inline(written[key])}", minor=True)
+
+
+def _is_built_in(module: str) -> bool:
+    return module.startswith(f"{api.__package__}.")

@@ -1,0 +1,275 @@
+"""`Bench`: a test takes the steps of several processes from Python, while the invariants watch."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass
+from typing import Any
+
+from protocols.api import NodeId, ProtocolSpec
+from protocols.tcp import PACKETS
+from protocols.testing import Effect, RecordingHost, group_of
+from sim.invariants import PROPERTIES
+from sim.schema.base import nearest
+from sim.steps.world import World
+
+
+class _ConnectedHost(RecordingHost):
+    """Records what a process does, and also lets it happen in a world."""
+
+    def __init__(self, id: NodeId, world: World) -> None:
+        super().__init__(id)
+        self._world = world
+
+    def send(self, to: NodeId, message: Any) -> None:
+        super().send(to, message)
+        self._world.send(self.id, to, message)
+
+    def save(self, record: Any) -> None:
+        super().save(record)
+        self._world.save(self.id, record)
+
+    def exit(self, reason: str) -> None:
+        super().exit(reason)
+        self._world.exit(self.id, reason)
+
+    def lead(self, term: int) -> None:
+        super().lead(term)
+        self._world.lead(self.id, term)
+
+    def follow(self, reason: str) -> None:
+        super().follow(reason)
+        self._world.follow(self.id, reason)
+
+    def note(self, kind: str, *values: Any) -> None:
+        super().note(kind, *values)
+        self._world.note(self.id, kind, *values)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Envelope:
+    """A message in flight on a `Bench`. Envelopes compare by identity, so duplicates stay distinct.
+
+    Attributes:
+        source: The name of the sender.
+        target: The name of the receiver.
+        message: The message.
+    """
+
+    source: NodeId
+    target: NodeId
+    message: Any
+
+
+class Bench:
+    """The processes of one protocol, connected by a list of messages that the test controls.
+
+    All processes are started at once. Disk writes complete immediately unless `stall_disk` is called.
+
+    The protocol's invariants are checked, and the method in which one is violated raises `AssertionError`.
+    No time passes unless the test sets the clocks of the `hosts`, so it must itself fire the timers of a
+    lease in their proper order.
+
+    Args:
+        spec: The protocol.
+        parameters: An instance of its parameters class.
+        ignore: The properties whose violations raise nothing. A test needs this if it invents messages or
+            disks that no node has produced.
+
+    Raises:
+        ValueError: A name in `ignore` is not a property.
+
+    Attributes:
+        processes: The running processes by node name.
+        hosts: The `RecordingHost` of each node.
+        storages: The durable state of each node.
+        network: The messages in flight between nodes, oldest first.
+        mail: The messages sent to names outside the protocol, such as clients.
+        effects: All effects since the start, as pairs of a node name and an effect.
+        violations: The evidence of the first violation of each property, by its name, even if it is ignored.
+        ignore: The set of ignored properties, which the test may change.
+        now_ns: The initial clocks of a process that is restarted, in nanoseconds.
+
+    Example:
+        >>> from leadersim import protocol
+        >>> from leadersim.testing import Bench, LedNow
+        >>> raft = protocol.get("raft")
+        >>> bench = Bench(raft, raft.parameters(nodes=3))
+        >>> bench.fire("n1", "election")
+        >>> bench.settle()
+        >>> [node for node, effect in bench.effects if isinstance(effect, LedNow)]
+        ['n1']
+    """
+
+    def __init__(self, spec: ProtocolSpec, parameters: Any, ignore: Collection[str] = ()) -> None:
+        for name in ignore:
+            if name not in PROPERTIES:
+                raise ValueError(f"there is no property {name!r}{nearest(name, PROPERTIES)}")
+        self.group = group_of(spec, parameters)
+        self.parameters = parameters
+        self.now_ns = 0  # what the clock of a process shows that starts
+        self.network: list[Envelope] = []
+        self.mail: list[Envelope] = []
+        self.effects: list[tuple[NodeId, Effect]] = []
+        self.hosts: dict[NodeId, RecordingHost] = {}
+        self.violations: dict[str, str] = {}
+        self.ignore = set(ignore)
+        self._failures: list[str] = []
+        self._world = World(spec, parameters, self.group, self._post, self._report)
+        self.processes = self._world.processes
+        self.storages = self._world.storages
+        for name in self._world.roles:
+            self.restart(name)
+
+    def restart(self, node: NodeId) -> None:
+        """Start a crashed node's process from its durable state.
+
+        Args:
+            node: The name of the node.
+        """
+        assert node not in self.processes, f"{node} is running"
+        host = self.hosts[node] = _ConnectedHost(node, self._world)
+        host.now_ns = host.wall_ns = self.now_ns
+        self._world.start(host)
+        self._perform(node)
+
+    def crash(self, node: NodeId) -> None:
+        """Kill a process. Saves that are not durable are lost, with the messages that wait for them.
+
+        Args:
+            node: The name of the node.
+        """
+        assert node in self.processes, f"{node} is not running"
+        self._world.crash(node)
+        self._perform(node)
+
+    def stall_disk(self, node: NodeId) -> None:
+        """Hold back a node's saves, and the messages that wait for them, until `resume_disk`.
+
+        Args:
+            node: The name of the node.
+        """
+        self._world.stall_disk(node)
+
+    def resume_disk(self, node: NodeId) -> None:
+        """Complete a node's pending saves and send the messages that waited for them.
+
+        Args:
+            node: The name of the node.
+        """
+        self._world.resume_disk(node)
+        self._perform(node)
+
+    def fire(self, node: NodeId, timer: str) -> None:
+        """Fire a timer, which must be set.
+
+        Args:
+            node: The name of the node.
+            timer: The name of the timer.
+        """
+        assert node in self.processes, f"{node} is not running"
+        self.hosts[node].timers[timer].fire()
+        self._perform(node)
+
+    def tell(self, source: NodeId, target: NodeId, message: Any) -> None:
+        """Deliver a new message immediately, bypassing `network`. A crashed receiver ignores it.
+
+        Args:
+            source: The name of the sender.
+            target: The name of the receiver.
+            message: The message.
+        """
+        if target not in self.processes:
+            return
+        if isinstance(message, PACKETS):
+            self.hosts[target].tcp.handlers[type(message)](source, message)
+        else:
+            self._world.receive(source, target, message)
+        self._perform(target)
+
+    def pending(
+        self, kind: type | None = None, source: NodeId | None = None, target: NodeId | None = None
+    ) -> list[Envelope]:
+        """Return the messages in flight, oldest first.
+
+        Args:
+            kind: Only messages of this class.
+            source: Only messages from this node.
+            target: Only messages to this node.
+        """
+        return [
+            envelope
+            for envelope in self.network
+            if (kind is None or isinstance(envelope.message, kind))
+            and source in (None, envelope.source)
+            and target in (None, envelope.target)
+        ]
+
+    def deliver(self, *envelopes: Envelope) -> None:
+        """Deliver messages that are in flight.
+
+        Args:
+            *envelopes: The messages, in the order of delivery.
+        """
+        for envelope in envelopes:
+            self.network.remove(envelope)
+            self.tell(envelope.source, envelope.target, envelope.message)
+
+    def drop(self, *envelopes: Envelope) -> None:
+        """Lose messages that are in flight.
+
+        Args:
+            *envelopes: The messages. Without any, all are lost.
+        """
+        for envelope in envelopes or self.network.copy():
+            self.network.remove(envelope)
+
+    def duplicate(self, envelope: Envelope) -> Envelope:
+        """Append a copy of a message to `network`.
+
+        Args:
+            envelope: The message.
+
+        Returns:
+            The copy.
+        """
+        copy = Envelope(envelope.source, envelope.target, envelope.message)
+        self.network.append(copy)
+        return copy
+
+    def settle(self, among: Collection[NodeId] | None = None) -> None:
+        """Deliver messages, oldest first, until none is in flight.
+
+        Args:
+            among: Deliver only between these nodes. The default is all nodes.
+
+        Raises:
+            RuntimeError: Messages are still in flight after 10,000 deliveries.
+        """
+        for _ in range(10_000):
+            ready = (e for e in self.network if among is None or (e.source in among and e.target in among))
+            envelope = next(ready, None)
+            if envelope is None:
+                return
+            self.deliver(envelope)
+        raise RuntimeError("10,000 deliveries and still messages under way")
+
+    def _perform(self, node: NodeId) -> None:
+        """Finish the step that a node has begun."""
+        self._world.finish_step()
+        self._collect(node)
+        failures, self._failures = self._failures, []
+        if failures:
+            raise AssertionError("\n".join(failures))
+
+    def _collect(self, node: NodeId) -> None:
+        self.effects += [(node, effect) for effect in self.hosts[node].take()]
+
+    def _post(self, source: NodeId, target: NodeId, message: Any) -> None:
+        queue = self.network if target in self.storages else self.mail
+        queue.append(Envelope(source, target, message))
+
+    def _report(self, property: str, evidence: str) -> None:
+        self.violations.setdefault(property, evidence)
+        if property not in self.ignore:
+            self._failures.append(f"{property} is violated: {evidence}")

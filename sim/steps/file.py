@@ -1,0 +1,159 @@
+"""The format of a step file, which docs/steps.md describes: how one is validated, and how one is written."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import asdict
+from functools import cached_property
+from typing import Annotated, Any, Literal, Self
+
+from pydantic import Field, ValidationInfo, field_validator, model_validator
+
+from protocols.api import ChangeMembers, ProtocolSpec
+from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
+from sim.invariants import PROPERTIES
+from sim.scenario.components import Component, Protocol
+from sim.schema.base import Context, Model, PositiveDuration, RateError, Read, nearest, validation_error
+from sim.schema.quantities import written_duration
+from sim.steps.execution import Action, Command, Execution, Setup, Step
+
+_ACTIONS: tuple[Action, ...] = ("receive", "timer", "wait", "request", "transfer", "members", "disconnect")
+
+
+def takes_steps(spec: ProtocolSpec) -> bool:
+    """Return whether a protocol is a state machine that needs no nodes but its own."""
+    return not spec.is_hosted and spec.workload is None
+
+
+def _node(name: str, context: Context) -> str:
+    if context.names is not None and name not in context.names.nodes:
+        raise ValueError(f"there is no node '{name}'; the nodes are {', '.join(context.names.nodes)}")
+    return name
+
+
+def _property(name: str, context: Context) -> str:
+    if name not in PROPERTIES:
+        raise ValueError(f"there is no property '{name}'{nearest(name, PROPERTIES)}")
+    return name
+
+
+Node = Annotated[str, Read(str, _node)]
+Number = Annotated[int, Field(ge=1)]
+
+
+class Members(Model):
+    """The value of `members:`; see `ChangeMembers`."""
+
+    voters: tuple[Node, ...] = ()
+    learners: tuple[Node, ...] = ()
+    removed: tuple[Node, ...] = ()
+
+
+class WrittenStep(Model):
+    """One item of `steps:`."""
+
+    node: Node | None = None
+    receive: str | None = None
+    source: Node | None = Field(None, alias="from")
+    nth: Number | None = None
+    timer: str | None = None
+    wait: PositiveDuration | None = None
+    request: Literal["put", "get"] | None = None
+    serial: Number | None = None
+    transfer: Node | None = None
+    members: Members | None = None
+    disconnect: Node | None = None
+    do: Command | None = None
+
+    @model_validator(mode="after")
+    def _check_keys(self) -> Self:
+        keys = (*_ACTIONS, "do")
+        if len(self.model_fields_set.intersection(keys)) != 1:
+            raise ValueError(f"expected exactly one of the keys {', '.join(keys)}")
+        if (self.node is None) == (self.wait is None):
+            raise ValueError("every step needs `node`, except `wait`, which has none")
+        if (self.source is None) != (self.receive is None):
+            raise ValueError("`receive` and `from` are needed together")
+        if (self.nth and self.receive is None) or (self.serial and self.request is None):
+            raise ValueError("`nth` belongs to `receive`, and `serial` to `request`")
+        return self
+
+    @property
+    def step(self) -> Step:
+        """The step as an execution takes it."""
+        action = self.do or next(key for key in _ACTIONS if key in self.model_fields_set)
+        value = getattr(self, action, None)
+        if isinstance(value, Members):
+            value = ChangeMembers(value.voters, value.learners, value.removed)
+        return Step(action, self.node or "", value, self.source or "", self.nth or self.serial or 0)
+
+
+class StepFile(Model):
+    """A protocol with its settings, and the steps that it takes."""
+
+    description: str = ""
+    protocol: Protocol
+    seed: int = Field(0, ge=0)
+    drift: dict[Node, RateError] = Field(default_factory=dict)
+    ignore: tuple[Annotated[str, Read(str, _property)], ...] = ()
+    steps: tuple[WrittenStep, ...]
+    prevented: tuple[Number, ...] = ()
+
+    @field_validator("protocol")
+    @classmethod
+    def _check_protocol(cls, protocol: Component) -> Component:
+        if not takes_steps(protocol.spec):
+            raise ValueError(f"{protocol.name} cannot be run step by step; use a scenario")
+        return protocol
+
+    @model_validator(mode="after")
+    def _check_together(self) -> Self:
+        if self.setup.drifts_too_much:
+            ppm = strictest_assumptions(self.setup.spec, self.setup.parameters).clock_rate_ppm
+            text = f"with these settings, {self.protocol.name} assumes a drift of at most {ppm}ppm"
+            raise validation_error([(("drift",), text)])
+        if max(self.prevented, default=0) > len(self.steps):
+            raise validation_error([(("prevented",), f"there is no step {max(self.prevented)}")])
+        return self
+
+    @property
+    def setup(self) -> Setup:
+        """What determines the execution, apart from the steps."""
+        return Setup(self.protocol.spec, self.protocol.parameters, self.seed, self.drift, self.ignore)
+
+
+def written(execution: Execution, protocol: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the values of a file that repeats an execution. `protocol` is its block of that name."""
+    setup = execution.setup
+    drifting = [node for node in execution.machines if node in setup.drift_ppb]
+    values = {
+        "protocol": protocol,
+        "seed": setup.seed,
+        "drift": {node: f"{setup.drift_ppb[node] // PPB_PER_PPM}ppm" for node in drifting},
+        "ignore": [name for name in setup.ignore if name in PROPERTIES],
+    }
+    return {key: value for key, value in values.items() if value} | {"steps": list(_written_steps(execution))}
+
+
+def _written_steps(execution: Execution) -> Iterator[dict[str, Any]]:
+    """Yield the steps, without the numbers that are the defaults."""
+    newest_serial = 0
+    for index, step in enumerate(execution.steps):
+        values = {"node": step.node, step.action: step.value}
+        match step.action:
+            case "receive":
+                values["from"] = step.source
+                newer = execution.sent[step.source, step.node, step.value][step.number :]
+                if step in execution.steps[:index] or any(sent.sent_in <= index for sent in newer):
+                    values["nth"] = step.number
+            case "request":
+                if step.number != newest_serial + 1:
+                    values["serial"] = step.number
+                newest_serial = max(newest_serial, step.number)
+            case "members":
+                values["members"] = {key: list(nodes) for key, nodes in asdict(step.value).items() if nodes}
+            case "wait":
+                values = {"wait": written_duration(step.value)}
+            case _ if step.value is None:
+                values = {"node": step.node, "do": step.action}
+        yield values
