@@ -95,7 +95,8 @@ class ParameterSampler:
     def for_steps(self, current: Any, rng: Stream) -> Any:
         """Return the settings, changed so that few steps reach much of the protocol.
 
-        Clusters become small, limits such as the length of a log tiny, and processing times zero.
+        Clusters become small, limits such as the length of a log tiny, optional timers rare, and
+        processing times zero.
         """
         for field in self._fields:
             unit = field.metadata["unit"]
@@ -104,6 +105,8 @@ class ParameterSampler:
                 value = 3
             elif unit == "count" and field.default >= LARGE_COUNT:
                 value = rng.choice((1, 1, 2, 3, 5))
+            elif unit == "duration" and not field.default:
+                value = 0
             elif is_processing_time(field):
                 value = (0, 0)
             else:

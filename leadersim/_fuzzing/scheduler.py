@@ -11,7 +11,7 @@ Each test case has other weights, and leaves some moves out altogether (Groce et
 from __future__ import annotations
 
 from bisect import bisect
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import accumulate, product
@@ -28,6 +28,10 @@ EVENTS = (
     "truncated", "restored", "membership", "started", "save_pending", "save_completed", "requested",
 )  # fmt: skip
 """The events that a move can follow. So can the arrival of each class of message."""
+RARE = 0.015
+"""A class of message is rare if fewer than this fraction of the turns have had one."""
+RECOVERY_TURNS = 100
+"""The most turns for which a cluster that is stuck is left in peace."""
 TIMERS_MAX = 30
 """The most timers that one move fires."""
 
@@ -44,19 +48,26 @@ class Scheduler:
         self._ready: list[Sent | NodeId] = []  # messages to deliver, and nodes with a save to complete
         self._held: list[Sent] = []  # lost, unless a move releases them
         self._cut: set[tuple[NodeId, NodeId]] = set()
+        self._cut_off: Sequence[NodeId] = ()
+        self._delayed: list[Sent] = []  # by the current partition
         self._stuck_disk: NodeId | None = None
         self._planned: dict[int, tuple[Move, NodeId]] = {}  # by turn
         self._turn = self._progress_at = self.elections = 0
+        self._seen: Counter[str] = Counter()  # messages by class, and timers by name
+        self._last_heard: dict[NodeId, NodeId] = {}
         self._reactions: list[Move] = []
         # What distinguishes this test case from others.
-        self._patience = rng.choice((60, 150, 400))  # all faults end after so many turns without progress
+        self._patience = rng.choice((30, 60, 150))  # the turns without progress after which faults end
         self._reorder = rng.choice((0, 0.1, 0.5, 1))
         self._interrupt = rng.choice((0.01, 0.03, 0.1, 0.2))
         self._duplicate = rng.choice((0, 0, 0.02, 0.2))
         self._slow_disk = rng.choice((0, 0, 0.1, 1))
+        self._torn = rng.choice((0, 0.05, 0.3))  # the chance of a crash between two saves
         self._reactive = rng.choice((0, 0.1, 0.2, 0.4))
         most = rng.choice((0, 0.05, 0.3, 0.7))
         self._hold: dict[str, float] = defaultdict(lambda: rng.choice((0, 0, 0, most / 5, most)))  # by class
+        # By class: the chance that a partition begins just before a rare message arrives.
+        self._ambush: dict[str, float] = defaultdict(lambda: rng.choice((0, 0, 0.3, 0.8)))
         self._triggers: dict[str, tuple[Move, float, int] | None] = {}
         world.listen("sent", lambda node, sent: self._ready.append(sent))
         world.listen("save_pending", lambda node, record: self._ready.append(node))
@@ -72,8 +83,8 @@ class Scheduler:
             self._world.listen(event, partial(self._react, event))
         while self._turn < turns and self._execution.violation is None:
             self._turn += 1
-            if self._turn in self._planned:
-                move, node = self._planned.pop(self._turn)
+            if self._planned and min(self._planned) <= self._turn:
+                move, node = self._planned.pop(min(self._planned))
                 move(node)
             elif ready and not rng.chance(self._interrupt):
                 work = ready.pop(rng.randrange(0, len(ready)) if rng.chance(self._reorder) else 0)
@@ -82,14 +93,38 @@ class Scheduler:
                 else:
                     self._complete_save(work)
             elif self._turn > self._progress_at + self._patience:
-                self._progress_at = self._turn
-                self._heal("")
-                self._restart_all("")
+                self._recover()
+            elif not self._has_leader() and rng.chance(0.7):
+                self._follower_timer("")
             else:
                 move, target = moves[bisect(weights, rng.random() * weights[-1])]
-                if target == self._leader and not self._world.leading:
-                    move = self._follower_timer
                 move(target())
+
+    def _has_leader(self) -> bool:
+        return any(node not in self._cut_off for node in self._world.leading)
+
+    def _recover(self) -> None:
+        """Help a cluster that is stuck. A majority may have to do without the others."""
+        if self._rng.chance(0.5):
+            self._heal("")
+        self._elect()
+
+    def _elect(self) -> None:
+        """Let everything that the partition allows happen in order, until the cluster makes progress."""
+        self._unblock_disk()
+        self._restart_all("")
+        self._progress_at = began = self._turn
+        while self._progress_at == began and self._turn < began + RECOVERY_TURNS:
+            self._turn += 1
+            if not self._ready:
+                if self._has_leader():
+                    break
+                self._follower_timer("")
+            elif not isinstance(work := self._ready.pop(0), Sent):
+                self._complete_save(work)
+            elif not self._is_delayed(work):
+                self._take(work.step)
+        self._progress_at = self._turn
 
     def _draw_moves(self) -> tuple[list[tuple[Move, Callable[[], NodeId]]], list[float]]:
         """Return the moves, each with the function that chooses its node, and their cumulative weights."""
@@ -108,19 +143,20 @@ class Scheduler:
             (self._release, victim, 3),
             (self._isolate, victim, 4 * faults),
             (self._partition, victim, 4 * faults),
+            (self._depose, leader, 2 * elections),
             (self._crash, victim, 2 * faults),
             (self._bounce, victim, 2 * faults),
             (self._block_disk, victim, faults),
         ]
         self._reactions = [self._isolate, self._isolate, self._partition, self._release, self._timer]
-        self._reactions += [self._crash, self._bounce, self._bounce, self._block_disk, self._depose]
+        self._reactions += [self._crash, self._bounce, self._bounce, self._block_disk, self._depose, self._depose]
         if any(machine.tcp.programs for machine in self._execution.machines.values()):
             optional.append((self._disconnect, victim, 3 * faults))
             self._reactions.append(self._disconnect)
         commands: list[tuple[Action, Move, Callable[[], NodeId], float]] = [
             ("request", partial(self._request, "put"), leader, 5),
             ("request", partial(self._request, "get"), leader, 3),
-            ("request", self._retry, leader, 0.5),
+            ("request", self._retry, leader, 1.5),
             ("request", partial(self._request, "get"), anyone, 0.5),
             ("transfer", self._transfer, leader, 1),
             ("members", self._change_members, leader, 3),
@@ -162,7 +198,7 @@ class Scheduler:
             self._triggers[event] = drawn if rng.chance(self._reactive) else None
         if trigger := self._triggers[event]:
             move, chance, within = trigger
-            if rng.chance(chance):
+            if len(self._planned) < 3 and rng.chance(chance):
                 self._planned[self._turn + 1 + rng.randrange(0, within)] = move, node
 
     # Routine work -------------------------------------------------------------------------------
@@ -171,13 +207,26 @@ class Scheduler:
         step, rng = sent.step, self._rng
         if sent.channel is not None and sent.has_arrived:
             return
-        if (step.source, step.node) in self._cut or rng.chance(self._hold[step.value]):
+        self._seen[step.value] += 1
+        if self._seen[step.value] < RARE * self._turn and rng.chance(self._ambush[step.value]):
+            self._isolate(rng.choice((step.node, step.node, step.source)))
+        if self._is_delayed(sent):
+            return
+        self._last_heard[step.node] = step.source
+        if rng.chance(self._hold[step.value]):
             self._held.append(sent)
             return
         if sent.channel is None and self._duplicate and rng.chance(self._duplicate):
             self._held.append(sent)
         self._run_handler(step)
         self._react(step.value, step.node)
+
+    def _is_delayed(self, sent: Sent) -> bool:
+        """Return whether the partition holds a message back, and if so, keep it until that ends."""
+        is_cut = (sent.step.source, sent.step.node) in self._cut
+        if is_cut:
+            self._delayed.append(sent)
+        return is_cut
 
     def _run_handler(self, step: Step) -> None:
         """Take a step in which the node may save. Short stalls are easier to shrink than one slow disk."""
@@ -187,8 +236,16 @@ class Scheduler:
 
     def _complete_save(self, node: NodeId) -> None:
         pending = self._world.stalled.get(node)
-        if pending and node != self._stuck_disk:
-            self._do("complete_save" if len(pending) > 1 else "resume_disk", node)
+        if not pending or node == self._stuck_disk:
+            return
+        if len(pending) == 1:
+            self._do("resume_disk", node)
+            return
+        self._do("complete_save", node)
+        if self._rng.chance(self._torn):
+            self._bounce(node)
+            if self._rng.chance(0.5):  # before the leader can repair the damage
+                self._planned[self._turn + 1] = self._depose, node
 
     # The nodes that moves hit -------------------------------------------------------------------
 
@@ -207,16 +264,18 @@ class Scheduler:
     def _fire_next(self, nodes: Sequence[NodeId]) -> None:
         execution = self._execution
         if timer := execution.next_timer(self._nodes if execution.is_punctual else nodes):
+            self._seen[timer[1]] += 1
             self._run_handler(Step("timer", *timer))
 
     def _follower_timer(self, _: NodeId) -> None:
-        self._fire_next([node for node in self._nodes if node not in self._world.leading])
+        excluded = (*self._world.leading, *self._cut_off)
+        self._fire_next([node for node in self._nodes if node not in excluded])
 
     def _timer(self, node: NodeId) -> None:
-        """Fire the next timer of a node, or all up to a later one."""
+        """Fire the next timer of a node, or all up to the one that has fired least."""
         due = self._execution.machines[node].due
-        if due and self._rng.chance(0.2):
-            self._fire_until(self._rng.choice(list(due.values())), [node])
+        if due and self._rng.chance(0.4):
+            self._fire_until(due[min(due, key=self._seen.__getitem__)], [node])
         else:
             self._fire_next([node])
 
@@ -243,23 +302,29 @@ class Scheduler:
     def _isolate(self, *side: NodeId) -> None:
         others = [node for node in self._nodes if node not in side]
         outwards, inwards = set(product(side, others)), set(product(others, side))
-        self._set_cut(outwards | inwards if self._rng.chance(0.6) else self._rng.choice((outwards, inwards)))
+        self._set_cut(outwards | inwards if self._rng.chance(0.8) else self._rng.choice((outwards, inwards)))
+        self._cut_off = min(side, others, key=len)
 
     def _partition(self, node: NodeId) -> None:
         self._isolate(node, *(other for other in self._nodes if self._rng.chance(0.3)))
 
     def _depose(self, node: NodeId) -> None:
-        """Isolate a leader, and let the node time out."""
-        self._isolate(self._leader())
-        self._fire_next([node])
+        """Isolate the node if it leads, or else the one that it last heard from, and elect another."""
+        leader = node if node in self._world.leading else self._last_heard.get(node, node)
+        self._isolate(leader)
+        self._elect()
 
     def _heal(self, _: NodeId) -> None:
         self._set_cut(set())
         self._unblock_disk()
 
     def _set_cut(self, cut: set[tuple[NodeId, NodeId]]) -> None:
-        """Replace the partition. TCP then sends again what has not arrived."""
-        self._cut = cut
+        """Replace the partition. Some of the messages that it has held back arrive now, and all of TCP."""
+        self._cut, self._cut_off = cut, ()
+        late = self._rng.choice((0, 0, 1, 4, 20))
+        self._ready += self._delayed[:late]
+        self._held += self._delayed[late:]
+        self._delayed = []
         self._ready.extend({id(sent.channel): sent for sent in self._held if sent.channel}.values())
         self._held = [sent for sent in self._held if sent.channel is None]
 
@@ -283,6 +348,8 @@ class Scheduler:
 
     def _crash(self, node: NodeId) -> None:
         actions: tuple[Action, ...] = ("crash", "crash", "power_off", "stop")
+        if self._rng.chance(0.7):  # a cluster with most of its nodes down does little
+            self._restart_all(node)
         self._do(self._rng.choice(actions), node)
 
     def _bounce(self, node: NodeId) -> None:
@@ -310,9 +377,11 @@ class Scheduler:
         self._run_handler(Step("request", node, operation, number=len(self._execution.operations) + 1))
 
     def _retry(self, node: NodeId) -> None:
-        if recent := list(self._execution.operations.values())[-5:]:
+        """Repeat a recent request, and read, which shows a write that was executed twice."""
+        if recent := list(self._execution.operations.values())[-self._rng.choice((3, 20)) :]:
             operation = self._rng.choice(recent)
             self._run_handler(Step("request", node, operation.command[0], number=operation.serial))
+            self._request("get", node)
 
     def _transfer(self, node: NodeId) -> None:
         roles = self._world.roles

@@ -276,7 +276,7 @@ class Execution:
     def _act(self, step: Step) -> None:
         match step.action:
             case "receive":
-                self._receive(self.message_of(step))
+                self._receive(self._message_of(step))
             case "wait":
                 self._wait(step.value)
             case "restart":
@@ -319,13 +319,19 @@ class Execution:
     def transmit(self, source: NodeId, target: NodeId, packet: Any) -> None:
         """Carry a packet of TCP. Only data and the end of a connection wait for a step."""
         match packet:
+            case tcp.Segment(payload=tcp.Close()) | tcp.Reset() if not self._is_open(target, source, packet):
+                pass  # no program would notice it
             case tcp.Segment() | tcp.Reset():
                 channel = self._channels[source, target, packet.connection, packet.from_opener]
                 self._post(source, target, packet, channel)
             case tcp.Open() | tcp.Opened():
                 self.world.soon.append(partial(self.machines[target].on_packet, source, packet))
 
-    def message_of(self, step: Step) -> Sent:
+    def _is_open(self, node: NodeId, peer: NodeId, packet: tcp.Segment | tcp.Reset) -> bool:
+        connection = self.machines[node].tcp.connections.get((peer, packet.connection, not packet.from_opener))
+        return connection is not None and connection.is_open
+
+    def _message_of(self, step: Step) -> Sent:
         """Return the message that a step would deliver, or raise `Impossible`."""
         alike = self.sent[step.source, step.node, step.value]
         if 0 < step.number <= len(alike):
