@@ -40,7 +40,8 @@ class NotSimulated(UserError):
 class BusyLoop(LeadersimError):
     """A protocol keeps acting without letting simulated time advance.
 
-    A timer that is always set to zero is a typical cause. The command line exits with code 1.
+    Typical causes are a timer that is always set to zero, and an endless loop in a handler, whose file and
+    line the message gives. The command line exits with code 1.
     """
 
 

@@ -1496,6 +1496,14 @@ phrases:
   fuzz-ignored: "Ignored: {properties:and}."
   fuzz-exception-ignored: An exception still ends its test case.
   fuzz-no-cases: No test case was finished.
+  fuzz-unconfirmed: A test case missed its recovery deadline, and the time ran out before that was confirmed. Raise --for.
+  fuzz-cut-short: The time ran out before it ended, so it is not counted.
+  fuzz-cut-short-confirming: It failed ({evidence}), but the time ran out before a longer deadline was tried in full.
+  fuzz-cut-short-shrinking: >-
+    The time ran out while the counterexample was being replayed and shrunk, so it may be larger than it needs to be.
+    Raise --for, or use --cases.
+  fuzz-cut-short-report: The time ran out in the last replay, so the failure is described as it was first found.
+  fuzz-shrinking: "Shrinking a counterexample: {evidence}"
   fuzz-passed: >-
     No counterexample was found in {cases:test case|test cases}. Only the guarantees of {protocol} were checked,
     within its fault model.

@@ -24,7 +24,6 @@ from leadersim._cases.editing import Case
 from leadersim._loading import from_dict
 from sim.cluster.cluster import Cluster
 from sim.cluster.end_of_run import longest_timer
-from sim.engine.kernel import Livelock
 from sim.engine.run_limits import EVENTS_MAX
 from sim.run import EXCEPTION, Attempt, attempt, attempt_twice, not_deterministic
 from sim.schema.quantities import duration, written_duration
@@ -71,15 +70,13 @@ class Finding:
         property: The name of the violated property, or "exception".
         evidence: A sentence that describes the violation.
         at_ns: The simulated time of the violation, in nanoseconds.
+        is_livelock: Whether it is a busy loop of endless events at one simulated instant.
     """
 
     property: str
     evidence: str
     at_ns: int
-
-    def is_loop(self) -> bool:
-        """Return whether the finding is a busy loop: endless events at one simulated instant."""
-        return self.evidence.startswith(Livelock.__name__)
+    is_livelock: bool = False
 
 
 def run_case(case: Case, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **options: Any) -> Attempt:
@@ -90,7 +87,7 @@ def run_case(case: Case, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **
 def first_finding(outcome: Attempt) -> Finding | None:
     """Return the exception or first violation of a run, except those ignored or outside the fault model."""
     if outcome.error and EXCEPTION not in outcome.ignored:
-        return Finding(EXCEPTION, outcome.error, outcome.run.records[-1].at_ns)
+        return Finding(EXCEPTION, outcome.error, outcome.run.records[-1].at_ns, outcome.is_livelock)
     for record in outcome.run.records:
         if (
             type(record) is Violated
@@ -126,7 +123,7 @@ def run_trial(trial: Trial, prepare: Callable[[Cluster], None] | None = None) ->
 
 def check_replay(trial: Trial, finding: Finding) -> None:
     """Raise UserError unless the test case has the same finding whenever it is run."""
-    scenario, seed, loops = from_dict(trial.case), trial.case["seed"], finding.is_loop()
+    scenario, seed, loops = from_dict(trial.case), trial.case["seed"], finding.is_livelock
     until_ns = liveness_end_ns(trial.case)
     again = first_finding(
         attempt_twice(scenario, seed, trial.steps, until_ns=until_ns, ignore=trial.ignore, loops=loops)

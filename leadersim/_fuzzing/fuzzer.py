@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, fields, replace
+from math import inf
 from pathlib import Path
 from typing import Any
 
-from analysis.answers import Finding
+from analysis.answers import Finding, say
 from analysis.linearizability import METRIC, PROPERTY
 from analysis.measures.metrics import LIVENESS
 from leadersim._arguments import checked
@@ -38,7 +39,7 @@ from leadersim._loading import from_dict
 from leadersim._runner.single import run
 from leadersim._sweeps.pools import pool_for
 from protocols import registry
-from sim.engine.run_limits import work_s
+from sim.engine.run_limits import OutOfTime, time_left_s, time_limit, work_s
 from sim.errors import UserError
 from sim.file_kinds import instead_of_protocol
 from sim.files import check_writable
@@ -83,8 +84,9 @@ def fuzz(
             first. Files in it are not trusted, and one that cannot be used is listed in `FuzzResult.skipped`.
         start_with: Scenario files or folders of your own, which are run before any generated test case.
         cases: The maximum number of test cases.
-        seconds: The maximum CPU time of the search, in seconds per job. Shrinking takes additional time. If
-            neither limit is given, this one is 60.
+        seconds: The CPU time of the search, in seconds per job. Finishing the last test case and shrinking
+            may exceed it by half, or by about 6 s if that is more. `FuzzResult.skipped` lists what was cut
+            short. If neither limit is given, this one is 60.
         seed: Selects the sequence of test cases.
         first: The number of the first test case, like `--from`. It selects the sequence in place of `seed`.
         keep: Names of protocol settings to leave at their defaults.
@@ -128,7 +130,8 @@ def saved(result: FuzzResult, path: Path | str) -> FuzzResult:
 class Campaign:
     """A search and its shrinking, while they run. `result` is valid throughout, also after an interruption.
 
-    The attributes are those of `FuzzResult`.
+    The attributes are those of `FuzzResult`. `on_found` is told of a counterexample before it is shrunk, and
+    `result` may use `report_s` CPU seconds.
     """
 
     target: FuzzTarget
@@ -139,10 +142,12 @@ class Campaign:
     skipped: list[str] = field(default_factory=list)
     counterexample: Counterexample | None = None
     scenario: dict[str, Any] = field(default_factory=dict)
+    on_found: Callable[[Counterexample], None] = lambda found: None
+    report_s: float = inf
 
     def run(self, limits: SearchLimits, jobs: int | None, scheduler: str | None) -> None:
         """Search for a counterexample and shrink it."""
-        target = self.target
+        target, self.report_s = self.target, limits.overtime_s / 4
         seeds = Seeds(target.protocol, target.keep, self.corpus, skipped=self.skipped)
         seeds.add(self.scenarios)
         search = Search(target, self.first, self.stats, seeds)
@@ -153,7 +158,11 @@ class Campaign:
                 found = search.run(limits, pool)
             if found:
                 name = case_name(registry.get(target.protocol))
-                self._shrink(replace(found, case=found.case | {"name": name}))
+                with time_limit(search.left_s + limits.overtime_s):
+                    self._shrink(replace(found, case=found.case | {"name": name}))
+                    self.report_s += max(0, time_left_s())
+        except OutOfTime:
+            self.skipped.append(say("fuzz-cut-short-shrinking"))
         finally:
             is_new = self.counterexample and self.counterexample.source not in seeds.counterexamples()
             try:
@@ -163,9 +172,15 @@ class Campaign:
 
     def _shrink(self, found: Counterexample) -> None:
         violated, evidence = found.finding.property, found.finding.evidence
+
+        def keep(case: dict[str, Any], evidence: str) -> None:
+            description = f"{violated} is violated (not shrunk): {evidence}"
+            self.scenario = annotate(case, violated, evidence, found.ignore) | {"description": description}
+
         as_found = annotate(found.case, violated, evidence, found.ignore)
-        self.scenario = as_found | {"description": f"{violated} is violated (not shrunk): {evidence}"}
+        keep(found.case, evidence)
         self.counterexample = found
+        self.on_found(found)
         try:
             check_replay(Trial(found.case, found.steps, ignore=found.ignore), found.finding)
         except UserError:
@@ -173,23 +188,31 @@ class Campaign:
             raise
         # Shrinking an earlier result again would extend its recovery deadline each time.
         is_shrunk = found.case.get("description", "").startswith(f"{violated} is violated: ")
-        self.scenario = as_found if is_shrunk else minimize(found)
+        self.scenario = as_found if is_shrunk else minimize(found, SHRINK_S, keep)
         if found.source is None and _size(self.scenario) > LARGE and (other := _another(self.target, found)):
             self.scenario = min(self.scenario, minimize(other), key=_size)
 
     def result(self) -> FuzzResult:
         """Return what has been found so far. A counterexample is run again, to see how its scenario fails."""
-        found = self.counterexample
+        found, skipped = self.counterexample, tuple(self.skipped)
+        findings: tuple[Finding, ...] = ()
+        if found is not None:
+            try:
+                with time_limit(self.report_s):
+                    findings = _findings(self.scenario, found)
+            except OutOfTime:
+                findings = (_violation(found.finding.property, found.finding.evidence, found.case["seed"]),)
+                skipped += (say("fuzz-cut-short-report"),)
         return FuzzResult(
             self.target,
             self.first,
             self.corpus,
             self.scenarios,
             self.stats,
-            tuple(self.skipped),
+            skipped,
             found,
             self.scenario,
-            findings=() if found is None else _findings(self.scenario, found),
+            findings,
         )
 
 
@@ -197,16 +220,22 @@ def _findings(scenario: dict[str, Any], found: Counterexample) -> tuple[Finding,
     """Return the violation in a shrunk scenario, and any exception that `leadersim run` meets after it."""
     violated, steps, seed = found.finding.property, DEADLINE_FACTOR * found.steps, scenario["seed"]
     evidence = (check_case(scenario, steps, ignore=found.ignore) or found.finding).evidence
+    violation = _violation(violated, evidence, seed)
     if violated == EXCEPTION:
-        return (Finding("simulation-failed", {"message": evidence}, seed),)
-    code = "liveness-violated" if violated in LIVENESS else "invariant-violated"
-    violation = Finding(code, {"property": violated, "evidence": evidence}, seed)
+        return (violation,)
     if later := check_case(scenario, steps, ignore=tuple(PROPERTIES)):
         return violation, Finding("exception-after-violation", {"message": later.evidence}, seed)
     if from_dict(scenario).protocol.spec.is_hosted:  # its tracebacks, and the lines at which it waits
         details = dict.fromkeys(each.detail.rstrip() for each in run(scenario).summary.findings)
         violation = replace(violation, detail="\n\n".join(filter(None, details)))
     return (violation,)
+
+
+def _violation(violated: str, evidence: str, seed: int) -> Finding:
+    if violated == EXCEPTION:
+        return Finding("simulation-failed", {"message": evidence}, seed)
+    code = "liveness-violated" if violated in LIVENESS else "invariant-violated"
+    return Finding(code, {"property": violated, "evidence": evidence}, seed)
 
 
 def _size(case: dict[str, Any]) -> int:
@@ -247,13 +276,24 @@ def fuzz_target(protocol: str, keep: Sequence[str], ignore: Sequence[str]) -> Fu
     return FuzzTarget(protocol, tuple(keep), tuple(ignore))
 
 
-def minimize(counterexample: Counterexample, budget_s: float = SHRINK_S) -> dict[str, Any]:
-    """Shrink a counterexample to a scenario that violates the same property and describes the violation."""
+def minimize(
+    counterexample: Counterexample,
+    budget_s: float = SHRINK_S,
+    keep: Callable[[dict[str, Any], str], None] = lambda case, evidence: None,
+) -> dict[str, Any]:
+    """Shrink a counterexample to a scenario that violates the same property and describes the violation.
+
+    `keep` receives each failing case on the way and its evidence, in case the shrinking is cut short.
+    """
     violated, ignore = counterexample.finding.property, counterexample.ignore
 
     def fails(case: dict[str, Any], confirm: bool = True) -> int | None:
         finding = judge(case, confirm, counterexample.steps, ignore)
-        return finding.at_ns if finding is not None and finding.property == violated else None
+        if finding is None or finding.property != violated:
+            return None
+        if confirm:
+            keep(case, finding.evidence)
+        return finding.at_ns
 
     minimal, end_s = counterexample.case, work_s() + budget_s
     if may_need_more_time(
@@ -261,7 +301,7 @@ def minimize(counterexample: Counterexample, budget_s: float = SHRINK_S) -> dict
     ):  # Confirming a liveness violation or a busy loop is slow. Shrink with a cheap check; confirm once.
         guess = shrink.shrink_faults_and_nodes(minimal, lambda case: fails(case, confirm=False), budget_s / 2)
         minimal = minimal if fails(guess) is None else guess
-    if counterexample.finding.is_loop():
+    if counterexample.finding.is_livelock:
         guess = shrink.shrink(minimal, lambda case: _loops_at(case, counterexample), budget_s)
         minimal = minimal if fails(guess) is None else guess
     else:
@@ -292,4 +332,4 @@ def annotate(
 
 def _loops_at(case: dict[str, Any], counterexample: Counterexample) -> int | None:
     finding = check_case(case, counterexample.steps, loops=True, ignore=counterexample.ignore)
-    return finding.at_ns if finding is not None and finding.is_loop() else None
+    return finding.at_ns if finding is not None and finding.is_livelock else None

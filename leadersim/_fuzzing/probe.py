@@ -18,6 +18,7 @@ from leadersim._loading import from_dict
 from protocols.api import ChangeMembers, TransferLeadership
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
+from sim.engine.watchdog import EndlessLoop, watched
 from sim.faults.triggers import EVENTS
 from sim.run import build, quiet_collector
 from sim.trace.records import Led
@@ -55,11 +56,12 @@ def probe(
     case = {**header, "protocol": protocol, "network": {"latency": us(latency_ns)}}
     cluster = build(Topology(from_dict(case)), 0, "off")
     try:
-        cluster.start()
-        admin_commands = _admin_commands(cluster)
-        uses_tcp = all(cluster.nodes[name].tcp.programs for name in cluster.roles)
-        failover_ns, steps = _measure_failover(cluster, silent)
-    except Exception:  # a bug in the protocol, which the test case itself will report
+        with watched(cluster.kernel.progress):
+            cluster.start()
+            admin_commands = _admin_commands(cluster)
+            uses_tcp = all(cluster.nodes[name].tcp.programs for name in cluster.roles)
+            failover_ns, steps = _measure_failover(cluster, silent)
+    except (Exception, EndlessLoop):  # a bug in the protocol, which the test case itself will report
         return ProbeResult()
     return ProbeResult(failover_ns, steps / max(1, cluster.now), admin_commands, uses_tcp)
 

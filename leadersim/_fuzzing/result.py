@@ -45,10 +45,12 @@ class FuzzResult(Displayed):
         target: What was searched: the `protocol`, and the names in `keep` and `ignore`.
         first: The number of the first test case.
         stats: What the search covered: the numbers of test `cases` and `elections`, and the CPU seconds
-            `cpu_s`, excluding shrinking.
+            `cpu_s`, excluding shrinking. `unconfirmed` is true if the time ran out before a missed recovery
+            deadline was confirmed or excused, which makes the search inconclusive.
         corpus: The folder in which test cases are kept between searches, or None.
         scenarios: The scenario files and folders from which the search started, besides those in that folder.
-        skipped: One line for each of these files, or part of one, that could not be used, with the reason.
+        skipped: One line for each of these files, or part of one, that could not be used, with the reason,
+            and for whatever the time limit cut short.
         counterexample: The first failing test case, or None. It has a `number`, the scenario `case` before
             shrinking, and a `finding` with the violated `property`, the `evidence` and the time `at_ns`.
         scenario: The shrunk counterexample as a scenario mapping, which `leadersim.run` accepts. It is empty
@@ -176,6 +178,8 @@ class FuzzResult(Displayed):
             yield Paragraph(say("fuzz-exception-ignored"), minor=True)
 
     def _nothing_found(self) -> Conclusion:
+        if self.stats.unconfirmed:
+            return Conclusion("inconclusive", LABELS["inconclusive"], say("fuzz-unconfirmed"))
         if not self.stats.cases:
             return Conclusion("inconclusive", LABELS["inconclusive"], say("fuzz-no-cases"))
         text = say("fuzz-passed", cases=self.stats.cases, protocol=self.protocol)

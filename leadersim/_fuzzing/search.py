@@ -13,22 +13,32 @@ from __future__ import annotations
 import time  # noqa: TID251  CPU time ends the search, but never influences a test case
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from itertools import count, islice
 from math import inf
 from pathlib import Path
 from typing import Any
+from uuid import UUID, uuid4  # noqa: TID251  tells apart equal searches on the same workers
 
 from analysis.answers import say
 from analysis.formatting import format_duration
-from leadersim._cases.oracle import STEPS, Finding, Trial, confirmed, liveness_end_ns, run_trial, step_budget
+from leadersim._cases.oracle import (
+    STEPS,
+    Finding,
+    Trial,
+    confirmed,
+    first_finding,
+    liveness_end_ns,
+    run_trial,
+    step_budget,
+)
 from leadersim._fuzzing.branches import Branches, Hits, branches_of
 from leadersim._fuzzing.corpus import Corpus, Seeds
 from leadersim._fuzzing.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
 from leadersim._sweeps.pools import Pool
-from sim.engine.run_limits import RunLimits, events
+from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.run import Attempt
@@ -38,6 +48,8 @@ BATCH = 8
 """The smallest number of families in a batch. Batches grow with the search, to occupy more workers."""
 SHIPPED = 0.15
 """The fraction of families after the first batch that are shipped scenarios, while any are left."""
+OVERTIME, OVERTIME_MIN_S = 0.4, 5.0
+"""The fraction of its time limit, and the least CPU seconds, by which a search may finish what it began."""
 
 
 def first_case(seed: int) -> int:
@@ -84,12 +96,14 @@ class FuzzStats:
         elections: The number of leaders elected in them.
         branches: The number of test cases that took each branch of the protocol's code, by its index.
         cpu_s: The CPU time of all workers, in seconds.
+        unconfirmed: Whether the time ran out while a missed recovery deadline was being confirmed.
     """
 
     cases: int = 0
     elections: int = 0
     branches: Counter[int] = field(default_factory=Counter)
     cpu_s: float = 0.0
+    unconfirmed: bool = False
 
     def __str__(self) -> str:
         return say("fuzz-progress", cases=self.cases, elections=self.elections)
@@ -102,10 +116,15 @@ class SearchLimits:
     seconds: float | None = None
     cases: int | None = None
 
+    @property
+    def budget_s(self) -> float:
+        """The CPU seconds after which a worker starts no further test case."""
+        return inf if self.seconds is None else self.seconds
 
-def cpu_s() -> float:
-    """Return the CPU seconds used by this process and by those that host services for it."""
-    return time.process_time() + RunLimits.elsewhere_s
+    @property
+    def overtime_s(self) -> float:
+        """The further CPU seconds in which the last test case may finish, and be confirmed and shrunk."""
+        return max(OVERTIME_MIN_S, OVERTIME * self.budget_s)
 
 
 # One family, in a worker ----------------------------------------------------------------------------
@@ -120,14 +139,16 @@ class Family:
         number: The number of the first case to generate.
         given: The test case to run instead, or None.
         cases: The number of test cases after which the worker may stop.
-        budget_s: The CPU seconds after which it may stop.
+        limits: Those of the search.
+        search: Identifies the search, so that each worker can tell how long it has worked for it.
     """
 
     target: FuzzTarget
     number: int
     given: Trial | None = None
     cases: int = GROUP_SIZE
-    budget_s: float = float("inf")
+    limits: SearchLimits = field(default_factory=SearchLimits)
+    search: UUID | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,7 +156,8 @@ class Outcome:
     """The result of one test case.
 
     `excuse` names the assumption that it broke, or why it could not run. `false_alarm` says why a missed
-    recovery deadline does not count.
+    recovery deadline does not count. If the time ran out, it `is_cut_short`, and any `finding` is
+    unconfirmed.
     """
 
     trial: Trial
@@ -145,6 +167,7 @@ class Outcome:
     elections: int = 0
     excuse: str = ""
     false_alarm: str = ""
+    is_cut_short: bool = False
 
 
 @lru_cache(maxsize=4)
@@ -153,15 +176,29 @@ def _generator(target: FuzzTarget, _: Branches) -> CaseGenerator:
     return CaseGenerator(target.protocol, target.keep)
 
 
-def run_family(family: Family) -> tuple[list[Outcome], float]:
-    """Run the test cases of a family in order. Return their outcomes and the CPU seconds used."""
+@lru_cache
+def _joined_s(search: UUID | None) -> float:
+    """Return the CPU time at which this process began to work for a search."""
+    return cpu_s()
+
+
+def run_family(family: Family) -> tuple[list[Outcome], float, float]:
+    """Run the test cases of a family in order.
+
+    Return their outcomes, the CPU seconds used, and those that are left of this worker's budget.
+    """
     started_s, outcomes = cpu_s(), []
-    with branches_of(family.target.protocol).measured():
+    end_s = _joined_s(family.search) + family.limits.budget_s
+    with (
+        time_limit(end_s + family.limits.overtime_s - started_s),
+        suppress(OutOfTime),  # while a test case is being generated
+        branches_of(family.target.protocol).measured(),
+    ):
         for outcome in islice(_outcomes(family), family.cases):
             outcomes.append(outcome)
-            if outcome.finding is not None or cpu_s() - started_s > family.budget_s:
+            if outcome.finding is not None or cpu_s() >= end_s:
                 break
-    return outcomes, cpu_s() - started_s
+    return outcomes, cpu_s() - started_s, end_s - cpu_s()
 
 
 def _outcomes(family: Family) -> Iterator[Outcome]:
@@ -180,9 +217,13 @@ def _outcomes(family: Family) -> Iterator[Outcome]:
 def _run(family: Family, trial: Trial) -> Outcome:
     branches, before = branches_of(family.target.protocol), events()
     trial = replace(trial, ignore=family.target.ignore)
-    attempt = run_trial(trial, (lambda _: branches.reset()) if branches.all else None)
-    hits, cost = branches.hits(), events() - before
-    finding, false_alarm = confirmed(trial, attempt)
+    attempt = None
+    try:
+        attempt = run_trial(trial, (lambda _: branches.reset()) if branches.all else None)
+        hits, cost = branches.hits(), events() - before
+        finding, false_alarm = confirmed(trial, attempt)
+    except OutOfTime:
+        return Outcome(trial, first_finding(attempt) if attempt else None, is_cut_short=True)
     elections = sum(type(record) in (Led, ServiceLed) for record in attempt.run.records)
     excuse = attempt.broken_assumption or _unchecked(trial, attempt)
     return Outcome(trial, finding, hits, cost, elections, excuse, false_alarm)
@@ -216,15 +257,16 @@ class Search:
         self.seeds = seeds or Seeds(target.protocol, target.keep)
         self.corpus = Corpus()
         self.replayed: list[Path] = []
+        self.left_s = inf  # of the budget of the worker that has used most; negative in overtime
 
     def run(self, limits: SearchLimits, pool: Pool) -> Counterexample | None:
         """Return the first counterexample, or None at the limits."""
         stats, families, planned = self.stats, self._families(), 0
-        budget_s = float("inf") if limits.seconds is None else limits.seconds * pool.workers
+        search = uuid4()
         last = (1 << 63) if limits.cases is None else limits.cases
 
         def limited(family: Family) -> Family:
-            return replace(family, cases=min(GROUP_SIZE, last - stats.cases), budget_s=budget_s - stats.cpu_s)
+            return replace(family, cases=min(GROUP_SIZE, last - stats.cases), limits=limits, search=search)
 
         while True:
             started_s = time.process_time()
@@ -232,12 +274,13 @@ class Search:
             planned += len(batch)
             stats.cpu_s += time.process_time() - started_s
             with closing(pool.map(run_family, map(limited, batch))) as results:
-                for outcomes, used_s in results:
+                for outcomes, used_s, left_s in results:
+                    self.left_s = min(self.left_s, left_s)
                     stats.cpu_s += used_s
                     for outcome in outcomes[: last - stats.cases]:
                         if found := self._take(outcome):
                             return found
-                    if stats.cases >= last or stats.cpu_s >= budget_s:
+                    if stats.cases >= last or self.left_s <= 0:
                         self.seeds.skip_rest(self.replayed)
                         return None
 
@@ -256,6 +299,13 @@ class Search:
     def _take(self, outcome: Outcome) -> Counterexample | None:
         """Count a test case and offer it to the corpus. Return it if it is a counterexample."""
         stats, trial = self.stats, outcome.trial
+        if outcome.is_cut_short:
+            reason = say("fuzz-cut-short")
+            if outcome.finding is not None:
+                stats.unconfirmed = True
+                reason = say("fuzz-cut-short-confirming", evidence=outcome.finding.evidence)
+            self.seeds.skip(trial.source or f"test case {self.first + stats.cases}", reason)
+            return None
         stats.cases += 1
         stats.elections += outcome.elections
         if outcome.finding is not None:

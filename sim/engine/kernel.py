@@ -61,6 +61,7 @@ class Kernel(Environment):
         # Limits on a run. They are called after every `check_every` events, and raise to end it.
         self.checks: list[Callable[[], None]] = []
         self.check_every = INSTANT_MAX
+        self._checks_done = 0
         # SimPy binds its event classes to the instance in advance, but not for subclasses. Without this,
         # every `process()` or `event()` would be 12 % slower.
         for name, event_class in _EVENT_CLASSES:
@@ -185,8 +186,13 @@ class Kernel(Environment):
 
     def check_limits(self) -> None:
         """Call every function of `checks`. A loop that allocates much within one event calls this too."""
+        self._checks_done += 1
         for check in self.checks:
             check()
+
+    def progress(self) -> tuple[int, int]:
+        """Return a value that keeps changing while events are processed, even within one instant."""
+        return self._now, self._checks_done
 
     def stop(self) -> None:
         """End `run` before the next event. Queued events stay in the queue."""

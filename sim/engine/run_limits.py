@@ -1,4 +1,4 @@
-"""Limits on the events, records and memory of a run.
+"""Limits on the events, records, memory and CPU time of a run.
 
 The cost of a scenario depends on all of its parts (heartbeats, clients, faults, clocks, disks), so it is
 measured during the run. Events and records are extrapolated each time the simulated time doubles, which
@@ -9,9 +9,11 @@ which catches a run that grows late, or in a way that no count shows.
 from __future__ import annotations
 
 import os
+import time  # noqa: TID251  CPU time can abandon a run, but never changes its result
 from collections import deque
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from heapq import heappush
 from itertools import count, islice
 from math import inf
@@ -35,6 +37,32 @@ _BEFORE_ALL = -(1 << 70)
 EVENTS_PER_SECOND = 100_000
 """The nominal speed of the engine. Building a cluster counts as `_SETUP_EVENTS` events."""
 _SETUP_EVENTS = 600
+_TIME_CHECK_EVENTS = 1000
+_deadline_s = ContextVar("deadline_s", default=inf)
+
+
+class OutOfTime(BaseException):
+    """A run was abandoned at a `time_limit`. This is no `Exception`, which would count as the protocol's."""
+
+
+def cpu_s() -> float:
+    """Return the CPU seconds used by this process and by those that host programs for it."""
+    return time.process_time() + RunLimits.elsewhere_s
+
+
+def time_left_s() -> float:
+    """Return the CPU seconds until the current `time_limit`, which are infinite without one."""
+    return _deadline_s.get() - cpu_s()
+
+
+@contextmanager
+def time_limit(seconds: float) -> Iterator[None]:
+    """Have the runs in a block raise `OutOfTime` once the block has used this much CPU time."""
+    previous = _deadline_s.set(cpu_s() + seconds)
+    try:
+        yield
+    finally:
+        _deadline_s.reset(previous)
 
 
 def events() -> int:
@@ -86,10 +114,14 @@ class RunLimits:
         self._reserved += events
         return reserved.__next__
 
+    def count_as(self, events: int) -> None:
+        """Count a fixed cost for this finished run, because its own events depend on the machine's speed."""
+        RunLimits.before += events - self.events
+
     def limit_memory(self, kernel: Kernel, nodes: int) -> None:
         """End the run with a UserError once it has enlarged the process by more than the limit.
 
-        This is the only limit that depends on the machine. It can refuse a run, but never changes a result.
+        This limit depends on the machine. It can refuse a run, but never changes a result.
         """
         limit_gb, first_gb = _memory_limit_gb(), inf
 
@@ -105,6 +137,18 @@ class RunLimits:
 
         kernel.checks.append(check)
         kernel.check_every = max(10, min(5000, 10**7 // nodes**2))  # one event can touch every link
+
+    def limit_time(self, kernel: Kernel) -> None:
+        """End the run with `OutOfTime` at the current `time_limit`, or now if that has passed."""
+
+        def check() -> None:
+            if time_left_s() <= 0:
+                raise OutOfTime
+
+        if time_left_s() < inf:
+            check()
+            kernel.checks.append(check)
+            kernel.check_every = min(kernel.check_every, _TIME_CHECK_EVENTS)
 
     def limit_work(self, trace: Trace, duration_ns: int) -> None:
         """End the run with a UserError once it is clear that it needs too many events or records."""

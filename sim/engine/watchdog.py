@@ -45,7 +45,7 @@ class EndlessLoop(BaseException):
 
     def __str__(self) -> str:
         """Return the message, with the file and the line."""
-        return f"the loop at {self.args[0]} does not end"
+        return f"a loop does not end ({self.args[0]})"
 
 
 @contextmanager

@@ -18,7 +18,7 @@ import sys
 import time  # noqa: TID251  measures the CPU cost of a run; never affects the run itself
 import traceback
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from importlib import import_module
 from importlib.machinery import SourceFileLoader
@@ -32,6 +32,8 @@ from protocols import registry
 from protocols.api import ProtocolSpec
 from sim.engine import run_limits
 from sim.engine.forks import die_with
+from sim.engine.run_limits import OutOfTime
+from sim.engine.watchdog import EndlessLoop, Watchdog
 from sim.errors import BusyLoop, NotSimulated, SimulatorError, UserError, install_command, is_our_module
 from sim.run import simulate
 from sim.scenario import Scenario
@@ -58,11 +60,19 @@ EXIT_DISCONNECTED = 3
 """The exit status of a fork whose client has disconnected."""
 STARTUP_COST, EVENT_COST = 3000, 4
 """The cost of starting a hosted run, and of each of its events, in events of a built-in protocol."""
-HANG_TIMEOUT_S = 10
-"""CPU seconds without progress of simulated time after which a program is considered hung."""
+LOOP_PATIENCE_S = 8
+"""The `Watchdog.patience_s` for programs, which may compute for much longer than a protocol's handler."""
+HANG_TIMEOUT_S = 12
+"""CPU seconds without progress of simulated time after which a program is hung, if no loop is found."""
 IDLE_CPU_S = 0.001
 """A program that uses less CPU time between two checks of its progress is blocked in a real system call."""
-_ERRORS = {"invalid": UserError, "refused": NotSimulated, "looped": BusyLoop, "failed": SimulatorError}
+_ERRORS: dict[str, type[BaseException]] = {
+    "invalid": UserError,
+    "refused": NotSimulated,
+    "looped": BusyLoop,
+    "failed": SimulatorError,
+    "late": OutOfTime,
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,6 +97,7 @@ class _Request(Generic[T]):
     scenario: Scenario
     seed: int
     echo: bool
+    time_left_s: float = field(default_factory=run_limits.time_left_s)
 
 
 # Client side ----------------------------------------------------------------------------------------
@@ -285,8 +296,7 @@ def _run_once(channel: Connection) -> NoReturn:
     code = 1
     try:
         outcome = _outcome(channel.recv())
-        cpu_s = time.process_time() + run_limits.RunLimits.elsewhere_s
-        channel.send((*outcome, STARTUP_COST + EVENT_COST * run_limits.events(), cpu_s))
+        channel.send((*outcome, STARTUP_COST + EVENT_COST * run_limits.events(), run_limits.cpu_s()))
         code = 0
     except (BrokenPipeError, EOFError):
         code = EXIT_DISCONNECTED
@@ -307,7 +317,10 @@ def _outcome(request: _Request[Any]) -> tuple[str, Any]:
     _start_watchdog()
     gc.disable()  # else a killed program's `finally` blocks could run during another program's turn
     try:
-        return "done", request.run(scenario, request.seed)
+        with run_limits.time_limit(request.time_left_s):
+            return "done", request.run(scenario, request.seed)
+    except OutOfTime:
+        return "late", ""
     except Exception as error:
         if stdlib_patches.refusals:
             return "refused", stdlib_patches.refusals[0]
@@ -322,7 +335,7 @@ def _outcome(request: _Request[Any]) -> tuple[str, Any]:
 def _start_watchdog() -> None:
     """Abort the run if a program keeps computing, or really blocks, while simulated time does not advance."""
     from sim.hosted import stdlib_patches
-    from sim.hosted.scheduler import Program, refuse_busy_waiting
+    from sim.hosted.scheduler import SLEEP_IN_THE_LOOP, Program, refuse_busy_waiting
 
     seen: list[Any] = [None, 0.0, 0.0]  # a turn, and the CPU time when it was first and last seen
 
@@ -341,5 +354,10 @@ def _start_watchdog() -> None:
             )
         seen[2] = cpu_s
 
+    def refuse_loop(loop: EndlessLoop) -> None:
+        # This is no failure of the program: in reality, another thread might end the loop.
+        stdlib_patches.abort(f"{loop}, and busy waiting is not simulated; {SLEEP_IN_THE_LOOP}")
+
+    Watchdog.patience_s, Watchdog.abort = LOOP_PATIENCE_S, refuse_loop
     signal.signal(signal.SIGALRM, check_progress)
     signal.setitimer(signal.ITIMER_REAL, HANG_TIMEOUT_S / 2, HANG_TIMEOUT_S / 2)

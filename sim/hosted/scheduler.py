@@ -38,13 +38,12 @@ Code relies on clocks that never stand still: it divides by an elapsed time, or 
 """
 SPIN_MAX_NS, SPINS_MAX = 1_000_000, 5000
 """A thread that reaches that limit is delayed, by at most this much and at most this often in a row."""
+SLEEP_IN_THE_LOOP = "simulated time advances only while a program blocks, so sleep in the loop"
 
 
 def refuse_busy_waiting() -> NoReturn:
     """Refuse a loop that never blocks."""
-    stdlib_patches.refuse(
-        "busy waiting", "simulated time advances only while a program blocks, so sleep in the loop"
-    )
+    stdlib_patches.refuse("busy waiting", SLEEP_IN_THE_LOOP)
 
 
 class SteadyTimer(NodeTimer):

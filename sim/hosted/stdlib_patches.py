@@ -108,7 +108,12 @@ def refusal(what: str, instead: str) -> str:
 
 def refuse(what: str, instead: str) -> NoReturn:
     """Abort the run with a `refusal`."""
-    refusals.append(refusal(what, instead))
+    abort(refusal(what, instead))
+
+
+def abort(message: str) -> NoReturn:
+    """Abort the run with `NotSimulated`."""
+    refusals.append(message)
     if current is not None:
         current.end()  # a thread stops here, so that no retry loop can catch the exception
     raise NotSimulated(refusals[-1])

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import sys
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -28,6 +29,7 @@ from sim.errors import UserError, user_places
 
 if TYPE_CHECKING:
     from leadersim._fuzzing import FuzzResult
+    from leadersim._fuzzing.search import Counterexample
 
 
 @click.command()
@@ -110,9 +112,11 @@ def fuzz(
         elapsed = format_value(round(elapsed_s), "seconds")
         return "shrinking a counterexample" if campaign.counterexample else f"{campaign.stats}, {elapsed}"
 
+    line = Line(progress, quiet)
+    campaign.on_found = partial(_announce, line, quiet)
     stopped, code = "", Exit.PASS
     try:
-        with Line(progress, quiet):
+        with line:
             campaign.run(SearchLimits(None if cases else budget_ns / 1e9, cases), jobs, scheduler)
     except KeyboardInterrupt as interruption:
         may_hang_elsewhere = ":" in protocol and jobs != 1 and not campaign.counterexample
@@ -133,7 +137,21 @@ def fuzz(
         if result and stopped:
             answer = replace(answer, steps=[*answer.steps, Step("shrink", command=result.command)])
         sys.stdout.write(rendered(answer))
-    return worst((code, Exit.FAIL if result else Exit.PASS))
+    return worst((code, _exit_code(result)))
+
+
+def _announce(line: Line, quiet: bool, found: Counterexample) -> None:
+    from analysis.answers import say
+
+    if not quiet:
+        with line.hidden():
+            warn(say("fuzz-shrinking", evidence=found.finding.evidence))
+
+
+def _exit_code(result: FuzzResult) -> Exit:
+    if result:
+        return Exit.FAIL
+    return Exit.INCONCLUSIVE if result.stats.unconfirmed or not result.stats.cases else Exit.PASS
 
 
 def _saved(result: FuzzResult, path: Path) -> FuzzResult:
@@ -147,7 +165,7 @@ def _saved(result: FuzzResult, path: Path) -> FuzzResult:
 
 
 def _interrupted(interruption: KeyboardInterrupt, may_hang_elsewhere: bool) -> str:
-    """Say which of the user's lines were running, because nothing else reveals a loop within one handler."""
+    """Say which of the user's lines were running, because the watchdog does not notice every hang."""
     if places := user_places(interruption):
         return f"interrupted at {', called from '.join(reversed(places))}"
     if may_hang_elsewhere:

@@ -46,7 +46,7 @@ def test_fuzzing_finds_a_protocol_that_never_waits(monkeypatch: pytest.MonkeyPat
 
     found = check_case(scenario() | {"protocol": {"name": "restless"}, "seed": 1}, steps=100)
 
-    assert found == Finding("exception", "Livelock: time does not advance at 0 s", 0)
+    assert found == Finding("exception", "Livelock: time does not advance at 0 s", 0, is_livelock=True)
 
 
 def test_a_busy_loop_is_made_small(monkeypatch: pytest.MonkeyPatch) -> None:

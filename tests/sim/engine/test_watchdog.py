@@ -71,7 +71,7 @@ def test_the_head_of_the_loop_is_named(handler: Callable[[], None], monkeypatch:
     hooks = sys.gettrace(), sys.getprofile()
 
     for _ in range(2):
-        with pytest.raises(EndlessLoop, match=f"watchdog.py:{line} in {handler.__name__} "), watched(int):
+        with pytest.raises(EndlessLoop, match=f"watchdog.py:{line} in {handler.__name__}"), watched(int):
             handler()
         monkeypatch.setattr(Watchdog, "patience_s", 1e6)
 

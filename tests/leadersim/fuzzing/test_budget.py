@@ -1,0 +1,93 @@
+"""A search ends near its time limit and at an endless loop, and says what it has cut short."""
+
+from __future__ import annotations
+
+import inspect
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim._cases.oracle import Finding
+from leadersim._cli.program import status
+from leadersim._fuzzing import fuzzer, search
+from sim.engine.run_limits import OutOfTime, time_limit
+from sim.errors import BusyLoop, NotSimulated
+from tests.leadersim.fuzzing import looping
+from tests.support.loops import impatient  # noqa: F401
+
+
+def _loop(name: str) -> str:
+    line = [each.endswith(f"# {name}") for each in inspect.getsource(looping).splitlines()].index(True) + 1
+    return f"tests/leadersim/fuzzing/looping.py:{line} in "
+
+
+@pytest.mark.usefixtures("impatient")
+@pytest.mark.parametrize(
+    ("name", "jobs"),
+    [
+        pytest.param("IN_TIMER", 1, marks=pytest.mark.slow),
+        pytest.param("IN_CONSTRUCTOR", 2, marks=pytest.mark.soak),
+    ],
+)
+def test_an_endless_loop_is_a_counterexample(name: str, jobs: int) -> None:
+    """It is shrunk, and can be run and explained."""
+    result = leadersim.fuzz(f"{looping.__name__}:{name}", cases=5, jobs=jobs)
+
+    assert _loop(name) in result.scenario["description"]
+    assert not result.scenario.get("faults")
+    with pytest.raises(BusyLoop, match=_loop(name)):
+        leadersim.run(result.scenario)
+    assert _loop(name) in " ".join(str(leadersim.explain(result.scenario, jobs=1)).split())
+
+
+@pytest.mark.slow
+def test_an_endless_loop_of_a_service_is_refused_with_its_line() -> None:
+    """The service cannot catch that."""
+    with pytest.raises(NotSimulated, match=_loop("HOSTED")):
+        leadersim.fuzz(f"{looping.__name__}:HOSTED", cases=1)
+
+
+@pytest.mark.slow
+def test_a_hosted_test_case_is_cut_short_and_not_counted(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It would take several seconds."""
+    monkeypatch.setattr(search, "OVERTIME_MIN_S", 0.3)
+    result = leadersim.fuzz(f"{looping.__name__}:POLLING", seconds=0.1)
+
+    assert result.stats.cases == 0
+    assert "INCONCLUSIVE" in str(result)
+
+
+def test_an_unconfirmed_failure_is_inconclusive(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The test cases that pass do not outweigh it."""
+    is_late = iter([False, True])
+
+    def confirmed(*_: Any) -> tuple[None, str]:
+        if next(is_late, False):
+            raise OutOfTime
+        return None, ""
+
+    monkeypatch.setattr(search, "confirmed", confirmed)
+    monkeypatch.setattr(search, "first_finding", lambda _: Finding("convergence", "leaderless", 0))
+
+    assert status(["fuzz", "bully", "--cases", "2", "--jobs", "1"]) == 3
+    screen = capsys.readouterr().out
+    assert all(part in screen for part in ("INCONCLUSIVE", "test case 1", "leaderless"))
+
+
+@pytest.mark.usefixtures("impatient")
+def test_a_counterexample_is_announced_and_saved_without_time_to_shrink_it(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
+    """Standard error is no terminal here, so it has no progress line."""
+    monkeypatch.setattr(fuzzer, "time_limit", lambda _: time_limit(0))
+    out = tmp_path / "found.yaml"
+
+    assert status(["fuzz", f"{looping.__name__}:IN_CONSTRUCTOR", "--jobs", "1", "--out", str(out)]) == 1
+    said = capsys.readouterr()
+    assert _loop("IN_CONSTRUCTOR") in said.err
+    assert "Skipped" in said.out
+    assert "(not shrunk)" in out.read_text()
