@@ -361,7 +361,9 @@ def test_a_counterexample_that_stays_large_is_replaced_by_a_smaller_one(
     crash = {"at": "1s", "crash": "n1"}
     head = {"duration": "2s", "protocol": NOT_FINISHED.name}
     monkeypatch.setattr(
-        fuzzer, "minimize", lambda found: head | {"seed": found.case["seed"], "faults": [crash] * next(sizes)}
+        fuzzer,
+        "minimize",
+        lambda found, *_: head | {"seed": found.case["seed"], "faults": [crash] * next(sizes)},
     )
 
     assert leadersim.fuzz(NOT_FINISHED.name, cases=1, jobs=1).scenario == head | {
