@@ -78,6 +78,8 @@ if TYPE_CHECKING:
     from leadersim._runner.single import Divergence as Divergence
     from leadersim._runner.single import run as run
     from leadersim._runner.single import verify_determinism as verify_determinism
+    from leadersim._steps.replay import Replay as Replay
+    from leadersim._steps.replay import replay as replay
     from leadersim._sweeps import compare as compare
     from leadersim._sweeps import sweep as sweep
     from leadersim._sweeps import tune as tune
@@ -106,6 +108,7 @@ _EXPORTS = {
     "leadersim._annual.estimator": ("Yearly",),
     "leadersim._diagnosis.explanation": ("explain", "Explanation"),
     "leadersim._fuzzing": ("fuzz", "FuzzResult"),
+    "leadersim._steps.replay": ("replay", "Replay"),
     "leadersim._reporting": ("read", "report"),
     "leadersim._loading": ("load", "loads", "from_dict"),
     "leadersim.config": ("Scenario",),

@@ -1517,7 +1517,10 @@ phrases:
     within its fault model.
   fuzz-found: Test case {number} is a counterexample.
   fuzz-found-in-file: The file {file} is a counterexample.
-  fuzz-copy: Copy the scenario above into a FILE.
+  fuzz-copy: Copy the YAML above into a FILE.
+  fuzz-verbose: With --verbose, the replay also shows every saved record and sent message.
+  fuzz-not-drawn: The counterexample has {count:step|steps}. Its replay draws them.
+  fuzz-steps-description: "A regression test for: {property}"
   fuzz-coverage: The test cases took {taken:,} of the {count:,} branches in the protocol's code.
   fuzz-unmeasured: The protocol's source code cannot be measured, so there is no report of coverage.
   fuzz-left-out: These are the first {shown} of {count:,}. --json lists all.
@@ -1556,21 +1559,21 @@ phrases:
   step-transfer: "{node} is told to transfer the leadership to {value}"
   step-members: "{node} is told to change the members: {value}"
   step-disconnect: the connections of {node} to {value} are reset
-  did-campaign: "{node} campaigns in {term_name} {term}"
-  did-vote: "{node} votes for {candidate} in {term_name} {term}"
-  did-lead: "{node} becomes leader in {term_name} {term}"
+  did-campaign: "{node} campaigns in term {term}"
+  did-vote: "{node} votes for {candidate} in term {term}"
+  did-lead: "{node} becomes leader in term {term}"
   did-follow: "{node} stops leading: {reason}"
   did-exit: "{node} exits: {reason}"
-  did-append: "{node} appends index {index} of {term_name} {term}"
+  did-append: "{node} appends index {index} of term {term}"
   did-truncate: "{node} removes its entries from index {from_index} on"
   did-commit: "{node} commits up to index {index}"
-  did-restore: "{node} restores a snapshot up to index {index} of {term_name} {term}"
+  did-restore: "{node} restores a snapshot up to index {index} of term {term}"
   did-use-members: "{node} has {members}"
   did-expire-session: "{node} expires session {session}"
   did-begin-save: "{node} begins to save {record}"
   did-save: "{node} has saved {record}"
   did-lose-save: "{node} loses {record}"
-  did-recover-vote: "its disk has {term_name} {term}, vote: {candidate}"
+  did-recover-vote: "its disk has term {term}, vote: {candidate}"
   did-recover-log: its log ends at index {index}
   did-reply: "{node} answers request {serial}: {answer}"
   did-send: "{node} sends {message} number {nth} to {target}"

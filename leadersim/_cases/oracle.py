@@ -19,7 +19,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from analysis import linearizability
+from analysis import answers, linearizability
+from analysis.measures.metrics import LIVENESS
 from leadersim._cases.editing import Case
 from leadersim._loading import from_dict
 from sim.cluster.cluster import Cluster
@@ -48,7 +49,7 @@ class Trial:
     """A test case with the limits of its run.
 
     Attributes:
-        case: The test case, as a scenario mapping.
+        case: The test case, as the mapping of a scenario or of a step file.
         steps: The number of engine steps after which the run ends.
         source: The user's file from which it was read, or None.
         branches: The branches of the protocol that it takes, once it has run.
@@ -70,13 +71,20 @@ class Finding:
         property: The name of the violated property, or "exception".
         evidence: A sentence that describes the violation.
         at_ns: The simulated time of the violation, in nanoseconds.
-        is_livelock: Whether it is a busy loop of endless events at one simulated instant.
+        is_livelock: Whether it is a busy loop at one simulated instant, which is slow to reproduce.
     """
 
     property: str
     evidence: str
     at_ns: int
     is_livelock: bool = False
+
+    def for_answer(self, seed: int | None = None) -> answers.Finding:
+        """Return it as a screen shows it."""
+        if self.property == EXCEPTION:
+            return answers.Finding("simulation-failed", {"message": self.evidence}, seed)
+        code = "liveness-violated" if self.property in LIVENESS else "invariant-violated"
+        return answers.Finding(code, {"property": self.property, "evidence": self.evidence}, seed)
 
 
 def run_case(case: Case, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **options: Any) -> Attempt:
@@ -130,7 +138,7 @@ def check_replay(trial: Trial, finding: Finding) -> None:
     )
     # With `loops`, a burst of events before the real loop may end the run.
     if again is None or not (loops or (again.property, again.at_ns) == (finding.property, finding.at_ns)):
-        raise not_deterministic(scenario, seed)
+        raise not_deterministic(scenario.protocol.name, seed)
 
 
 def liveness_end_ns(case: Case) -> int | None:

@@ -130,7 +130,7 @@ def _ended_by(
     incident = Result(**vars(full_trace(case, exception)), expect=scenario.expect, scenario=scenario)
     raised = next((f for f in incident.summary.findings if f.metric == VIOLATION_PREFIX + EXCEPTION), None)
     if raised is None:
-        raise not_deterministic(scenario, case["seed"])
+        raise not_deterministic(scenario.protocol.name, case["seed"])
     first = finding_to_explain(incident)
     if first is not None and first is not raised and (signature := signature_of(incident, first)).is_bug:
         return incident, first, signature

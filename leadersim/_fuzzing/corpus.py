@@ -20,14 +20,18 @@ from leadersim._cases.editing import Case
 from leadersim._cases.oracle import DEADLINE_FACTOR, STEPS, Trial, step_budget
 from leadersim._fuzzing.branches import Hits
 from leadersim._loading import from_dict
+from leadersim._steps.replay import load_steps
 from protocols import registry
 from sim.errors import ScenarioError, UserError
+from sim.file_kinds import FileKind, kind_of
 from sim.files import write_text
 from sim.rng.streams import Stream
 from sim.scenario import Scenario
+from sim.scenario.components import Component
 from sim.scenario.loading import find, library, read_document
 from sim.schema.trust import Trust
 from sim.schema.yaml_document import to_yaml
+from sim.steps.file import has_steps
 from sim.workloads.registry import keeps_log
 
 HITS_MAX = 8
@@ -118,7 +122,9 @@ class Seeds:
             except UserError as error:
                 self.skip(path, error)
                 continue
-            steps = step_budget(case) if _is_ours(path) else DEADLINE_FACTOR * max(STEPS)
+            steps = (
+                step_budget(case) if _is_ours(path) and not has_steps(case) else DEADLINE_FACTOR * max(STEPS)
+            )
             yield Trial(case, steps, source=path)
 
     def skip(self, path: Path | str, error: UserError | str) -> None:
@@ -147,7 +153,8 @@ class Seeds:
 
     def _read(self, path: Path, is_users: bool = True) -> dict[str, Any]:
         """Return a file as a test case of the protocol. Raise UserError if it is invalid or unsuitable."""
-        document = read_document(path, Trust(path.parent, False))
+        kind = FileKind.STEPS if kind_of(path) is FileKind.STEPS else FileKind.SCENARIO
+        document = read_document(path, Trust(path.parent, False), kind)
         if document.problems:
             raise ScenarioError(document.problems)
         block = document.values.get("protocol")
@@ -159,6 +166,9 @@ class Seeds:
             raise UserError(f"it is not a scenario of {self.protocol}; to use it, change `protocol` in it")
         values = {key: value for key, value in document.values.items() if key not in _NOT_FOR_TEST_CASES}
         values["protocol"] = settings | {"name": self.protocol}
+        if kind is FileKind.STEPS:
+            self._check_settings(load_steps(values, trusted=[self.protocol]).protocol)
+            return values
         scenario = from_dict(values, trusted=[self.protocol])
         if not _blames_the_protocol(scenario):
             del values["workload"]
@@ -171,13 +181,16 @@ class Seeds:
             scenario = from_dict(values, trusted=[self.protocol])
             if is_users:
                 self.skip(path, "only `liveness.steady`, as a correct protocol may change its leader here")
-        if broken := scenario.protocol.broken_rules:
-            raise UserError(f"its settings break a rule: {broken[0]}")
-        parameters, defaults = scenario.protocol.parameters, scenario.protocol.spec.parameters()
-        if changed := [name for name in self.keep if getattr(parameters, name) != getattr(defaults, name)]:
-            raise UserError(f"it changes {changed[0]}, which is to be kept")
+        self._check_settings(scenario.protocol)
         case = {"schema": 2, "name": scenario.name, "seed": scenario.seed, **scenario.as_dict()}
         return case | {"faults": case.get("faults", [])}
+
+    def _check_settings(self, protocol: Component) -> None:
+        if broken := protocol.broken_rules:
+            raise UserError(f"its settings break a rule: {broken[0]}")
+        parameters, defaults = protocol.parameters, protocol.spec.parameters()
+        if changed := [name for name in self.keep if getattr(parameters, name) != getattr(defaults, name)]:
+            raise UserError(f"it changes {changed[0]}, which is to be kept")
 
     def save(self, counterexample: Case | None, cases: Iterable[Case], replayed: Iterable[Path]) -> None:
         """Write to the folder, if there is one. `cases` replace the `replayed` files of earlier searches."""

@@ -35,8 +35,11 @@ from leadersim._fuzzing.search import (
     SearchLimits,
     first_case,
 )
+from leadersim._fuzzing.step_cases import StepCases, explore, is_asynchronous
+from leadersim._fuzzing.step_shrink import shrink_steps
 from leadersim._loading import from_dict
 from leadersim._runner.single import run
+from leadersim._steps.replay import Replayer, load_steps, replay
 from leadersim._sweeps.pools import pool_for
 from protocols import registry
 from sim.engine.run_limits import OutOfTime, time_left_s, time_limit, work_s
@@ -44,9 +47,11 @@ from sim.errors import UserError
 from sim.file_kinds import instead_of_protocol
 from sim.files import check_writable
 from sim.invariants import PROPERTIES
-from sim.run import EXCEPTION
+from sim.run import EXCEPTION, not_deterministic
 from sim.scenario.expectations import SAFETY, SAFETY_CONDITIONS
 from sim.schema.base import nearest
+from sim.steps.execution import Execution
+from sim.steps.file import has_steps
 from sim.trace.expectation import VIOLATION_PREFIX
 
 SHRINK_S = 16.0
@@ -71,9 +76,10 @@ def fuzz(
     jobs: int = 1,
     scheduler: str | None = None,
 ) -> FuzzResult:
-    """Search for a scenario in which a protocol violates a guarantee, and shrink it.
+    """Search for a violation of a protocol's guarantees, and shrink it.
 
-    Each test case has random settings, hardware, clients and faults, all within the protocol's fault model.
+    A test case is either a random order of events (step search), or a scenario with random hardware, clients
+    and faults. Both have random settings, and stay within the protocol's fault model.
     The shipped scenarios of the protocol are run too. The search stops at the first counterexample or at the
     first limit reached. The same seed and the same files give the same sequence of test cases for any number
     of jobs.
@@ -82,7 +88,7 @@ def fuzz(
         protocol: The name of a registered protocol, or "module:SPEC" for your own.
         corpus: A folder in which counterexamples and useful test cases are kept. The next search runs them
             first. Files in it are not trusted, and one that cannot be used is listed in `FuzzResult.skipped`.
-        start_with: Scenario files or folders of your own, which are run before any generated test case.
+        start_with: Scenarios, step files or folders of your own, which are run first.
         cases: The maximum number of test cases.
         seconds: The CPU time of the search, in seconds per job. Finishing the last test case and shrinking
             may exceed it by half, or by about 6 s if that is more. `FuzzResult.skipped` lists what was cut
@@ -157,9 +163,8 @@ class Campaign:
             with pool_for(scheduler, jobs, uses=target.protocol) as pool:
                 found = search.run(limits, pool)
             if found:
-                name = case_name(registry.get(target.protocol))
                 with time_limit(search.left_s + limits.overtime_s):
-                    self._shrink(replace(found, case=found.case | {"name": name}))
+                    self._shrink(found)
                     self.report_s += max(0, time_left_s())
         except OutOfTime:
             self.skipped.append(say("fuzz-cut-short-shrinking"))
@@ -171,21 +176,47 @@ class Campaign:
                 self.skipped.append(f"saving the corpus: {error}")
 
     def _shrink(self, found: Counterexample) -> None:
+        self.counterexample, self.scenario = found, _not_shrunk(found, found.case, found.finding.evidence)
+        self.on_found(found)
+        cases = StepCases(self.target.protocol, self.target.keep, self.target.ignore)
+        try:
+            found = _as_steps(found, cases) or found
+            if has_steps(found.case):
+                self._shrink_steps(found, cases)
+            else:
+                self._shrink_scenario(
+                    replace(found, case=found.case | {"name": case_name(cases.sampler.spec)})
+                )
+        except UserError:  # it cannot be replayed
+            self.counterexample, self.scenario = None, {}
+            raise
+
+    def _shrink_steps(self, found: Counterexample, cases: StepCases) -> None:
+        def replayed(case: dict[str, Any]) -> Execution:
+            file = load_steps(case)
+            replayer = Replayer(file)
+            if replayer.finding is None or replayer.finding.property != found.finding.property:
+                raise not_deterministic(self.target.protocol, file.seed)
+            return replayer.execution
+
+        def keep(execution: Execution) -> None:
+            description = say("fuzz-steps-description", property=found.finding.property)
+            self.scenario = {"description": description, **cases.written(execution)}
+
+        if found.source is None:
+            shrink_steps(replayed(found.case), found.finding, cases, keep)
+        else:
+            keep(replayed(found.case))
+        replayed(self.scenario)
+
+    def _shrink_scenario(self, found: Counterexample) -> None:
         violated, evidence = found.finding.property, found.finding.evidence
 
         def keep(case: dict[str, Any], evidence: str) -> None:
-            description = f"{violated} is violated (not shrunk): {evidence}"
-            self.scenario = annotate(case, violated, evidence, found.ignore) | {"description": description}
+            self.scenario = _not_shrunk(found, case, evidence)
 
         as_found = annotate(found.case, violated, evidence, found.ignore)
-        keep(found.case, evidence)
-        self.counterexample = found
-        self.on_found(found)
-        try:
-            check_replay(Trial(found.case, found.steps, ignore=found.ignore), found.finding)
-        except UserError:
-            self.counterexample, self.scenario = None, {}
-            raise
+        check_replay(Trial(found.case, found.steps, ignore=found.ignore), found.finding)
         # Shrinking an earlier result again would extend its recovery deadline each time.
         is_shrunk = found.case.get("description", "").startswith(f"{violated} is violated: ")
         self.scenario = as_found if is_shrunk else minimize(found, SHRINK_S, keep)
@@ -196,12 +227,17 @@ class Campaign:
         """Return what has been found so far. A counterexample is run again, to see how its scenario fails."""
         found, skipped = self.counterexample, tuple(self.skipped)
         findings: tuple[Finding, ...] = ()
+        replayed = None
         if found is not None:
             try:
                 with time_limit(self.report_s):
-                    findings = _findings(self.scenario, found)
+                    if has_steps(self.scenario):
+                        replayed = replay(self.scenario | {"description": ""})
+                        findings = replayed.findings or (found.finding.for_answer(),)
+                    else:
+                        findings = _findings(self.scenario, found)
             except OutOfTime:
-                findings = (_violation(found.finding.property, found.finding.evidence, found.case["seed"]),)
+                findings = (found.finding.for_answer(found.case.get("seed")),)
                 skipped += (say("fuzz-cut-short-report"),)
         return FuzzResult(
             self.target,
@@ -213,14 +249,14 @@ class Campaign:
             found,
             self.scenario,
             findings,
+            replayed,
         )
 
 
 def _findings(scenario: dict[str, Any], found: Counterexample) -> tuple[Finding, ...]:
     """Return the violation in a shrunk scenario, and any exception that `leadersim run` meets after it."""
     violated, steps, seed = found.finding.property, DEADLINE_FACTOR * found.steps, scenario["seed"]
-    evidence = (check_case(scenario, steps, ignore=found.ignore) or found.finding).evidence
-    violation = _violation(violated, evidence, seed)
+    violation = (check_case(scenario, steps, ignore=found.ignore) or found.finding).for_answer(seed)
     if violated == EXCEPTION:
         return (violation,)
     if later := check_case(scenario, steps, ignore=tuple(PROPERTIES)):
@@ -231,11 +267,29 @@ def _findings(scenario: dict[str, Any], found: Counterexample) -> tuple[Finding,
     return (violation,)
 
 
-def _violation(violated: str, evidence: str, seed: int) -> Finding:
-    if violated == EXCEPTION:
-        return Finding("simulation-failed", {"message": evidence}, seed)
-    code = "liveness-violated" if violated in LIVENESS else "invariant-violated"
-    return Finding(code, {"property": violated, "evidence": evidence}, seed)
+def _not_shrunk(found: Counterexample, case: dict[str, Any], evidence: str) -> dict[str, Any]:
+    """Return the file that is saved for a failing case if the shrinking is cut short."""
+    violated = found.finding.property
+    values = case if has_steps(case) else annotate(case, violated, evidence, found.ignore)
+    return values | {"description": f"{violated} is violated (not shrunk): {evidence}"}
+
+
+def _as_steps(found: Counterexample, cases: StepCases) -> Counterexample | None:
+    """Return steps that violate the same invariant as a generated scenario, if some are found soon.
+
+    Where only the order of events matters, they show the bug more plainly than durations and faults do.
+    """
+    violated = found.finding.property
+    if found.source or has_steps(found.case) or not is_asynchronous(cases.sampler.spec):
+        return None
+    if violated in (*LIVENESS, EXCEPTION):
+        return None
+    parameters = from_dict(found.case).protocol.parameters
+    for number in range(MORE_CASES):
+        ran = explore(cases.setup(number, parameters), number)
+        if ran.finding is not None and ran.finding.property == violated:
+            return replace(found, case=cases.written(ran.execution), finding=ran.finding)
+    return None
 
 
 def _size(case: dict[str, Any]) -> int:

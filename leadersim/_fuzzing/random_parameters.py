@@ -19,7 +19,7 @@ LARGE_COUNT = 50
 """A limit with at least this default is out of the reach of a few hundred steps."""
 
 
-def is_processing_time(field: Field[Any]) -> bool:
+def _is_processing_time(field: Field[Any]) -> bool:
     """Return whether a setting is a delay that only calibrates a model, and costs a step each time."""
     return bool(
         field.metadata["internal"] and field.metadata["unit"] == "duration_range" and field.default[0]
@@ -95,23 +95,23 @@ class ParameterSampler:
     def for_steps(self, current: Any, rng: Stream) -> Any:
         """Return the settings, changed so that few steps reach much of the protocol.
 
-        Clusters become small, limits such as the length of a log tiny, optional timers rare, and
-        processing times zero.
+        Most clusters get three nodes. Limits such as the length of a log become tiny, optional
+        timers rare, and processing times zero.
         """
         for field in self._fields:
             unit = field.metadata["unit"]
             value: Any
-            if field.name in self.sizes and getattr(current, field.name) > 3:
+            if field.name in self.sizes and getattr(current, field.name) > 1:
                 value = 3
             elif unit == "count" and field.default >= LARGE_COUNT:
                 value = rng.choice((1, 1, 2, 3, 5))
             elif unit == "duration" and not field.default:
                 value = 0
-            elif is_processing_time(field):
+            elif _is_processing_time(field):
                 value = (0, 0)
             else:
                 continue
-            if rng.chance(0.85 if is_processing_time(field) else 0.6):
+            if _is_processing_time(field) or rng.chance(0.6):
                 current = self.changed(current, field.name, value) or current
         return self._as_written(current)
 

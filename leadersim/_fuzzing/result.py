@@ -25,14 +25,18 @@ from analysis.answers import (
 from leadersim._fuzzing.branches import Branch, branches_of
 from leadersim._fuzzing.search import Counterexample, FuzzStats, FuzzTarget
 from leadersim._replay_command import quoted
+from leadersim._steps.replay import Replay
 from sim.errors import UserError
 from sim.files import write_text
 from sim.run import EXCEPTION
 from sim.schema.yaml_document import to_yaml
+from sim.steps.file import has_steps
 
 if TYPE_CHECKING:
     import pandas as pd
 
+DRAWN_MAX = 150
+"""A counterexample with more steps, as when the shrinking was cut short, is only saved."""
 LINES = 8
 """How many missed branches, and how many skipped files, are printed."""
 
@@ -53,9 +57,10 @@ class FuzzResult(Displayed):
             and for whatever the time limit cut short.
         counterexample: The first failing test case, or None. It has a `number`, the scenario `case` before
             shrinking, and a `finding` with the violated `property`, the `evidence` and the time `at_ns`.
-        scenario: The shrunk counterexample as a scenario mapping, which `leadersim.run` accepts. It is empty
-            if there is no counterexample.
-        findings: How that scenario fails, with the violation first. It is empty without a counterexample.
+        scenario: The shrunk counterexample, as the mapping of a scenario for `leadersim.run` or, if it has
+            the key "steps", of a step file for `leadersim.replay`. It is empty without a counterexample.
+        findings: How it fails, with the violation first. It is empty without a counterexample.
+        replay: The `Replay` of a counterexample that is a list of steps, and otherwise None.
         file: The file `out` if the scenario was saved there, or None.
 
     Example:
@@ -74,6 +79,7 @@ class FuzzResult(Displayed):
     counterexample: Counterexample | None
     scenario: dict[str, Any]
     findings: tuple[Finding, ...]
+    replay: Replay | None = None
     file: Path | None = None
 
     @property
@@ -142,7 +148,7 @@ class FuzzResult(Displayed):
         return self.counterexample is not None
 
     def write(self, path: Path | str) -> None:
-        """Write the shrunk counterexample as a scenario file, on which `leadersim run` fails.
+        """Write the shrunk counterexample to a file, on which `leadersim run` fails.
 
         Args:
             path: The YAML file to create or overwrite.
@@ -162,7 +168,7 @@ class FuzzResult(Displayed):
             conclusion = self._nothing_found()
             steps = [Step("continue", command=self.command)]
         else:
-            blocks = [self._shown_scenario(), *self._skipped()]
+            blocks = [*self._shown_counterexample(), *self._skipped()]
             conclusion = Conclusion(
                 "fail", LABELS["fail"], self._origin(self.counterexample), self.findings[0]
             )
@@ -191,6 +197,19 @@ class FuzzResult(Displayed):
             return say("fuzz-found-in-file", file=found.source)
         return say("fuzz-found", number=found.number)
 
+    def _shown_counterexample(self) -> Iterator[Block]:
+        if not has_steps(self.scenario):
+            yield self._shown_scenario()
+            return
+        count = len(self.scenario["steps"])
+        if self.replay is not None and count <= DRAWN_MAX:
+            answer = self.replay._answer()
+            yield Section(say("heading-steps", count=count), [*answer.subject, *answer.blocks])
+        else:
+            yield Paragraph(say("fuzz-not-drawn", count=count))
+        if self.file is None:
+            yield Section(say("heading-step-file"), [Code(to_yaml(self.scenario))])
+
     def _shown_scenario(self) -> Section:
         # Without a file the screen is the only copy, so it shows every key.
         hidden = ("schema", "name", "description", "expect") if self.file else ()
@@ -201,10 +220,12 @@ class FuzzResult(Displayed):
         arguments = [str(self.file or "FILE")]
         if ":" in self.protocol:  # a scenario runs no code by itself
             arguments.append("--trust")
-        return [
-            Step("replay", "" if self.file else say("fuzz-copy"), quoted(["leadersim", "run", *arguments])),
-            Step("why", command=quoted(["leadersim", "explain", *arguments])),
+        steps = [
+            Step("replay", "" if self.file else say("fuzz-copy"), quoted(["leadersim", "run", *arguments]))
         ]
+        if has_steps(self.scenario):
+            return [*steps, Step("next", say("fuzz-verbose"))]
+        return [*steps, Step("why", command=quoted(["leadersim", "explain", *arguments]))]
 
     def _coverage(self) -> Iterator[Block]:
         branches, taken = branches_of(self.protocol), self.stats.branches

@@ -32,6 +32,8 @@ RARE = 0.015
 """A class of message is rare if fewer than this fraction of the turns have had one."""
 RECOVERY_TURNS = 100
 """The most turns for which a cluster that is stuck is left in peace."""
+RECOVERY_TIMEOUTS = 12
+"""After so many timers without a leader, the partition is taken to leave no quorum."""
 TIMERS_MAX = 30
 """The most timers that one move fires."""
 
@@ -54,6 +56,7 @@ class Scheduler:
         self._planned: dict[int, tuple[Move, NodeId]] = {}  # by turn
         self._turn = self._progress_at = self.elections = 0
         self._seen: Counter[str] = Counter()  # messages by class, and timers by name
+        self._intercepted: set[Sent] = set()
         self._last_heard: dict[NodeId, NodeId] = {}
         self._reactions: list[Move] = []
         # What distinguishes this test case from others.
@@ -67,7 +70,7 @@ class Scheduler:
         most = rng.choice((0, 0.05, 0.3, 0.7))
         self._hold: dict[str, float] = defaultdict(lambda: rng.choice((0, 0, 0, most / 5, most)))  # by class
         # By class: the chance that a partition begins just before a rare message arrives.
-        self._ambush: dict[str, float] = defaultdict(lambda: rng.choice((0, 0, 0.3, 0.8)))
+        self._intercept: dict[str, float] = defaultdict(lambda: rng.choice((0, 0, 0.3, 0.8)))
         self._triggers: dict[str, tuple[Move, float, int] | None] = {}
         world.listen("sent", lambda node, sent: self._ready.append(sent))
         world.listen("save_pending", lambda node, record: self._ready.append(node))
@@ -114,11 +117,15 @@ class Scheduler:
         self._unblock_disk()
         self._restart_all("")
         self._progress_at = began = self._turn
+        timeouts = 0
         while self._progress_at == began and self._turn < began + RECOVERY_TURNS:
             self._turn += 1
             if not self._ready:
                 if self._has_leader():
                     break
+                timeouts += 1
+                if timeouts == RECOVERY_TIMEOUTS:
+                    self._heal("")
                 self._follower_timer("")
             elif not isinstance(work := self._ready.pop(0), Sent):
                 self._complete_save(work)
@@ -149,7 +156,14 @@ class Scheduler:
             (self._block_disk, victim, faults),
         ]
         self._reactions = [self._isolate, self._isolate, self._partition, self._release, self._timer]
-        self._reactions += [self._crash, self._bounce, self._bounce, self._block_disk, self._depose, self._depose]
+        self._reactions += [
+            self._crash,
+            self._bounce,
+            self._bounce,
+            self._block_disk,
+            self._depose,
+            self._depose,
+        ]
         if any(machine.tcp.programs for machine in self._execution.machines.values()):
             optional.append((self._disconnect, victim, 3 * faults))
             self._reactions.append(self._disconnect)
@@ -173,7 +187,7 @@ class Scheduler:
 
     def _take(self, step: Step) -> None:
         if self._execution.violation is None:
-            try:  # noqa: SIM105  `suppress` would cost a tenth of the time
+            try:  # noqa: SIM105  `suppress` is slower, and this runs for every step
                 self._execution.take(step)
             except Impossible:
                 pass
@@ -208,7 +222,9 @@ class Scheduler:
         if sent.channel is not None and sent.has_arrived:
             return
         self._seen[step.value] += 1
-        if self._seen[step.value] < RARE * self._turn and rng.chance(self._ambush[step.value]):
+        is_rare = self._seen[step.value] < RARE * self._turn
+        if is_rare and sent not in self._intercepted and rng.chance(self._intercept[step.value]):
+            self._intercepted.add(sent)
             self._isolate(rng.choice((step.node, step.node, step.source)))
         if self._is_delayed(sent):
             return
@@ -374,7 +390,7 @@ class Scheduler:
     # Moves: the client and the administrator ----------------------------------------------------
 
     def _request(self, operation: str, node: NodeId) -> None:
-        self._run_handler(Step("request", node, operation, number=len(self._execution.operations) + 1))
+        self._run_handler(Step("request", node, operation))
 
     def _retry(self, node: NodeId) -> None:
         """Repeat a recent request, and read, which shows a write that was executed twice."""

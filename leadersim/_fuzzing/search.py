@@ -1,8 +1,8 @@
 """The search loop: runs test cases, on several cores, until one violates a guarantee.
 
-A worker runs a *family* of test cases at a time: one scenario file, or a few generated cases. Results are
-taken in the order in which the families were planned. Timing and the number of workers therefore cannot
-change the result; a time limit only truncates the sequence.
+A worker runs a *family* of test cases at a time: one file, or a few generated scenarios or executions.
+Results are taken in the order in which the families were planned. Timing and the number of workers
+therefore cannot change the result; a time limit only truncates the sequence.
 
 Coverage is reported, but does not guide the search. Mutating the test cases that take rare branches, with
 faults aimed at those branches, found no more held-out mutants in the same CPU time.
@@ -37,11 +37,15 @@ from leadersim._cases.oracle import (
 from leadersim._fuzzing.branches import Branches, Hits, branches_of
 from leadersim._fuzzing.corpus import Corpus, Seeds
 from leadersim._fuzzing.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
+from leadersim._fuzzing.step_cases import StepCases, explore, groups_per_scenario_group
+from leadersim._steps.replay import Replayer, load_steps
 from leadersim._sweeps.pools import Pool
+from protocols import registry
 from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.errors import UserError
 from sim.rng.streams import Seed
-from sim.run import Attempt
+from sim.run import EXCEPTION, Attempt
+from sim.steps.file import has_steps
 from sim.trace.records import Led, ServiceLed
 
 BATCH = 8
@@ -63,7 +67,7 @@ class Counterexample:
 
     Attributes:
         number: The number of the test case. A search numbers its cases consecutively.
-        case: The test case, as a scenario mapping.
+        case: The test case, as the mapping of a scenario or of a step file.
         finding: The violation: its `property`, its `evidence` and its time `at_ns`.
         steps: The number of engine steps that the test case was allowed.
         source: The file from which the test case was read, or None.
@@ -138,6 +142,7 @@ class Family:
         target: What is fuzzed.
         number: The number of the first case to generate.
         given: The test case to run instead, or None.
+        in_steps: Whether the generated cases are those of step search, and not scenarios.
         cases: The number of test cases after which the worker may stop.
         limits: Those of the search.
         search: Identifies the search, so that each worker can tell how long it has worked for it.
@@ -146,6 +151,7 @@ class Family:
     target: FuzzTarget
     number: int
     given: Trial | None = None
+    in_steps: bool = False
     cases: int = GROUP_SIZE
     limits: SearchLimits = field(default_factory=SearchLimits)
     search: UUID | None = None
@@ -176,6 +182,11 @@ def _generator(target: FuzzTarget, _: Branches) -> CaseGenerator:
     return CaseGenerator(target.protocol, target.keep)
 
 
+@lru_cache(maxsize=4)
+def _step_cases(target: FuzzTarget, _: Branches) -> StepCases:
+    return StepCases(target.protocol, target.keep, target.ignore)
+
+
 @lru_cache
 def _joined_s(search: UUID | None) -> float:
     """Return the CPU time at which this process began to work for a search."""
@@ -202,16 +213,45 @@ def run_family(family: Family) -> tuple[list[Outcome], float, float]:
 
 
 def _outcomes(family: Family) -> Iterator[Outcome]:
+    if family.in_steps:
+        for number in range(family.number, family.number + GROUP_SIZE):
+            yield _explore(family.target, number)
+        return
     if family.given is None:
         generator = _generator(family.target, branches_of(family.target.protocol))
         for number in range(family.number, family.number + GROUP_SIZE):
             case = generator.case(number)
             yield _run(family, Trial(case, step_budget(case)))
         return
+    if has_steps(family.given.case):
+        yield _replay(family.target, family.given)
+        return
     try:
         yield _run(family, family.given)
     except UserError as error:  # the file asks for too much memory, for example
         yield Outcome(family.given, excuse=str(error))
+
+
+def _explore(target: FuzzTarget, number: int) -> Outcome:
+    branches = branches_of(target.protocol)
+    cases = _step_cases(target, branches)
+    setup = cases.setup(number)
+    branches.reset()
+    ran = explore(setup, number)
+    if ran.finding is None or ran.finding.property in target.ignore:
+        return Outcome(Trial({"steps": []}, 0), None, branches.hits(), elections=ran.elections)
+    return Outcome(Trial(cases.written(ran.execution), 0), ran.finding, elections=ran.elections)
+
+
+def _replay(target: FuzzTarget, trial: Trial) -> Outcome:
+    ignore = [name for name in (*trial.case.get("ignore", ()), *target.ignore) if name != EXCEPTION]
+    trial = replace(trial, case=trial.case | {"ignore": list(dict.fromkeys(ignore))})
+    file, branches = load_steps(trial.case), branches_of(target.protocol)
+    branches.reset()
+    replayer = Replayer(file)
+    if replayer.finding is not None and replayer.finding.property not in target.ignore:
+        return Outcome(trial, replayer.finding)
+    return Outcome(trial, None, branches.hits(), excuse=" ".join(map(str, replayer.result().findings)))
 
 
 def _run(family: Family, trial: Trial) -> Outcome:
@@ -290,11 +330,17 @@ class Search:
         for trial in self.seeds.own():
             yield Family(target, self.first, trial)
         shipped, generated = self.seeds.shipped(rng.copy()), count(self.first, GROUP_SIZE)
+        executions, groups = (
+            count(self.first, GROUP_SIZE),
+            groups_per_scenario_group(registry.get(target.protocol)),
+        )
         for index in count():
             if index >= BATCH and rng.chance(SHIPPED) and (scenario := next(shipped, None)):
                 yield Family(target, self.first, scenario)
             else:
                 yield Family(target, next(generated))
+                for number in islice(executions, groups):
+                    yield Family(target, number, in_steps=True)
 
     def _take(self, outcome: Outcome) -> Counterexample | None:
         """Count a test case and offer it to the corpus. Return it if it is a counterexample."""
@@ -321,6 +367,8 @@ class Search:
             self.seeds.skip(trial.source, f"only its liveness check, which {outcome.false_alarm}")
         stats.branches.update(outcome.hits.keys())
         self.replayed += [trial.source] if trial.source else []
+        if has_steps(trial.case):  # thousands of steps are not worth keeping, and soon out of date
+            return None
         kept = replace(
             trial, steps=min(trial.steps, max(STEPS)), source=None, branches=frozenset(outcome.hits)
         )

@@ -11,14 +11,33 @@ from leadersim._fuzzing.generate import GROUP_SIZE
 from leadersim._fuzzing.random_parameters import ParameterSampler, timeouts_of
 from leadersim._fuzzing.scheduler import Scheduler
 from leadersim._steps.verdict import judged
+from protocols import registry
+from protocols.api import ProtocolSpec
 from protocols.testing import group_of
 from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
 from sim.rng.streams import Seed
+from sim.run import quiet_collector
 from sim.steps.execution import Execution, Setup
+from sim.steps.file import takes_steps, written
 
 TURNS = (300, 1000, 2000)
 """The lengths of test cases. Short ones try more weights, and long ones reach deeper states."""
 DRIFT_MAX_PPM = 300_000
+
+
+def is_asynchronous(spec: ProtocolSpec) -> bool:
+    """Return whether a protocol is safe in any order of events, unlike a lease. Step search suits it best."""
+    assumed = spec.assumed(spec.parameters())
+    return (
+        takes_steps(spec) and len(spec.roles) == 1 and assumed.pause_ns is None and assumed.delay_ns is None
+    )
+
+
+def groups_per_scenario_group(spec: ProtocolSpec) -> int:
+    """Return how many groups of executions follow each group of scenarios, each of which takes longer."""
+    if not takes_steps(spec):
+        return 0
+    return 6 if is_asynchronous(spec) else 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,31 +50,44 @@ class StepCase:
 
 
 class StepCases:
-    """Generates and runs the executions of one protocol. Violations of `ignore` do not end them."""
+    """Generates the executions of one protocol. The arguments are those of `fuzz`."""
 
-    def __init__(self, sampler: ParameterSampler, ignore: tuple[str, ...]) -> None:
-        self.sampler = sampler
+    def __init__(self, protocol: str, keep: tuple[str, ...], ignore: tuple[str, ...]) -> None:
+        self.sampler = ParameterSampler(registry.get(protocol), keep)
+        self._protocol = protocol
         self._ignore = ignore
         self._parameters = lru_cache(maxsize=1)(self._draw_parameters)
 
-    def setup(self, number: int) -> Setup:
-        """Return the settings and clocks of a test case. A clock that may drift does so as much as it may."""
+    def setup(self, number: int, near: Any = None) -> Setup:
+        """Return the settings and clocks of a test case. A clock that may drift does so as much as it may.
+
+        The settings are derived from those of `near`, if it is given.
+        """
         spec, rng = self.sampler.spec, Seed(number).stream("drift")
-        parameters = self._parameters(number // GROUP_SIZE)
+        parameters = (
+            self._parameters(number // GROUP_SIZE) if near is None else self.sampler.for_steps(near, rng)
+        )
         drift = {}
         if ppm := strictest_assumptions(spec, parameters).clock_rate_ppm:
             group, ppb = group_of(spec, parameters), min(ppm, DRIFT_MAX_PPM) * PPB_PER_PPM
             drift = {node: rng.choice((-ppb, ppb)) for node in (*group.contenders, *group.servers)}
         return Setup(spec, parameters, number, drift, self._ignore)
 
+    def written(self, execution: Execution) -> dict[str, Any]:
+        """Return the values of the step file that repeats an execution."""
+        return written(
+            execution, {"name": self._protocol, **self.sampler.to_settings(execution.setup.parameters)}
+        )
+
     def _draw_parameters(self, group: int) -> Any:
         rng = Seed(group).stream("step settings")
         return self.sampler.for_steps(self.sampler.draw(rng), rng)
 
 
-def explore(setup: Setup, number: int) -> StepCase:
-    """Run the test case with this number."""
+@quiet_collector()
+def explore(setup: Setup, number: int, turns: int = 0) -> StepCase:
+    """Run the test case with this number, for so many turns of the scheduler or for one of `TURNS`."""
     execution, rng = Execution(setup), Seed(number).stream("steps")
     scheduler = Scheduler(execution, rng, timeouts_of(setup.spec, setup.parameters))
-    finding = judged(execution, partial(scheduler.drive, rng.choice(TURNS)))
+    finding = judged(execution, partial(scheduler.drive, turns or rng.choice(TURNS)))
     return StepCase(execution, finding, scheduler.elections)

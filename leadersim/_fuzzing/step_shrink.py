@@ -4,25 +4,73 @@ A candidate is replayed leniently: an impossible step is left out, and a deliver
 message, so that it survives the deletion of others. If that message no longer exists, the newest one of its
 class stands in for it (Scott et al., "Minimizing Faulty Executions of Distributed Systems", NSDI 2016).
 
-The work is counted in steps, so the result does not depend on the speed of the machine.
+The work is counted in events, so the result does not depend on the speed of the machine.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import asdict, fields, replace
-from itertools import combinations
+from dataclasses import asdict, dataclass, fields, replace
+from itertools import combinations, count, islice
 from typing import NamedTuple
 
 from leadersim._cases.oracle import Finding
-from leadersim._fuzzing.random_parameters import ParameterSampler, is_processing_time
+from leadersim._fuzzing.random_parameters import ParameterSampler
+from leadersim._fuzzing.step_cases import explore
 from leadersim._steps.verdict import judged
 from protocols.api import ChangeMembers, NodeId
 from sim.rng.streams import Seed
+from sim.run import quiet_collector
 from sim.steps.execution import Execution, Impossible, Setup, Step
 
-START_STEPS = 30
-"""The cost of starting an execution, in steps."""
+EVENTS = 600_000
+"""The budget, in the unit of `Execution.events`. It takes some 20 CPU seconds."""
+START_EVENTS, LOOP_EVENTS = 20, 5000
+"""The cost of starting an execution, and of noticing that it is in a loop."""
+SHORT = 25
+"""A list of more steps than this is worth the whole budget."""
+FURTHER_CASES = 150
+"""How many test cases are tried at a time in the search for a shorter way to the same violation."""
+
+
+@dataclass(slots=True)
+class _Budget:
+    left: int = EVENTS
+
+    def spend(self, execution: Execution, finding: Finding | None) -> None:
+        self.left -= execution.events + (LOOP_EVENTS if finding and finding.is_livelock else START_EVENTS)
+
+
+@quiet_collector()
+def shrink_steps(
+    execution: Execution, finding: Finding, sampler: ParameterSampler, keep: Callable[[Execution], None]
+) -> None:
+    """Shrink an execution. `keep` receives the best one, even if the shrinking is interrupted."""
+    budget, numbers, sampler = _Budget(), count(), cases.sampler
+    best = _Shrinker(execution, finding, sampler, budget)
+    try:
+        best.delete()
+        best.perturb()
+        best.tidy()
+        # Deleting cannot undo a needless change of leader. But the bug is easy to find again, now that its
+        # settings are known.
+        while len(best) > SHORT and budget.left > 0:
+            for number in islice(numbers, FURTHER_CASES):
+                case = explore(cases.setup(number, best.execution.setup.parameters), number, 5 * len(best))
+                budget.spend(case.execution, case.finding)
+                if case.finding is not None and case.finding.property == finding.property:
+                    other = _Shrinker(case.execution, case.finding, sampler, budget)
+                    other.delete()
+                    if len(other) < 1.2 * len(best):
+                        other.perturb()
+                    best = min(best, other, key=len)
+                    break
+            else:
+                best.perturb()
+        budget.left = EVENTS // 10
+        best.tidy()
+    finally:
+        keep(best.execution)
 
 
 class _Item(NamedTuple):
@@ -38,23 +86,16 @@ class _Item(NamedTuple):
     rank: int = 0
 
 
-class Shrinker:
-    """Holds the smallest execution found so far.
-
-    Args:
-        execution: An execution that has a finding.
-        finding: That finding.
-        sampler: Knows the valid settings.
-        spend: Called with the number of steps of each replay. It ends the shrinking by raising an exception.
-    """
+class _Shrinker:
+    """Shrinks one execution. `execution` and `finding` are those of the shortest list found so far."""
 
     def __init__(
-        self, execution: Execution, finding: Finding, sampler: ParameterSampler, spend: Callable[[int], None]
+        self, execution: Execution, finding: Finding, sampler: ParameterSampler, budget: _Budget
     ) -> None:
         self.execution = execution
         self.finding = finding
         self._sampler = sampler
-        self._spend = spend
+        self._budget = budget
         self._items = list(_items_of(execution))
         self._rng = Seed(0).stream("shrink")
 
@@ -70,13 +111,17 @@ class Shrinker:
             self._delete_runs()
             self._simplify_setup()
 
-    def perturb(self, tries: int) -> None:
+    def perturb(self) -> None:
         """Leave a local minimum by random changes, none of which makes the list longer."""
         rng, nodes = self._rng, list(self.execution.machines)
-        for _ in range(tries if len(self) > 1 else 0):
+        for _ in range(15 * len(self)):
             items = self._items.copy()
+            if not items:
+                return
             first, second = sorted(rng.randrange(0, len(items)) for _ in range(2))
-            match rng.randrange(0, 7):
+            if rng.chance(0.5):
+                second = min(second, first + rng.randrange(1, 6))
+            match rng.randrange(0, 8):
                 case 0:
                     items.insert(first, items.pop(second))
                 case 1:
@@ -90,9 +135,12 @@ class Shrinker:
                 case 5:  # a later leader may take the place of an earlier one
                     one, other = rng.choice(nodes), rng.choice(nodes)
                     items = items[:first] + _renamed(items[second:], {one: other, other: one})
+                case 6:  # a step that is useful elsewhere may replace a detour
+                    items[first : first + rng.randrange(1, 5)] = [_Item(rng.choice(items).step, -1)]
                 case _:
                     del items[first]
             self._keeps(items)
+        self.delete()
 
     def tidy(self) -> None:
         """Deliver each message as soon as it can be, so that only the delays that matter remain."""
@@ -131,21 +179,19 @@ class Shrinker:
         for field in fields(sampler.default):
             if field.name in sampler.sizes:
                 self._delete_nodes(field.name)
-            elif is_processing_time(field) and self._keeps_setting(field.name, (0, 0), self._items):
-                continue
             else:
                 self._keeps_setting(field.name, getattr(sampler.default, field.name), self._items)
 
     def _delete_nodes(self, setting: str) -> None:
         """Remove one node or, to keep a majority a majority, two. Those after them move up."""
-        count, group = getattr(self.execution.setup.parameters, setting), self.execution.world.group
+        size, group = getattr(self.execution.setup.parameters, setting), self.execution.world.group
         for nodes in dict.fromkeys((group.contenders, group.servers)):
-            if len(nodes) != count or count <= 3:
+            if len(nodes) != size or size <= 3:
                 continue
             for gone in (*combinations(nodes, 2), *combinations(nodes, 1)):
                 order = [node for node in nodes if node not in gone] + list(gone)
                 items = _renamed(self._items, dict(zip(order, nodes, strict=True)))
-                if self._keeps_setting(setting, count - len(gone), items):
+                if self._keeps_setting(setting, size - len(gone), items):
                     return
 
     def _keeps_setting(self, name: str, value: object, items: Sequence[_Item]) -> bool:
@@ -161,9 +207,11 @@ class Shrinker:
         setup = setup or self.execution.setup
         if items == self._items and setup == self.execution.setup:
             return True
-        self._spend(START_STEPS + len(items))
+        if self._budget.left <= 0:
+            return False
         execution = Execution(setup)
         finding = judged(execution, lambda: _replay(execution, items))
+        self._budget.spend(execution, finding)
         if finding is None or finding.property != self.finding.property:
             return False
         self.execution, self.finding, self._items = execution, finding, list(_items_of(execution))
@@ -187,7 +235,8 @@ def _replay(execution: Execution, items: Iterable[_Item]) -> None:
             if not alike:
                 continue
             same = [sent for sent in alike if sent.sent_in == cause][: rank + 1]
-            step = (same or alike)[-1].step
+            sent = (same or alike)[-1]
+            step = alike[-1].step if sent.has_arrived and sent.channel is not None else sent.step
         elif not all(node in execution.machines for node in step.nodes):
             continue
         try:
@@ -228,7 +277,7 @@ def _renamed(items: Iterable[_Item], names: Mapping[NodeId, NodeId]) -> list[_It
 def _rounded(step: Step, serials: Mapping[int, int]) -> Step:
     """Return a step with a small serial, or a duration of three digits."""
     if step.action == "request":
-        return step._replace(number=serials[step.number])
+        return step._replace(number=serials.get(step.number, 0))
     if step.action == "wait":
         return step._replace(value=int(float(f"{step.value:.3g}")))
     return step

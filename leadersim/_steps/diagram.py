@@ -20,8 +20,10 @@ from sim.steps.execution import Execution, Sent, Step
 WIDTH = 80
 TEXT_MIN = 40
 """The room for text, even if many nodes make the diagram wider than `WIDTH`."""
-VALUE_MAX = 60
+VALUE_MAX = 120
 """The length to which a field, such as the state in a snapshot, is cut unless the diagram is verbose."""
+EFFECTS_MAX = 40
+"""The most effects that are shown for one event. An endless loop may have millions."""
 _PHRASES = {
     "campaigned": "did-campaign",
     "vote_granted": "did-vote",
@@ -120,10 +122,11 @@ class Diagram:
         self._rows.append(_Row(self._number, node, text, source, is_timer))
 
     def _effect(self, phrase: str, node: NodeId, **values: Any) -> None:
-        term_name = self._execution.setup.spec.term_name
-        if node not in self._execution.world.group.contenders:  # servers have terms of their own
-            term_name = "term"
-        self._rows[-1].effects.append(say(phrase, node=node, term_name=term_name, **values))
+        effects = self._rows[-1].effects
+        if len(effects) < EFFECTS_MAX:
+            effects.append(say(phrase, node=node, **values))
+        else:
+            effects[-1] = "..."
 
     def _on_note(self, kind: str, node: NodeId, *values: Any) -> None:
         self._effect(_PHRASES[kind], node, **dict(zip(KINDS[kind], values, strict=True)))
@@ -143,7 +146,9 @@ class Diagram:
             self._effect("did-append", node, index=index, term=entry.term)
 
     def _on_membership(self, node: NodeId, *groups: tuple[NodeId, ...]) -> None:
-        self._effect("did-use-members", node, members=_members(dict(zip(KINDS["membership"], groups, strict=True))))
+        self._effect(
+            "did-use-members", node, members=_members(dict(zip(KINDS["membership"], groups, strict=True)))
+        )
 
     def _on_replied(self, node: NodeId, reply: Reply) -> None:
         is_read = reply.outcome == "ok" and self._execution.operations[reply.serial].command[0] == "get"
@@ -153,7 +158,9 @@ class Diagram:
         self._sent_in[sent] = self._number
         self._rows[-1].sent.append(sent)
         if self._verbose:
-            self._effect("did-send", node, message=sent.step.value, target=sent.step.node, nth=sent.step.number)
+            self._effect(
+                "did-send", node, message=sent.step.value, target=sent.step.node, nth=sent.step.number
+            )
 
     def _on_received(self, node: NodeId, sent: Sent) -> None:
         message = getattr(sent.message, "carried", sent.message)
@@ -170,7 +177,9 @@ class Diagram:
         self._add(node, say("step-timer", name=name, time=self._execution.now_ns / 1e9), is_timer=True)
 
     def _on_requested(self, node: NodeId, request: Request) -> None:
-        self._add(node, say("step-request", serial=request.serial, command=" ".join(map(str, request.command))))
+        self._add(
+            node, say("step-request", serial=request.serial, command=" ".join(map(str, request.command)))
+        )
 
     def _fields(self, value: Any) -> str:
         """Return the fields of a message or record, apart from those that have their defaults."""
@@ -201,7 +210,9 @@ class Diagram:
         """Return the diagram as text, with time running downwards."""
         digits = len(str(self._number))
         lanes = "|".ljust(self._lane) * len(self._nodes)
-        wrap = partial(textwrap.wrap, width=max(TEXT_MIN, WIDTH - digits - 2 - len(lanes)), break_on_hyphens=False)
+        wrap = partial(
+            textwrap.wrap, width=max(TEXT_MIN, WIDTH - digits - 2 - len(lanes)), break_on_hyphens=False
+        )
         lines = [" " * (digits + 2) + "".join(node.ljust(self._lane) for node in self._nodes).rstrip()]
         previous = None
         for row in self._visible_rows():

@@ -4,20 +4,30 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
-from itertools import takewhile
+from dataclasses import dataclass
 from pathlib import Path
 from traceback import walk_stack
 from typing import Any
 
-from analysis.answers import LABELS, Answer, Block, Code, Conclusion, Displayed, Finding, Paragraph, Section, Step, say
+from analysis.answers import (
+    LABELS,
+    Answer,
+    Block,
+    Code,
+    Conclusion,
+    Displayed,
+    Finding,
+    Paragraph,
+    Section,
+    Step,
+    say,
+)
 from leadersim._arguments import Overrides, checked, settings
 from leadersim._steps.diagram import Diagram
 from leadersim._steps.verdict import judged
 from protocols import api, tcp
 from sim.errors import is_our_module, place
 from sim.file_kinds import FileKind
-from sim.run import EXCEPTION
 from sim.scenario.loading import read_document, validated
 from sim.schema import yaml_document
 from sim.schema.base import Context, nearest
@@ -32,8 +42,8 @@ class Replay(Displayed):
 
     Attributes:
         name: The path of the file.
-        status: "fail" after a violation or an exception. Otherwise "inconclusive" if a step could not be taken
-            that the file does not list as `prevented`, and "pass" if not.
+        status: "fail" after a violation or an exception. Otherwise "inconclusive" if a step could not be
+            taken that the file does not list as `prevented`, and "pass" if not.
         findings: The findings, with the one that decides the status first.
         impossible: Why each step that was not taken is impossible, by its number from 1.
 
@@ -91,7 +101,8 @@ def replay(
 
     Example:
         >>> import leadersim
-        >>> steps = [{"node": "n1", "timer": "election"}, {"node": "n2", "receive": "RequestVote", "from": "n1"}]
+        >>> steps = [{"node": "n1", "timer": "election"}]
+        >>> steps += [{"node": "n2", "receive": "RequestVote", "from": "n1"}]
         >>> leadersim.replay({"protocol": "raft", "steps": steps}).status
         'pass'
     """
@@ -119,26 +130,27 @@ class Replayer:
     """Takes the steps of a file as soon as it is created. Steps after an impossible one are still tried.
 
     Attributes:
+        execution: The execution.
         finding: The first violation or exception, or None.
     """
 
     def __init__(self, file: StepFile, verbose: bool = False) -> None:
         self._file = file
-        self._execution = engine.Execution(file.setup)
-        self._diagram = Diagram(self._execution, verbose)
+        self.execution = engine.Execution(file.setup)
+        self._diagram = Diagram(self.execution, verbose)
         self._impossible: dict[int, str] = {}
         self._inexcusable: list[Finding] = []  # why it is inconclusive even if `prevented` lists the step
         self._calls: list[str] = []
-        self._execution.world.listen("violated", self._note_calls)
-        self.finding = judged(self._execution, self._drive)
+        self.execution.world.listen("violated", self._note_calls)
+        self.finding = judged(self.execution, self._drive)
 
     def _drive(self) -> None:
         for number, written in enumerate(self._file.steps, 1):
-            if self._execution.violation is not None:
+            if self.execution.violation is not None:
                 return
             self._diagram.begin(number, written.step)
             try:
-                self._execution.take(written.step)
+                self.execution.take(written.step)
             except engine.Impossible as error:
                 unknown = self._unknown_name(written.step)
                 self._cancel(number, unknown or str(error), is_excusable=not unknown)
@@ -154,10 +166,10 @@ class Replayer:
 
     def _unknown_name(self, step: engine.Step) -> str:
         """Say so if a step names a timer or a message that the process does not know, as after a rename."""
-        world = self._execution.world
+        world = self.execution.world
         if step.action not in ("timer", "receive") or step.node not in world.processes:
             return ""
-        machine = self._execution.machines[step.node]
+        machine = self.execution.machines[step.node]
         if step.action == "timer":
             phrase, known = "unknown-timer", list(machine.timers)
         else:
@@ -193,7 +205,7 @@ class Replayer:
             advice.append(Step("next", say("list-prevented", numbers=list(self._impossible))))
         else:
             phrase = "steps-prevented" if self._impossible else "steps-passed"
-            status, text = "pass", say(phrase, count=len(self._execution.steps), others=len(self._impossible))
+            status, text = "pass", say(phrase, count=len(self.execution.steps), others=len(self._impossible))
         findings = () if deciding is None else (deciding,)
         blocks: list[Block] = [self._diagram.drawn()]
         if self._calls:
@@ -207,9 +219,13 @@ class Replayer:
         if self._file.description:
             yield Paragraph(self._file.description)
         written = self._file._as_written()
-        for key in ("protocol", "drift", "ignore"):
-            if key in written:
-                yield Paragraph(f"{key}: {yaml_document.inline(written[key])}", minor=True)
+        name, settings = self._file.protocol.name, dict(written["protocol"])
+        del settings["name"]
+        settings |= {f"drift of {node}": drift for node, drift in written.get("drift", {}).items()}
+        shown = [f"{key} {yaml_document.inline(value)}".replace('"', "") for key, value in settings.items()]
+        yield Paragraph(", ".join([name, *shown]), minor=True)
+        if self._file.ignore:
+            yield Paragraph(say("fuzz-ignored", properties=self._file.ignore), minor=True)
 
 
 def _is_built_in(module: str) -> bool:

@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 from analysis import linearizability
 from leadersim._cases.oracle import Finding
+from sim.engine.kernel import Livelock
 from sim.engine.watchdog import EndlessLoop, watched
 from sim.run import EXCEPTION, described
 from sim.steps.execution import Execution, TooManyTimers
@@ -14,14 +15,16 @@ from sim.steps.execution import Execution, TooManyTimers
 def judged(execution: Execution, drive: Callable[[], None]) -> Finding | None:
     """Start an execution, let `drive` take its steps, and return the first violation or exception."""
     try:
-        with watched(execution.steps.__len__):
+        with watched(lambda: execution.events):
             execution.start()
             drive()
     except TooManyTimers:
         return None
     except (Exception, EndlessLoop) as error:
         if execution.violation is None:
-            return Finding(EXCEPTION, described(error), execution.now_ns)
+            return Finding(
+                EXCEPTION, described(error), execution.now_ns, isinstance(error, Livelock | EndlessLoop)
+            )
     decision = linearizability.check(execution.operations.values())
     if isinstance(decision, linearizability.Conflict):
         execution.world.report(linearizability.PROPERTY, (), decision.evidence)

@@ -55,6 +55,12 @@ def time_left_s() -> float:
     return _deadline_s.get() - cpu_s()
 
 
+def check_time() -> None:
+    """Raise `OutOfTime` if the current `time_limit` has passed."""
+    if time_left_s() <= 0:
+        raise OutOfTime
+
+
 @contextmanager
 def time_limit(seconds: float) -> Iterator[None]:
     """Have the runs in a block raise `OutOfTime` once the block has used this much CPU time."""
@@ -140,14 +146,9 @@ class RunLimits:
 
     def limit_time(self, kernel: Kernel) -> None:
         """End the run with `OutOfTime` at the current `time_limit`, or now if that has passed."""
-
-        def check() -> None:
-            if time_left_s() <= 0:
-                raise OutOfTime
-
         if time_left_s() < inf:
-            check()
-            kernel.checks.append(check)
+            check_time()
+            kernel.checks.append(check_time)
             kernel.check_every = min(kernel.check_every, _TIME_CHECK_EVENTS)
 
     def limit_work(self, trace: Trace, duration_ns: int) -> None:

@@ -32,6 +32,7 @@ from protocols.api import (
 from protocols.testing import group_of
 from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
 from sim.engine.clock import BILLION, WALL_EPOCH_NS
+from sim.engine.run_limits import check_time
 from sim.rng.streams import Seed
 from sim.steps.world import CALLS_MAX, World
 from sim.trace.records import Operation
@@ -228,7 +229,8 @@ class Execution:
     """One sequence of steps. Call `start`, and then `take` for each step.
 
     Attributes:
-        steps: The steps that were taken.
+        steps: The steps that were taken, each message and request with its number.
+        events: The number of steps and timers so far, as a measure of cost.
         sent: All messages, oldest first, by source, target and the name of their class.
         operations: The client's operations by serial.
         violation: The property and the evidence of the first violation that is not ignored, or None.
@@ -239,7 +241,7 @@ class Execution:
         self.setup = setup
         self.assumed = strictest_assumptions(spec, parameters)
         self.is_punctual = self.assumed.pause_ns is not None
-        self.now_ns = 0
+        self.now_ns = self.events = 0
         self.steps: list[Step] = []
         self.sent: defaultdict[tuple[NodeId, NodeId, str], list[Sent]] = defaultdict(list)
         self.operations: dict[int, Operation] = {}
@@ -261,6 +263,11 @@ class Execution:
 
     def take(self, step: Step) -> None:
         """Take a step, or raise `Impossible`. Exceptions of the protocol pass through."""
+        self._count_event()
+        if step.action == "receive" and not step.number:
+            step = self._message_of(step).step
+        elif step.action == "request" and not step.number:
+            step = step._replace(number=max(self._requests, default=0) + 1)
         self.steps.append(step)
         try:
             self._act(step)
@@ -272,6 +279,11 @@ class Execution:
             self._wait(STEP_NS)
         else:
             self.now_ns += STEP_NS
+
+    def _count_event(self) -> None:
+        if self.events % 64 == 0:
+            check_time()
+        self.events += 1
 
     def _act(self, step: Step) -> None:
         match step.action:
@@ -328,7 +340,9 @@ class Execution:
                 self.world.soon.append(partial(self.machines[target].on_packet, source, packet))
 
     def _is_open(self, node: NodeId, peer: NodeId, packet: tcp.Segment | tcp.Reset) -> bool:
-        connection = self.machines[node].tcp.connections.get((peer, packet.connection, not packet.from_opener))
+        connection = self.machines[node].tcp.connections.get(
+            (peer, packet.connection, not packet.from_opener)
+        )
         return connection is not None and connection.is_open
 
     def _message_of(self, step: Step) -> Sent:
@@ -413,6 +427,7 @@ class Execution:
             if machine.due[name] > until_ns:
                 return
             self.now_ns = max(self.now_ns, machine.due.pop(name))
+            self._count_event()
             machine.note("fired", name)
             machine.timers[name].callback()
             self.world.finish_step()
@@ -488,7 +503,7 @@ class Execution:
             raise Impossible(f"{node} does not support `{step.action}` with these settings")
         match step.action:
             case "request":
-                request = self._request(step.value, step.number or max(self._requests, default=0) + 1)
+                request = self._request(step.value, step.number)
                 world.note(node, "requested", request)
                 world.receive(CLIENT, node, request)
             case "transfer":

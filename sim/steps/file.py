@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict
-from functools import cached_property
 from typing import Annotated, Any, Literal, Self
 
-from pydantic import Field, ValidationInfo, field_validator, model_validator
+from pydantic import Field, field_validator, model_validator
 
 from protocols.api import ChangeMembers, ProtocolSpec
 from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
@@ -23,6 +22,11 @@ _ACTIONS: tuple[Action, ...] = ("receive", "timer", "wait", "request", "transfer
 def takes_steps(spec: ProtocolSpec) -> bool:
     """Return whether a protocol is a state machine that needs no nodes but its own."""
     return not spec.is_hosted and spec.workload is None
+
+
+def has_steps(values: Mapping[str, Any]) -> bool:
+    """Return whether the values of a valid file are those of a step file, and not of a scenario."""
+    return "steps" in values
 
 
 def _node(name: str, context: Context) -> str:

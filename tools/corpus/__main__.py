@@ -12,7 +12,9 @@ from pathlib import Path
 
 from leadersim._cases.oracle import judge
 from leadersim._fuzzing.search import FuzzStats, FuzzTarget, Search, SearchLimits, first_case
+from leadersim._steps.replay import Replayer, load_steps
 from leadersim._sweeps.pools import Pool
+from sim.steps.file import has_steps
 from tools.corpus.mutants import KEEP, WHY_NOT, CorpusEntry, corpus
 
 HEAD = """\
@@ -46,10 +48,15 @@ def fuzz(entry: CorpusEntry, seed: int, budget_s: float) -> tuple[str, ...]:
     original = entry.original
     if counterexample is not None:
         unmutated = {**counterexample.case, "protocol": {**counterexample.case["protocol"], "name": original}}
-        alarm = judge(unmutated, steps=counterexample.steps)
+        if has_steps(unmutated):
+            alarm = Replayer(load_steps(unmutated)).finding
+        else:
+            alarm = judge(unmutated, steps=counterexample.steps)
         assert alarm is None, f"{entry.number}: {original} without the mutation fails as well: {alarm}"
     why = f"; {WHY_NOT[entry.number]}" if entry.number in WHY_NOT else ""
     outcome = counterexample.finding.property if counterexample else f"{NOT_FOUND} in {budget_s:g} s{why}"
+    if counterexample is not None:
+        outcome += " (steps)" if has_steps(counterexample.case) else " (scenario)"
     description = re.sub(r"^[A-Z]\d+\w?: ", "", entry.description).rstrip(".").replace("|", "/")
     return entry.number, description, original, outcome, f"{stats.cpu_s:.1f}"
 

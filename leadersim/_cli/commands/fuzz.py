@@ -1,4 +1,4 @@
-"""The `fuzz` command: search for a counterexample, shrink it and save it as a scenario."""
+"""The `fuzz` command: search for a counterexample, shrink it and save it."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def fuzz(
     jobs: int | None,
     scheduler: str | None,
 ) -> Exit:
-    """Search for a bug in a protocol with random faults and settings within its fault model.
+    """Search for a bug in a protocol with random orders of events, faults and settings.
 
     \b
     leadersim fuzz kubernetes
@@ -96,7 +96,7 @@ def fuzz(
 
     The SCENARIO files and folders are run first.
 
-    The first counterexample is shrunk and saved as a scenario on which `leadersim run` fails.
+    The first counterexample is shrunk and saved as a step file or a scenario, on which `leadersim run` fails.
     """
     from analysis.answers import Step
     from leadersim._fuzzing.fuzzer import Campaign, fuzz_target
@@ -126,7 +126,7 @@ def fuzz(
     result = campaign.result()
     if result:
         if stopped:
-            stopped += " while shrinking: the scenario fails, but is larger than it needs to be"
+            stopped += " while shrinking: the counterexample fails, but is larger than it needs to be"
         result = _saved(result, out or Path(f"fuzz-{re.sub('[^a-z0-9]+', '-', protocol.lower())}.yaml"))
     if stopped:
         warn(stopped)

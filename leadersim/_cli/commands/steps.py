@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
-from dataclasses import replace
 from pathlib import Path
 
 from analysis.answers import Answer, Step
@@ -33,7 +32,9 @@ def replay_all(paths: Sequence[Path], request: Request, with_scenarios: bool) ->
     """Replay each file once. Only a single one gets its diagram, unless the request is verbose."""
     document = None if with_scenarios else request.document
     if request.folder and not with_scenarios:
-        raise UserError(f"--out {request.out}: a step file has no trace; name a file that ends in .html or .md")
+        raise UserError(
+            f"--out {request.out}: a step file has no trace; name a file that ends in .html or .md"
+        )
     check_out(document)
     files = {path: load(path, request) for path in paths}
     is_brief = request.quiet or ((with_scenarios or len(paths) > 1) and not request.verbose)
@@ -47,7 +48,11 @@ def replay_all(paths: Sequence[Path], request: Request, with_scenarios: bool) ->
             sys.stdout.write(rendered(result._answer()))
         elif not (request.quiet and result.ok):
             options = flags(next(iter(request.protocols), None), _overrides(request), request.trusted is True)
-            steps = [] if result.ok else [Step("replay", command=quoted(["leadersim", "run", str(path), *options]))]
+            steps = (
+                []
+                if result.ok
+                else [Step("replay", command=quoted(["leadersim", "run", str(path), *options]))]
+            )
             brief = Answer(conclusion=result._answer().conclusion, steps=steps)
             sys.stdout.write(rendered(Answer(str(path))) + rendered(brief) + "\n")
     if document is not None:

@@ -196,6 +196,7 @@ def test_renewal_of_an_expired_lease_waits_until_it_is_revoked() -> None:
     bench = running(ensure_leadership=False)
     lessor = bench.machine(bench.member()).lessor
     assert lessor is not None
+    bench.ignore.add("session_lifetime")  # the test itself ends the lease early
     lessor.expiry[bench.lease()] = bench.now_ns
     lessor._plan_scan(lessor.expiry)
     heard = bench.renew(bench.member())
