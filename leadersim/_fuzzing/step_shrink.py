@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from leadersim._cases.oracle import Finding
 from leadersim._fuzzing.random_parameters import ParameterSampler
-from leadersim._fuzzing.step_cases import explore
+from leadersim._fuzzing.step_cases import StepCases, explore
 from leadersim._steps.verdict import judged
 from protocols.api import ChangeMembers, NodeId
 from sim.rng.streams import Seed
@@ -43,7 +43,7 @@ class _Budget:
 
 @quiet_collector()
 def shrink_steps(
-    execution: Execution, finding: Finding, sampler: ParameterSampler, keep: Callable[[Execution], None]
+    execution: Execution, finding: Finding, cases: StepCases, keep: Callable[[Execution], None]
 ) -> None:
     """Shrink an execution. `keep` receives the best one, even if the shrinking is interrupted."""
     budget, numbers, sampler = _Budget(), count(), cases.sampler
