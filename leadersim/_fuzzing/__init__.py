@@ -1,12 +1,13 @@
-"""The fuzzer: searches for a scenario in which a protocol violates one of its guarantees.
+"""The fuzzer: searches for a test case in which a protocol violates one of its guarantees.
 
-`fuzz` is the entry point. A test case is an ordinary scenario mapping, and passes through these stages:
+`fuzz` is the entry point. `search` alternates between two kinds of test case, on several cores, while
+`branches` records which branches of the protocol they take. `corpus` reads either kind from files.
 
-1. Generation. `generate` builds a case from `random_parameters`, `random_faults` and `targeted_faults`,
-   scaled by the measurements of `probe`. Or `corpus` reads it from a file.
-2. Judging. `oracle` runs the case and decides whether it is a counterexample, while `branches` records which
-   branches of the protocol it takes. `search` does this on several cores, and feeds the corpus.
-3. Shrinking. `shrink` reduces the first counterexample; `fuzzer.minimize` supplies its predicate.
+- A list of steps tests safety. `step_cases` draws its `random_parameters`, `scheduler` chooses each step, and
+  `step_shrink` reduces a counterexample. `leadersim._steps` judges and draws it.
+- A scenario also tests liveness, wall clocks and hosted programs. `generate` builds it from
+  `random_parameters`, `random_faults` and `targeted_faults`, scaled by the measurements of `probe`. `oracle`
+  judges it, and `shrink` reduces a counterexample.
 
 `oracle` and `shrink` are in `leadersim._cases`, because `leadersim._diagnosis`, which explains why a
 counterexample fails, needs them too. tests/mutants/corpus.md measures which bugs the fuzzer finds.

@@ -21,9 +21,8 @@ LARGE_COUNT = 50
 
 def _is_processing_time(field: Field[Any]) -> bool:
     """Return whether a setting is a delay that only calibrates a model, and costs a step each time."""
-    return bool(
-        field.metadata["internal"] and field.metadata["unit"] == "duration_range" and field.default[0]
-    )
+    default: Any = field.default
+    return bool(field.metadata["internal"] and field.metadata["unit"] == "duration_range" and default[0])
 
 
 def timeouts_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
@@ -103,7 +102,7 @@ class ParameterSampler:
             value: Any
             if field.name in self.sizes and getattr(current, field.name) > 1:
                 value = 3
-            elif unit == "count" and field.default >= LARGE_COUNT:
+            elif unit == "count" and getattr(self.default, field.name) >= LARGE_COUNT:
                 value = rng.choice((1, 1, 2, 3, 5))
             elif unit == "duration" and not field.default:
                 value = 0

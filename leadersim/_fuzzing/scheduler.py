@@ -13,6 +13,7 @@ from __future__ import annotations
 from bisect import bisect
 from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import partial
 from itertools import accumulate, product
 from typing import Any
@@ -46,7 +47,7 @@ class Scheduler:
         self._world = world = execution.world
         self._rng = rng
         self._timeouts_ns = timeouts_ns
-        self._nodes = list(execution.machines)
+        self._nodes: list[NodeId] = list(execution.machines)
         self._ready: list[Sent | NodeId] = []  # messages to deliver, and nodes with a save to complete
         self._held: list[Sent] = []  # lost, unless a move releases them
         self._cut: set[tuple[NodeId, NodeId]] = set()
@@ -155,15 +156,10 @@ class Scheduler:
             (self._bounce, victim, 2 * faults),
             (self._block_disk, victim, faults),
         ]
-        self._reactions = [self._isolate, self._isolate, self._partition, self._release, self._timer]
-        self._reactions += [
-            self._crash,
-            self._bounce,
-            self._bounce,
-            self._block_disk,
-            self._depose,
-            self._depose,
-        ]
+        self._reactions = [  # those that are listed twice are twice as likely
+            self._isolate, self._isolate, self._partition, self._release, self._timer, self._crash,
+            self._bounce, self._bounce, self._block_disk, self._depose, self._depose,
+        ]  # fmt: skip
         if any(machine.tcp.programs for machine in self._execution.machines.values()):
             optional.append((self._disconnect, victim, 3 * faults))
             self._reactions.append(self._disconnect)
@@ -187,10 +183,8 @@ class Scheduler:
 
     def _take(self, step: Step) -> None:
         if self._execution.violation is None:
-            try:  # noqa: SIM105  `suppress` is slower, and this runs for every step
+            with suppress(Impossible):
                 self._execution.take(step)
-            except Impossible:
-                pass
 
     def _do(self, action: Action, node: NodeId) -> None:
         self._take(Step(action, node))
@@ -270,7 +264,8 @@ class Scheduler:
 
     def _leader(self) -> NodeId:
         """Return a node that considers itself leader, even if it is deposed, or else any node."""
-        return self._rng.choice(list(self._world.leading) or self._nodes)
+        leaders: list[NodeId] = list(self._world.leading)
+        return self._rng.choice(leaders or self._nodes)
 
     def _victim(self) -> NodeId:
         return self._leader() if self._rng.chance(0.5) else self._anyone()

@@ -113,34 +113,36 @@ class _Shrinker:
 
     def perturb(self) -> None:
         """Leave a local minimum by random changes, none of which makes the list longer."""
-        rng, nodes = self._rng, list(self.execution.machines)
         for _ in range(15 * len(self)):
-            items = self._items.copy()
-            if not items:
-                return
-            first, second = sorted(rng.randrange(0, len(items)) for _ in range(2))
-            if rng.chance(0.5):
-                second = min(second, first + rng.randrange(1, 6))
-            match rng.randrange(0, 8):
-                case 0:
-                    items.insert(first, items.pop(second))
-                case 1:
-                    items.insert(second, items.pop(first))
-                case 2:
-                    items[first] = items[first]._replace(sent_in=None)
-                case 3:
-                    items = _without(items, {items[first].position, items[second].position})
-                case 4:
-                    items = items[:first] + items[first + 1 : second] + items[second + 1 :]
-                case 5:  # a later leader may take the place of an earlier one
-                    one, other = rng.choice(nodes), rng.choice(nodes)
-                    items = items[:first] + _renamed(items[second:], {one: other, other: one})
-                case 6:  # a step that is useful elsewhere may replace a detour
-                    items[first : first + rng.randrange(1, 5)] = [_Item(rng.choice(items).step, -1)]
-                case _:
-                    del items[first]
-            self._keeps(items)
+            if self._items:
+                self._keeps(self._perturbed())
         self.delete()
+
+    def _perturbed(self) -> list[_Item]:
+        """Return the steps with one random change."""
+        rng, nodes, items = self._rng, list(self.execution.machines), self._items.copy()
+        first, second = sorted(rng.randrange(0, len(items)) for _ in range(2))
+        if rng.chance(0.5):
+            second = min(second, first + rng.randrange(1, 6))
+        match rng.randrange(0, 8):
+            case 0:
+                items.insert(first, items.pop(second))
+            case 1:
+                items.insert(second, items.pop(first))
+            case 2:
+                items[first] = items[first]._replace(sent_in=None)
+            case 3:
+                items = _without(items, {items[first].position, items[second].position})
+            case 4:
+                items = items[:first] + items[first + 1 : second] + items[second + 1 :]
+            case 5:  # a later leader may take the place of an earlier one
+                one, other = rng.choice(nodes), rng.choice(nodes)
+                items = items[:first] + _renamed(items[second:], {one: other, other: one})
+            case 6:  # a step that is useful elsewhere may replace a detour
+                items[first : first + rng.randrange(1, 5)] = [_Item(rng.choice(items).step, -1)]
+            case _:
+                del items[first]
+        return items
 
     def tidy(self) -> None:
         """Deliver each message as soon as it can be, so that only the delays that matter remain."""

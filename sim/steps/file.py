@@ -72,7 +72,7 @@ class WrittenStep(Model):
     @model_validator(mode="after")
     def _check_keys(self) -> Self:
         keys = (*_ACTIONS, "do")
-        if len(self.model_fields_set.intersection(keys)) != 1:
+        if sum(getattr(self, key) is not None for key in keys) != 1:
             raise ValueError(f"expected exactly one of the keys {', '.join(keys)}")
         if (self.node is None) == (self.wait is None):
             raise ValueError("every step needs `node`, except `wait`, which has none")
@@ -85,8 +85,10 @@ class WrittenStep(Model):
     @property
     def step(self) -> Step:
         """The step as an execution takes it."""
-        action = self.do or next(key for key in _ACTIONS if key in self.model_fields_set)
-        value = getattr(self, action, None)
+        if self.do is not None:
+            return Step(self.do, self.node or "")
+        action = next(key for key in _ACTIONS if getattr(self, key) is not None)
+        value = getattr(self, action)
         if isinstance(value, Members):
             value = ChangeMembers(value.voters, value.learners, value.removed)
         return Step(action, self.node or "", value, self.source or "", self.nth or self.serial or 0)

@@ -434,6 +434,7 @@ def high_commit_index(spec: ProtocolSpec) -> Any:
     """A heartbeat agrees with n2's log at 1, and has 2 committed, where n2 has an entry of its own."""
     bench = RaftBench(3, spec)
     bench.reboot("n2", storage(1, 2))
+    bench.ignore.add("commit_on_quorum")  # the leader's message is invented
     bench.tell("n1", "n2", append(3, (1, 1), commit=2))
     return {index: entry.term for index, entry in bench.applied("n2").items()}
 

@@ -743,6 +743,7 @@ class SnapshotDiscardsSuffix(Raft):
 def snapshot_that_is_late(spec: ProtocolSpec) -> Any:
     """n1 has applied three entries, and gets a snapshot up to 2; what it has applied then."""
     bench = RaftBench(3, spec)
+    bench.ignore.add("commit_on_quorum")  # the leader's message is invented
     bench.tell("n2", "n1", append(1, (0, 0), *entries(1, 1, 1), commit=3))
     bench.tell("n2", "n1", InstallSnapshot(1, 2, 1, KeyValueState((), ())))
     return bench.raft("n1").last_applied

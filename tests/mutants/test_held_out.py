@@ -13,6 +13,7 @@ from protocols.raft.parameters import check
 from sim.run import build
 from sim.trace.records import Violated
 from tests.mutants.held_out import HELD_OUT
+from tests.mutants.patching import without_invariants
 from tests.support.lease import world_of
 from tests.support.raft import TIMEOUT, RaftBench, request
 from tests.support.raft_members import beat, configuration
@@ -188,7 +189,7 @@ SCRIPTS: dict[str, Callable[[], bool]] = {
 @pytest.mark.parametrize("number", SCRIPTS)
 def test_only_the_mutant_does_harm_in_its_script(number: str) -> None:
     assert not SCRIPTS[number]()
-    with HELD_OUT[number].applied():
+    with HELD_OUT[number].applied(), without_invariants():
         assert SCRIPTS[number]()
 
 

@@ -130,6 +130,8 @@ def _run_files(request: Request, trace: Level, verify: bool) -> Exit:
         if unused := sorted(_given_options() & ONLY_FOR_SCENARIOS):
             raise click.UsageError(f"{unused[0]} has no effect on a step file")
         return replay_all(step_files, request, with_scenarios=False)
+    if unused := sorted(_given_options() & {*ONLY_FOR_SCENARIOS, "--out"}):
+        warn(f"{', '.join(unused)}: used only for the scenarios, and not for the step files")
     of_steps = replay_all(step_files, request, with_scenarios=True)
     of_scenarios = _run_scenarios(replace(request, paths=scenarios), trace, verify)
     if of_steps is not Exit.PASS:

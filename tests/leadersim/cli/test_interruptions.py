@@ -6,6 +6,7 @@ import json
 import shlex
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from itertools import cycle
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -48,10 +49,8 @@ def test_stopped_fuzzing_says_how_to_continue(
     error: BaseException, code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Two families of five cases from 100 on are finished, so 110 is next. Also with --quiet."""
-    finish = search.run_family
-    monkeypatch.setattr(
-        search, "run_family", lambda family: (finish if family.number < 110 else raising(error))(family)
-    )
+    calls = cycle([search.run_family, search.run_family, raising(error)])
+    monkeypatch.setattr(search, "run_family", lambda family: next(calls)(family))
     arguments = ("fuzz", "bully", "--from", "100", "--keep", "nodes", "--jobs", "1")
     done, as_json = (leadersim(*arguments, flag, folder=tmp_path) for flag in ("--quiet", "--json"))
 
