@@ -1545,6 +1545,7 @@ phrases:
   step-timer: timer '{name}' fires at {time:.3f} s
   step-wait: "{value} pass"
   step-delayed: "{message} (sent in step {number})"
+  step-delayed-by: "{message} (sent in step {number}, {delay} earlier)"
   step-duplicate: "{message} (duplicate, sent in step {number})"
   step-request: "client request {serial}: {command}"
   step-crash: "{node} crashes"

@@ -145,7 +145,7 @@ class _Shrinker:
         return items
 
     def tidy(self) -> None:
-        """Deliver each message as soon as it can be, so that only the delays that matter remain."""
+        """Deliver each message as soon as it can be, so that only delays that matter remain. Round numbers."""
         for index in range(len(self)):
             items = self._items.copy()
             sent_in = items[index].sent_in if index < len(items) else None
@@ -154,6 +154,10 @@ class _Shrinker:
                 self._keeps(items)
         serials = {serial: number for number, serial in enumerate(self.execution.operations, 1)}
         self._keeps([item._replace(step=_rounded(item.step, serials)) for item in self._items])
+        for field in fields(self._sampler.default):
+            value = getattr(self.execution.setup.parameters, field.name)
+            if field.metadata["unit"] == "duration" and value and value != field.default:
+                self._keeps_setting(field.name, int(float(f"{value:.2g}")), self._items)
 
     def _delete_kinds(self) -> None:
         """Delete all steps of one node, action, timer or class of message at once."""

@@ -12,7 +12,7 @@ from typing import Any
 
 from analysis.answers import Code, say
 from analysis.formatting import format_duration
-from protocols.api import Entry, NodeId, Reply, Request, label_of
+from protocols.api import MS, Entry, NodeId, Reply, Request, label_of
 from protocols.tcp import Reset
 from sim.invariants.base import KINDS
 from sim.steps.execution import Execution, Sent, Step
@@ -167,8 +167,12 @@ class Diagram:
         text = label_of(message)
         if not isinstance(message, Reset) and (values := self._fields(message)):
             text += f": {values}"
+        delay_ns = self._execution.now_ns - sent.sent_ns
         if sent.has_arrived:
             text = say("step-duplicate", message=text, number=self._sent_in[sent])
+        elif self._execution.assumed.clock_rate_ppm is not None and delay_ns >= MS:  # safety rests on time
+            delay = format_duration(delay_ns)
+            text = say("step-delayed-by", message=text, number=self._sent_in[sent], delay=delay)
         elif self._sent_in[sent] < self._number - 1:
             text = say("step-delayed", message=text, number=self._sent_in[sent])
         self._add(node, text, sent.step.source)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import linecache
+import re
 import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -172,6 +174,9 @@ class Replayer:
         machine = self.execution.machines[step.node]
         if step.action == "timer":
             phrase, known = "unknown-timer", list(machine.timers)
+            stem = " ".join(word for word in step.value.split(" ") if word not in world.roles)
+            if _creates_timer(world.processes[step.node], stem):
+                return ""
         else:
             phrase, known = "unknown-message", [cls.__name__ for cls in world.handlers[step.node]]
             if machine.tcp.programs:  # only the built-in protocols use TCP, whose payloads have no handlers
@@ -230,3 +235,15 @@ class Replayer:
 
 def _is_built_in(module: str) -> bool:
     return module.startswith(f"{api.__package__}.")
+
+
+def _creates_timer(process: api.Process, name: str) -> bool:
+    """Return whether the module or package of a process names a timer, which it may create only later."""
+    call = re.compile(rf"""timer\(\s*f?["']{re.escape(name)}(["']| \{{)""")
+    homes = {cls.__module__.rpartition(".")[0] or cls.__module__ for cls in type(process).__mro__}
+    for module_name, module in sys.modules.copy().items():
+        if module_name in homes or module_name.rpartition(".")[0] in homes:
+            file = getattr(module, "__file__", None) or ""
+            if file.endswith(".py") and call.search("".join(linecache.getlines(file))):
+                return True
+    return False

@@ -37,7 +37,9 @@ def server_role(
             has separate contenders.
         process: Creates a server. It takes the same arguments as `Raft`.
     """
-    create = partial(process, machine=with_sessions(machine) if machine else KeyValue, service=service)
+    create = process  # a plain class where possible, so that users can derive from it
+    if machine is not None or service is not NoService:
+        create = partial(process, machine=with_sessions(machine) if machine else KeyValue, service=service)
     return Role("contender" if contend else "server", "n" if contend else "s", count, create, RaftStorage)
 
 

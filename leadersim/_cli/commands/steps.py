@@ -11,7 +11,7 @@ from leadersim._cli.options import SAFETY_ONLY, Request
 from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, worst
 from leadersim._cli.output.documents import check_out, write_answers
 from leadersim._replay_command import flags, quoted
-from leadersim._steps.replay import Replayer, load_steps
+from leadersim._steps.replay import Replay, Replayer, load_steps
 from sim.errors import UserError
 from sim.steps.file import StepFile
 
@@ -47,16 +47,22 @@ def replay_all(paths: Sequence[Path], request: Request, with_scenarios: bool) ->
         elif not is_brief:
             sys.stdout.write(rendered(result._answer()))
         elif not (request.quiet and result.ok):
-            options = flags(next(iter(request.protocols), None), _overrides(request), request.trusted is True)
-            steps = (
-                []
-                if result.ok
-                else [Step("replay", command=quoted(["leadersim", "run", str(path), *options]))]
-            )
-            brief = Answer(conclusion=result._answer().conclusion, steps=steps)
-            sys.stdout.write(rendered(Answer(str(path))) + rendered(brief) + "\n")
+            sys.stdout.write(_verdict(result, request))
+    if with_scenarios and not (request.quiet or request.as_json):
+        sys.stdout.write("\n")
     if document is not None:
         write_answers(document, [result._answer() for result in results])
         if not request.quiet:
             say(f"wrote {document}")
     return worst(OF_VERDICT[result.status] for result in results)
+
+
+def _verdict(result: Replay, request: Request) -> str:
+    """Return the name of a file and its verdict, with the command that draws it unless it passed."""
+    steps = []
+    if not result.ok:
+        options = flags(next(iter(request.protocols), None), _overrides(request), request.trusted is True)
+        steps.append(Step("replay", command=quoted(["leadersim", "run", result.name, *options])))
+    return rendered(Answer(result.name)) + rendered(
+        Answer(conclusion=result._answer().conclusion, steps=steps)
+    )

@@ -1,0 +1,106 @@
+"""Step files: their verdicts, their mistakes, and `leadersim run`."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from leadersim import replay
+from sim.errors import ScenarioError
+from tests.mutants.subtle import SUBTLE
+from tests.support.paths import ROOT
+from tests.support.program import leadersim
+
+FILES = ROOT / "tests" / "mutants" / "steps"
+CAMPAIGN = {"node": "n1", "timer": "election"}
+ASK = {"node": "n2", "receive": "RequestVote", "from": "n1"}
+
+
+@pytest.mark.parametrize(
+    ("number", "violated"),
+    [
+        ("S01", "majority_vote"),
+        ("S02", "durable_acknowledgement"),
+        ("S03", "leader_completeness"),
+        ("S04", "leader_completeness"),
+    ],
+)
+def test_a_regression_test_fails_only_with_its_bug(number: str, violated: str) -> None:
+    assert replay(FILES / f"{number}.yaml").status == "pass"
+    with SUBTLE[number].applied():
+        result = replay(FILES / f"{number}.yaml")
+
+    assert result.status == "fail"
+    assert violated in str(result.findings[0])
+    assert max(map(len, str(result).splitlines()[1:])) <= 80
+
+
+@pytest.mark.parametrize(
+    ("step", "prevented", "status"),
+    [
+        (ASK, [], "inconclusive"),
+        (ASK, [2], "inconclusive"),
+        (ASK, [1], "pass"),
+        (ASK | {"receive": "RequestBallot"}, [1], "inconclusive"),
+        ({"node": "n1", "timer": "heartbeat"}, [1], "pass"),
+        ({"node": "n1", "timer": "heart"}, [1], "inconclusive"),
+        ({"node": "n1", "timer": "async heartbeat n2"}, [1], "pass"),  # only a leader creates it
+    ],
+)
+def test_an_impossible_step_passes_only_if_it_is_prevented_and_well_named(
+    step: dict[str, str], prevented: list[int], status: str
+) -> None:
+    protocol = {"name": "raft", "async_heartbeat_interval": "20ms"}
+    result = replay({"protocol": protocol, "steps": [step, CAMPAIGN], "prevented": prevented})
+
+    assert (result.status, list(result.impossible)) == (status, [1])
+
+
+@pytest.mark.parametrize(
+    ("values", "message"),
+    [
+        ({"steps": [CAMPAIGN | {"node": "n9"}]}, "no node 'n9'"),
+        ({"steps": [CAMPAIGN | {"do": "crash"}]}, "exactly one"),
+        ({"steps": [{"node": "n1", "timer": None}]}, "steps"),
+        ({"steps": [{"node": "n2", "receive": "RequestVote"}]}, "together"),
+        ({"steps": [CAMPAIGN | {"nth": 1}]}, "belongs to"),
+        ({"prevented": [2]}, "no step 2"),
+        ({"ignore": ["majority_votes"]}, "did you mean"),
+        ({"protocol": "patroni"}, "use a scenario"),
+        ({"protocol": "lock-server", "drift": {"n1": "50%"}}, "assumes a drift"),
+    ],
+)
+def test_a_mistake_is_refused(values: dict[str, Any], message: str) -> None:
+    with pytest.raises(ScenarioError, match=message):
+        replay({"protocol": "raft", "steps": [CAMPAIGN]} | values)
+
+
+def test_run_exits_with_the_verdict() -> None:
+    file = FILES / "S01.yaml"
+    with SUBTLE["S01"].applied():
+        failed = leadersim("run", file)
+        among_others = leadersim("run", FILES, "leader-crash", "--seed", "2")
+    vacuous = leadersim("run", file, "--set", "protocol.pre_vote=false", "--json")
+
+    assert leadersim("run", FILES).returncode == 0
+    assert (failed.returncode, among_others.returncode, vacuous.returncode) == (1, 1, 3)
+    assert "in on_pre_vote_reply" in failed.stdout
+    assert "--seed: used only for the scenarios" in among_others.stderr
+    assert [each["step"] for each in json.loads(vacuous.stdout)["impossible"]] == [2, 3, 4, 5]
+
+
+@pytest.mark.parametrize("arguments", ["run --seeds 5", "run --vary protocol.nodes=3,5", "explain"])
+def test_what_needs_a_scenario_refuses_a_step_file(arguments: str) -> None:
+    done = leadersim(*arguments.split(), FILES / "S01.yaml")
+
+    assert (done.returncode, "step file" in done.stderr) == (2, True)
+
+
+@pytest.mark.parametrize("name", ["report.html", "report.md"])
+def test_a_report_has_the_diagram(name: str, tmp_path: Path) -> None:
+    leadersim("run", FILES / "S01.yaml", "-o", tmp_path / name)
+
+    assert "n2 campaigns in term 1" in (tmp_path / name).read_text("utf-8")

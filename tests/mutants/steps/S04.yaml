@@ -1,0 +1,72 @@
+description: A follower that loses power while it synchronizes does not claim the new epoch.
+protocol:
+  name: zookeeper-ensemble
+  cold_step: [0s, 0s]
+steps:
+- {node: n1, receive: Notification, from: n3}
+- {node: n3, do: crash}
+- {node: n1, timer: finalize}
+- {node: n3, do: restart}
+- {node: n1, receive: Close, from: n3}
+- {node: n1, receive: Notification, from: n3}
+- {node: n3, receive: Notification, from: n1}
+- {node: n1, timer: step}
+- {node: n3, receive: FollowerInfo, from: n1}
+- {node: n1, receive: LeaderInfo, from: n3}
+- {node: n3, receive: AckEpoch, from: n1}
+- {node: n1, receive: NewLeader, from: n3}
+- {node: n1, disconnect: n3}
+- {node: n1, timer: step}
+- {node: n2, receive: Notification, from: n3}
+- {node: n2, receive: Notification, from: n1}
+- {node: n1, receive: Notification, from: n2}
+- {node: n2, timer: finalize}
+- {node: n3, receive: Ack, from: n1}
+- {node: n1, timer: finalize}
+- {node: n3, request: get, serial: 2}
+- {node: n2, timer: step}
+- {node: n1, receive: FollowerInfo, from: n2}
+- {node: n2, receive: LeaderInfo, from: n1}
+- {node: n3, do: stop}
+- {node: n1, receive: AckEpoch, from: n2}
+- {node: n2, receive: NewLeader, from: n1}
+- {node: n1, receive: Ack, from: n2}
+- {node: n1, request: get, serial: 5}
+- {node: n2, receive: Proposal, from: n1}
+- {node: n1, receive: Ack, from: n2}
+- {node: n1, do: power_off}
+- {node: n1, do: restart}
+- {node: n3, do: restart}
+- {node: n1, timer: notification}
+- {node: n3, receive: Notification, from: n1}
+- {node: n3, timer: finalize}
+- {node: n2, do: crash}
+- {node: n1, receive: Notification, from: n3}
+- {node: n1, timer: finalize}
+- {node: n3, timer: step}
+- {node: n2, do: restart}
+- {node: n1, receive: FollowerInfo, from: n3}
+- {node: n3, receive: LeaderInfo, from: n1}
+- {node: n1, receive: AckEpoch, from: n3}
+- {node: n3, do: stall_disk}
+- {node: n3, receive: NewLeader, from: n1}
+- {node: n3, do: complete_save}
+- {node: n3, do: complete_save}
+- {node: n3, do: power_off}
+- {node: n3, do: restart}
+- {node: n2, receive: Notification, from: n3}
+- {node: n2, timer: finalize}
+- {node: n3, receive: Notification, from: n2}
+- {node: n3, timer: notification}
+- {node: n2, timer: step}
+- {node: n2, receive: Reset, from: n3, nth: 2}
+- {node: n2, receive: Reset, from: n3}
+- {node: n2, receive: Notification, from: n3}
+- {node: n3, receive: Notification, from: n2}
+- {node: n2, timer: beat}
+- {node: n3, receive: FollowerInfo, from: n2}
+- {node: n2, receive: LeaderInfo, from: n3}
+- {node: n3, receive: AckEpoch, from: n2}
+- {node: n2, receive: NewLeader, from: n3}
+- {node: n3, receive: Ack, from: n2}
+prevented: [53, 56, 57, 61, 62, 63, 64, 65, 66]
