@@ -145,7 +145,7 @@ class _Shrinker:
         return items
 
     def tidy(self) -> None:
-        """Deliver each message as soon as it can be, so that only delays that matter remain. Round numbers."""
+        """Deliver each message as soon as it can be, which leaves the delays that matter. Round numbers."""
         for index in range(len(self)):
             items = self._items.copy()
             sent_in = items[index].sent_in if index < len(items) else None
