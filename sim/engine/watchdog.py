@@ -58,7 +58,7 @@ def watched(progress: Callable[[], object]) -> Iterator[None]:
         yield
         return
     outer, watchdog = Watchdog.active, Watchdog(progress, sys._getframe(2))
-    signal.signal(signal.SIGPROF, _on_signal)  # it stays, because a late signal would kill the process
+    signal.signal(signal.SIGPROF, _on_signal)
     try:
         watchdog.reset()
         Watchdog.active = watchdog
@@ -68,6 +68,8 @@ def watched(progress: Callable[[], object]) -> Iterator[None]:
         watchdog.stop_tracing()
         if outer is None:
             setitimer(signal.ITIMER_PROF, 0)
+            signal.signal(signal.SIGPROF, signal.SIG_IGN)  # discards a pending signal, which would be fatal
+            signal.signal(signal.SIGPROF, signal.SIG_DFL)
 
 
 class Watchdog:

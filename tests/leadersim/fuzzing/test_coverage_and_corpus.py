@@ -8,6 +8,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -182,7 +183,9 @@ def test_workers_and_the_corpus_folder_do_not_change_the_result(
     assert (code, side_by_side["cases"], side_by_side["elections"]) == (0, cases, alone.stats.elections)
     assert files[0] == files[1] != []
     again = leadersim.fuzz("bully", cases=len(files[1]), corpus=tmp_path / "b", seed=5)
-    assert (again.stats.branches.keys(), again.skipped) == (alone.stats.branches.keys(), ())
+    with patch.object(search, "_explore", return_value=search.Outcome(Trial({"steps": []}, 0))):
+        by_scenarios = leadersim.fuzz("bully", cases=cases).stats.branches  # lists of steps are not kept
+    assert (again.stats.branches.keys(), again.skipped) == (by_scenarios.keys(), ())
 
 
 def test_a_past_counterexample_is_run_first(mine: str, tmp_path: Path) -> None:

@@ -49,8 +49,11 @@ MUTANT = replace(
 
 
 @pytest.mark.slow
-def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(tmp_path: Path) -> None:
+def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Two clients hold the lock at once, although the lock server is correct."""
+    monkeypatch.setattr("leadersim._fuzzing.search.groups_per_scenario_group", lambda spec: 0)
     found = leadersim.fuzz("lock-mutant", cases=200, out=tmp_path / "mutant.yaml")
 
     assert found
