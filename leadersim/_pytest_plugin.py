@@ -37,7 +37,6 @@ SCENARIO_KEYS = frozenset((
     "preconditions", "expect",
 ))  # fmt: skip
 """The top-level keys of a scenario. They are repeated here so that collection need not import pydantic."""
-STEP_FILE_KEYS = frozenset(("description", "protocol", "seed", "drift", "ignore", "steps", "prevented"))
 _STEP = re.compile(r"^ *- \{?node: \w+,?\s+(receive|timer): ", re.MULTILINE)
 _SUFFIXES = (".yaml", ".yml")
 _REQUIRED_KEYS = {"protocol", "duration"}
@@ -146,7 +145,7 @@ class _Collector:
         keys = set(_KEY.findall(text))
         if _STEP.search(text) and get_close_matches("protocol", keys, 1, 0.8):  # even if it is misspelt
             return True
-        if "steps" in keys and keys <= STEP_FILE_KEYS and _names_protocol(text):
+        if get_close_matches("steps", keys, 1, 0.8) and _names_protocol(text):
             return True
         if not keys & _TYPICAL_KEYS:
             return False

@@ -361,7 +361,8 @@ class KeepsLog(Protocol):
 class SupportsLeads(Protocol):
     """A process that can check whether it still leads, as an application would before it acts.
 
-    Without this method, a process leads from its call of `Host.lead` until its call of `Host.follow`.
+    Without this method, a process leads from its call of `Host.lead` until its call of `Host.follow`. The
+    invariants always go by these calls, so exclusive leadership needs a bound on pauses even with it.
     """
 
     def leads(self) -> int | None:

@@ -1503,6 +1503,7 @@ phrases:
   fuzz-progress: "{cases:test case|test cases} with {elections:election|elections}"
   fuzz-ignored: "Ignored: {properties:and}."
   fuzz-exception-ignored: An exception still ends its test case.
+  fuzz-no-log: This guarantee is about a replicated log, but the storage of no role has a `log`.
   fuzz-no-cases: No test case was finished.
   fuzz-unconfirmed: A test case missed its recovery deadline, and the time ran out before that was confirmed. Raise --for.
   fuzz-cut-short: The time ran out before it ended, so it is not counted.
@@ -1532,6 +1533,7 @@ phrases:
 
   # Step files
   heading-noticed-in: The violation was noticed during these calls
+  steps-none: The file has no steps, so only the start of the nodes was tested.
   steps-passed: No guarantee was violated in {count:step|steps}.
   steps-prevented: >-
     No guarantee was violated in {count:step|steps}. The file lists the {others:other|others} as prevented.

@@ -20,7 +20,8 @@ from leadersim._cases.editing import Case
 from leadersim._cases.oracle import DEADLINE_FACTOR, STEPS, Trial, step_budget
 from leadersim._fuzzing.branches import Hits
 from leadersim._loading import from_dict
-from leadersim._steps.replay import load_steps
+from leadersim._replay_command import quoted
+from leadersim._steps.replay import load_steps, replay
 from protocols import registry
 from sim.errors import ScenarioError, UserError
 from sim.file_kinds import FileKind, kind_of
@@ -93,7 +94,10 @@ class Seeds:
             self.scenarios += tuple(files)
             if not path.is_dir() and [file.stem for file in files] == [path.stem]:  # not a shipped folder
                 try:
-                    self._read(files[0], is_users=False)
+                    case = self._read(files[0], is_users=False)
+                    if has_steps(case) and replay(case, trusted=[self.protocol]).status == "inconclusive":
+                        command = quoted(["leadersim", "run", str(path), "--protocol", self.protocol])
+                        raise UserError(f"its replay is inconclusive; see `{command}`")
                 except UserError as error:
                     raise UserError(_printable(files[0], error)) from None
 

@@ -43,10 +43,12 @@ from leadersim._steps.replay import Replayer, load_steps, replay
 from leadersim._sweeps.pools import pool_for
 from protocols import registry
 from sim.engine.run_limits import OutOfTime, time_left_s, time_limit, work_s
+from sim.engine.watchdog import remembering
 from sim.errors import UserError
 from sim.file_kinds import instead_of_protocol
 from sim.files import check_writable
 from sim.invariants import PROPERTIES
+from sim.invariants.registry import OF_LOGS
 from sim.run import EXCEPTION, not_deterministic
 from sim.scenario.expectations import SAFETY, SAFETY_CONDITIONS
 from sim.schema.base import nearest
@@ -150,20 +152,25 @@ class Campaign:
     scenario: dict[str, Any] = field(default_factory=dict)
     on_found: Callable[[Counterexample], None] = lambda found: None
     report_s: float = inf
+    _loops: dict[tuple[str, str], int] = field(default_factory=dict)
 
     def run(self, limits: SearchLimits, jobs: int | None, scheduler: str | None) -> None:
         """Search for a counterexample and shrink it."""
         target, self.report_s = self.target, limits.overtime_s / 4
         seeds = Seeds(target.protocol, target.keep, self.corpus, skipped=self.skipped)
         seeds.add(self.scenarios)
+        spec = registry.get(target.protocol)
+        for name in spec.guarantees:
+            if name in OF_LOGS and not any(hasattr(role.storage(), "log") for role in spec.roles):
+                seeds.skip(name, say("fuzz-no-log"))
         search = Search(target, self.first, self.stats, seeds)
         if self.corpus:
             check_writable(self.corpus / "case.yaml")
         try:
-            with pool_for(scheduler, jobs, uses=target.protocol) as pool:
+            with pool_for(scheduler, jobs, uses=target.protocol) as pool, remembering(self._loops):
                 found = search.run(limits, pool)
             if found:
-                with time_limit(search.left_s + limits.overtime_s):
+                with time_limit(search.left_s + limits.overtime_s), remembering(self._loops):
                     self._shrink(found)
                     self.report_s += max(0, time_left_s())
         except OutOfTime:
@@ -230,7 +237,7 @@ class Campaign:
         replayed = None
         if found is not None:
             try:
-                with time_limit(self.report_s):
+                with time_limit(self.report_s), remembering(self._loops):
                     if has_steps(self.scenario):
                         replayed = replay(self.scenario | {"description": ""})
                         findings = replayed.findings or (found.finding.for_answer(),)

@@ -10,8 +10,10 @@ The work is counted in events, so the result does not depend on the speed of the
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass, fields, replace
-from itertools import combinations, count, islice
+from functools import partial
+from itertools import combinations, count, groupby, islice
 from typing import NamedTuple
 
 from leadersim._cases.oracle import Finding
@@ -21,7 +23,7 @@ from leadersim._steps.verdict import judged
 from protocols.api import ChangeMembers, NodeId
 from sim.rng.streams import Seed
 from sim.run import quiet_collector
-from sim.steps.execution import Execution, Impossible, Setup, Step
+from sim.steps.execution import STEP_NS, Execution, Impossible, Setup, Step
 
 EVENTS = 600_000
 """The budget, in the unit of `Execution.events`. It takes some 20 CPU seconds."""
@@ -110,6 +112,8 @@ class _Shrinker:
             self._delete_kinds()
             self._delete_runs()
             self._simplify_setup()
+            if self.execution.is_punctual:
+                self._merge_timers()
 
     def perturb(self) -> None:
         """Leave a local minimum by random changes, none of which makes the list longer."""
@@ -178,6 +182,23 @@ class _Shrinker:
                 self._keeps(self._items[:start] + self._items[start + size :])
             size //= 2
 
+    def _merge_timers(self) -> None:
+        """Replace consecutive timers with one wait, in which punctual timers fire by themselves."""
+        timed, merged = Execution(self.execution.setup), []
+
+        def measure() -> None:
+            for passes_time, group in groupby(
+                self.execution.steps, lambda step: step.action in ("timer", "wait")
+            ):
+                steps, began_ns = list(group), timed.now_ns
+                _take_all(steps, timed)
+                if passes_time and len(steps) > 1:
+                    steps = [Step("wait", "", timed.now_ns - began_ns - STEP_NS)]
+                merged.extend(steps)
+
+        judged(timed, measure)
+        self._adopts(self.execution.setup, partial(_take_all, merged))
+
     def _simplify_setup(self) -> None:
         sampler = self._sampler
         self._keeps(self._items, replace(self.execution.setup, drift_ppb={}))
@@ -213,10 +234,13 @@ class _Shrinker:
         setup = setup or self.execution.setup
         if items == self._items and setup == self.execution.setup:
             return True
+        return self._adopts(setup, lambda execution: _replay(execution, items))
+
+    def _adopts(self, setup: Setup, drive: Callable[[Execution], None]) -> bool:
         if self._budget.left <= 0:
             return False
         execution = Execution(setup)
-        finding = judged(execution, lambda: _replay(execution, items))
+        finding = judged(execution, lambda: drive(execution))
         self._budget.spend(execution, finding)
         if finding is None or finding.property != self.finding.property:
             return False
@@ -252,6 +276,13 @@ def _replay(execution: Execution, items: Iterable[_Item]) -> None:
         taken_as[position] = len(execution.steps)
         if execution.violation is not None:
             return
+
+
+def _take_all(steps: Iterable[Step], execution: Execution) -> None:
+    for step in steps:
+        if execution.violation is None:
+            with suppress(Impossible):
+                execution.take(step)
 
 
 def _without(items: Iterable[_Item], positions: set[int]) -> list[_Item]:

@@ -114,6 +114,10 @@ class Diagram:
     def cancel(self, reason: str) -> None:
         """Note that the current step cannot be taken."""
         self._rows = [row for row in self._rows if row.number != self._number]
+        self.add_impossible(reason)
+
+    def add_impossible(self, reason: str) -> None:
+        """Note that the rest of the current step cannot be taken."""
         self._add("", say("step-impossible", reason=reason))
 
     # Events -------------------------------------------------------------------------------------

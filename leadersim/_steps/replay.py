@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import linecache
-import re
 import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -26,13 +24,14 @@ from analysis.answers import (
 )
 from leadersim._arguments import Overrides, checked, settings
 from leadersim._steps.diagram import Diagram
+from leadersim._steps.names import KnownNames
 from leadersim._steps.verdict import judged
 from protocols import api, tcp
 from sim.errors import is_our_module, place
 from sim.file_kinds import FileKind
 from sim.scenario.loading import read_document, validated
 from sim.schema import yaml_document
-from sim.schema.base import Context, nearest
+from sim.schema.base import Context
 from sim.schema.trust import Trust, Trusted
 from sim.steps import execution as engine
 from sim.steps.file import StepFile
@@ -140,6 +139,7 @@ class Replayer:
         self._file = file
         self.execution = engine.Execution(file.setup)
         self._diagram = Diagram(self.execution, verbose)
+        self._names = KnownNames(self.execution)
         self._impossible: dict[int, str] = {}
         self._inexcusable: list[Finding] = []  # why it is inconclusive even if `prevented` lists the step
         self._calls: list[str] = []
@@ -154,8 +154,11 @@ class Replayer:
             try:
                 self.execution.take(written.step)
             except engine.Impossible as error:
-                unknown = self._unknown_name(written.step)
+                unknown = self._names.complaint(written.step)
                 self._cancel(number, unknown or str(error), is_excusable=not unknown)
+            except engine.Preempted as error:
+                self._impossible[number] = str(error)
+                self._diagram.add_impossible(str(error))
             except engine.TooManyTimers as error:
                 self._cancel(number, str(error), is_excusable=False)
                 return
@@ -165,26 +168,6 @@ class Replayer:
         self._diagram.cancel(reason)
         if not is_excusable:
             self._inexcusable.append(Finding("step-impossible", {"number": number, "reason": reason}))
-
-    def _unknown_name(self, step: engine.Step) -> str:
-        """Say so if a step names a timer or a message that the process does not know, as after a rename."""
-        world = self.execution.world
-        if step.action not in ("timer", "receive") or step.node not in world.processes:
-            return ""
-        machine = self.execution.machines[step.node]
-        if step.action == "timer":
-            phrase, known = "unknown-timer", list(machine.timers)
-            stem = " ".join(word for word in step.value.split(" ") if word not in world.roles)
-            if _creates_timer(world.processes[step.node], stem):
-                return ""
-        else:
-            phrase, known = "unknown-message", [cls.__name__ for cls in world.handlers[step.node]]
-            if machine.tcp.programs:  # only the built-in protocols use TCP, whose payloads have no handlers
-                modules = [module for name, module in sys.modules.copy().items() if _is_built_in(name)]
-                known += [name for module in modules for name in vars(module)]
-        if step.value in known:
-            return ""
-        return say(phrase, node=step.node, name=step.value) + nearest(step.value, known)
 
     def _note_calls(self, _: str) -> None:
         """Note which lines of the protocol were running when the invariant was violated."""
@@ -202,15 +185,22 @@ class Replayer:
         status, text, deciding = "inconclusive", "", None
         if self.finding is not None:
             status, deciding = "fail", self.finding.for_answer()
+        elif not file.steps:
+            text = say("steps-none")
         elif self._inexcusable:
             deciding = self._inexcusable[0]
+        elif len(self._impossible) == len(file.steps):  # nothing was tested
+            deciding = Finding("step-impossible", {"number": 1, "reason": self._impossible[1]})
         elif unexpected:
             first = unexpected[0]
             deciding = Finding("step-impossible", {"number": first, "reason": self._impossible[first]})
             advice.append(Step("next", say("list-prevented", numbers=list(self._impossible))))
         else:
             phrase = "steps-prevented" if self._impossible else "steps-passed"
-            status, text = "pass", say(phrase, count=len(self.execution.steps), others=len(self._impossible))
+            status, text = (
+                "pass",
+                say(phrase, count=len(file.steps) - len(self._impossible), others=len(self._impossible)),
+            )
         findings = () if deciding is None else (deciding,)
         blocks: list[Block] = [self._diagram.drawn()]
         if self._calls:
@@ -235,15 +225,3 @@ class Replayer:
 
 def _is_built_in(module: str) -> bool:
     return module.startswith(f"{api.__package__}.")
-
-
-def _creates_timer(process: api.Process, name: str) -> bool:
-    """Return whether the module or package of a process names a timer, which it may create only later."""
-    call = re.compile(rf"""timer\(\s*f?["']{re.escape(name)}(["']| \{{)""")
-    homes = {cls.__module__.rpartition(".")[0] or cls.__module__ for cls in type(process).__mro__}
-    for module_name, module in sys.modules.copy().items():
-        if module_name in homes or module_name.rpartition(".")[0] in homes:
-            file = getattr(module, "__file__", None) or ""
-            if file.endswith(".py") and call.search("".join(linecache.getlines(file))):
-                return True
-    return False

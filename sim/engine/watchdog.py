@@ -72,12 +72,22 @@ def watched(progress: Callable[[], object]) -> Iterator[None]:
             signal.signal(signal.SIGPROF, signal.SIG_DFL)
 
 
+@contextmanager
+def remembering(loops: dict[tuple[str, str], int]) -> Iterator[None]:
+    """Collect the endless loops in `loops`, and end them sooner when they are met again within this block."""
+    outer, Watchdog.remembered = Watchdog.remembered, loops
+    try:
+        yield
+    finally:
+        Watchdog.remembered = outer
+
+
 class Watchdog:
     """The state of one `watched` block."""
 
     active: ClassVar[Watchdog | None] = None
-    known: ClassVar[dict[tuple[str, str], int]] = {}
-    """The line of each endless loop that this process has met, by file and function."""
+    remembered: ClassVar[dict[tuple[str, str], int] | None] = None
+    """The line of each endless loop by file and function; see `remembering`."""
     patience_s: ClassVar[float] = 2.0
     """For how many CPU seconds a call may continue once the lack of progress has been noticed."""
     abort: ClassVar[Callable[[EndlessLoop], None] | None] = None
@@ -85,6 +95,7 @@ class Watchdog:
 
     def __init__(self, progress: Callable[[], object], owner: FrameType) -> None:
         self._progress, self._owner = progress, owner
+        self.known = {} if self.remembered is None else self.remembered
         self._tracer = sys.gettrace()  # that of coverage.py, for example
         self._is_tracing = False
 
@@ -135,7 +146,7 @@ class Watchdog:
             if event == "return" and returning in handler:
                 raise error  # which also removes this function
 
-        if handler:
+        if handler and sys.getprofile() is None:
             sys.setprofile(raise_again)
         raise error
 

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from protocols.api import ProtocolSpec
+from sim.errors import UserError
 from sim.invariants import leadership, log, programs, sessions
 from sim.invariants.base import FILTERED_KINDS, Handler, History, Invariant, Report, View, handlers
 
@@ -86,12 +87,15 @@ def applicable(spec: ProtocolSpec, parameters: Any) -> tuple[type[Invariant], ..
     """Return the invariants that apply to a protocol with these parameters.
 
     Raises:
-        ValueError: The protocol names a guarantee that is not a known property.
+        UserError: The protocol names a guarantee that is not a known property.
     """
     guarantees = spec.guarantees_for(parameters)
     unknown = {*guarantees, *spec.conditions(parameters)} - PROPERTIES.keys()
     if unknown:
-        raise ValueError(f"{spec.name} guarantees unknown properties: {', '.join(sorted(unknown))}")
+        names = ", ".join(sorted(unknown))
+        raise UserError(
+            f"{spec.name} guarantees unknown properties: {names}; see `leadersim show properties`"
+        )
     return GENERIC + tuple(cls for cls in OPT_IN if cls.name in guarantees)
 
 

@@ -34,7 +34,7 @@ from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
 from sim.engine.clock import BILLION, WALL_EPOCH_NS
 from sim.engine.run_limits import check_time
 from sim.rng.streams import Seed
-from sim.steps.world import CALLS_MAX, World
+from sim.steps.world import CALLS_MAX, EndlessStep, World
 from sim.trace.records import Operation
 from sim.workloads.registry import keeps_log
 
@@ -111,6 +111,10 @@ class Setup:
 
 class Impossible(Exception):
     """A step cannot be taken in the current state. The message is a clause that says why."""
+
+
+class Preempted(Exception):
+    """A step has fired earlier timers, which cancelled or postponed its own. The execution can continue."""
 
 
 class TooManyTimers(Exception):
@@ -262,7 +266,7 @@ class Execution:
         self.world.finish_step()
 
     def take(self, step: Step) -> None:
-        """Take a step, or raise `Impossible`. Exceptions of the protocol pass through."""
+        """Take a step. Raise `Impossible`, `Preempted`, `TooManyTimers`, or what the protocol raises."""
         self._count_event()
         if step.action == "receive" and not step.number:
             step = self._message_of(step).step
@@ -407,7 +411,9 @@ class Execution:
         if name not in machine.due:
             raise Impossible(f"the timer '{name}' of {machine.id} is not set")
         nodes = self.machines if self.is_punctual else [machine.id]
-        self._fire_until(machine.due[name], nodes, last=(machine.id, name))
+        has_fired = self._fire_until(machine.due[name], nodes, last=(machine.id, name))
+        if not has_fired and self.violation is None:
+            raise Preempted(f"an earlier timer has cancelled or postponed '{name}' of {machine.id}")
 
     def _wait(self, duration_ns: int) -> None:
         until_ns = self.now_ns + duration_ns
@@ -417,22 +423,26 @@ class Execution:
 
     def _fire_until(
         self, until_ns: int, nodes: Iterable[NodeId], last: tuple[NodeId, str] | None = None
-    ) -> None:
-        """Fire the timers of some nodes in order, up to a true time or up to the timer `last`."""
+    ) -> bool:
+        """Fire the timers of some nodes in order, up to a true time or `last`. Return whether that fired."""
+        at_once = 0  # timers since time last passed
         for _ in range(CALLS_MAX):
             timer = self.next_timer(nodes)
             if timer is None or self.violation is not None:
-                return
+                return False
             machine, name = self.machines[timer[0]], timer[1]
             if machine.due[name] > until_ns:
-                return
+                return False
+            at_once = 0 if machine.due[name] > self.now_ns else at_once + 1
+            if at_once > CALLS_MAX // 2:
+                raise EndlessStep(f"the timer '{name}' of {machine.id} keeps firing")
             self.now_ns = max(self.now_ns, machine.due.pop(name))
             self._count_event()
             machine.note("fired", name)
             machine.timers[name].callback()
             self.world.finish_step()
             if timer == last:
-                return
+                return True
         raise TooManyTimers(f"more than {CALLS_MAX:,} timers are due within it")
 
     # Processes and disks ------------------------------------------------------------------------

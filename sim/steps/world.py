@@ -17,6 +17,14 @@ CALLS_MAX = 10_000
 """The number of calls within one step after which a protocol is taken to be in a busy loop."""
 
 
+class EndlessStep(Livelock):
+    """A step does not end, because of a busy loop of events. The argument says which."""
+
+    def __str__(self) -> str:
+        """Return the message."""
+        return f"time does not advance: {self.args[0]}"
+
+
 @dataclass(slots=True)
 class PendingSave:
     """A record that is not durable yet, and the calls that send the messages behind it."""
@@ -137,13 +145,13 @@ class World:
             handler(source, message)
 
     def finish_step(self) -> None:
-        """Make the calls that were waiting for a handler to return. Raise `Livelock` if they never end."""
+        """Make the calls that were waiting for a handler to return. Raise `EndlessStep` in a loop."""
         calls = 0
         while self.soon:
             self.soon.popleft()()
             calls += 1
             if calls > CALLS_MAX:
-                raise Livelock(f"more than {CALLS_MAX:,} events within one step")
+                raise EndlessStep(f"more than {CALLS_MAX:,} events within one step")
 
     def lead(self, node: NodeId, term: int) -> None:
         """Record that a process considers itself leader."""

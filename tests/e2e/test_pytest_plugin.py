@@ -11,9 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from leadersim._pytest_plugin import SCENARIO_KEYS, STEP_FILE_KEYS
+from leadersim._pytest_plugin import SCENARIO_KEYS
 from sim.scenario import Scenario
-from sim.steps.file import StepFile
 from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.slow  # each test starts pytest in a process of its own
@@ -179,7 +178,6 @@ def test_scenarios_without_a_version_are_collected(folder: Path) -> None:
 def test_the_plugin_knows_every_key_of_a_scenario() -> None:
     """It has a copy of the list, because it must not import pydantic into other people's suites."""
     assert {field.alias or name for name, field in Scenario.model_fields.items()} == SCENARIO_KEYS
-    assert set(StepFile.model_fields) == STEP_FILE_KEYS
 
 
 def test_scenarios_are_recognised_in_every_style_and_with_mistakes(folder: Path) -> None:
@@ -341,7 +339,7 @@ def test_a_step_file_is_one_test_that_cannot_pass_vacuously(folder: Path) -> Non
     """The `steps` of a CI pipeline are left alone."""
     (folder / "good.yaml").write_text("protocol: raft\nsteps:\n- {node: n1, timer: election}\n")
     (folder / "renamed.yaml").write_text("protocol: raft\nsteps:\n- {node: n1, timer: elect}\n")
-    (folder / "misspelt.yaml").write_text("protocol: raft\nstep:\n- {node: n1, timer: election}\n")
+    (folder / "misspelt.yaml").write_text("protocol: raft\nstep:\n- {timer: election, node: n1}\n")
     (folder / "pipeline.yaml").write_text("protocol: https\nsteps:\n- script: make\n")
     done = pytest_in(folder, "--seeds", "3", "--continue-on-collection-errors")
 

@@ -18,4 +18,3 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(watchdog, "TRACE_S", 0.08)
     monkeypatch.setattr(watchdog, "KNOWN_S", 0.01)
     monkeypatch.setattr(watchdog.Watchdog, "patience_s", 0.08)
-    monkeypatch.setattr(watchdog.Watchdog, "known", {})

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import sys
 from dataclasses import replace
@@ -62,7 +63,7 @@ if TYPE_CHECKING:
     "-o",
     metavar="FILE",
     type=click.Path(path_type=Path),
-    help="Write the counterexample here (default: fuzz-PROTOCOL.yaml).",
+    help="Write the counterexample here (default: fuzz-PROTOCOL.yaml, numbered if that is taken).",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @click.option("--quiet", "-q", is_flag=True, help="Print only a counterexample.")
@@ -127,7 +128,7 @@ def fuzz(
     if result:
         if stopped:
             stopped += " while shrinking: the counterexample fails, but is larger than it needs to be"
-        result = _saved(result, out or Path(f"fuzz-{re.sub('[^a-z0-9]+', '-', protocol.lower())}.yaml"))
+        result = _saved(result, out or _default_path(result))
     if stopped:
         warn(stopped)
     if as_json:
@@ -154,13 +155,25 @@ def _exit_code(result: FuzzResult) -> Exit:
     return Exit.INCONCLUSIVE if result.stats.unconfirmed or not result.stats.cases else Exit.PASS
 
 
+def _default_path(result: FuzzResult) -> Path:
+    """Return a path at which no other counterexample is overwritten, since it may be a regression test."""
+    from sim.schema.yaml_document import to_yaml
+
+    stem, content = f"fuzz-{re.sub('[^a-z0-9]+', '-', result.protocol.lower())}", to_yaml(result.scenario)
+    path, number = Path(f"{stem}.yaml"), 1
+    while os.path.isfile(path) and not (os.access(path, os.R_OK) and path.read_bytes() == content.encode()):
+        number += 1
+        path = Path(f"{stem}-{number}.yaml")
+    return path
+
+
 def _saved(result: FuzzResult, path: Path) -> FuzzResult:
     from leadersim._fuzzing.fuzzer import saved
 
     try:
         return saved(result, path)
     except UserError as error:
-        warn(f"{error}; the scenario is printed instead")
+        warn(f"{error}; the counterexample is printed instead")
         return result
 
 

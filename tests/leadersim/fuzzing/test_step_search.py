@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -10,8 +11,12 @@ import leadersim
 from leadersim._fuzzing.step_cases import StepCases, explore
 from leadersim._steps.replay import Replayer, load_steps
 from protocols import registry
+from protocols.raft import make_spec
+from protocols.raft.server import Raft
+from sim.errors import UserError
 from sim.steps.file import takes_steps
 from tests.mutants.subtle import SUBTLE
+from tests.support import program
 from tools.corpus.alarms import PROTOCOLS
 
 
@@ -42,3 +47,43 @@ def test_the_number_of_workers_does_not_change_the_result() -> None:
     one, three = (leadersim.fuzz("raft", cases=48, seed=2, jobs=jobs).stats for jobs in (1, 3))
 
     assert (one.cases, one.elections, one.branches) == (three.cases, three.elections, three.branches)
+
+
+class _Exits(Raft):
+    def start(self) -> None:
+        raise SystemExit(0)
+
+
+EXITS = make_spec("exits", process=_Exits)
+WITHOUT_LOG = replace(registry.get("bully"), name="without-log", guarantees=("log_matching",))
+
+
+@pytest.mark.parametrize("rest", ["duration: 1s", "steps: [{wait: 1s}]"])
+def test_a_protocol_cannot_end_the_command_with_a_pass(rest: str, tmp_path: Path) -> None:
+    (tmp_path / "exits.yaml").write_text(f"protocol: '{__name__}:EXITS'\n{rest}\n")
+    done = program.leadersim("run", "exits.yaml", "--trust", folder=tmp_path)
+
+    assert (done.returncode, "in start" in " ".join((done.stdout + done.stderr).split())) == (1, True)
+
+
+def test_an_earlier_counterexample_is_not_overwritten(tmp_path: Path) -> None:
+    def files() -> list[Path]:
+        assert program.leadersim("fuzz", f"{__name__}:EXITS", "--jobs", "1", folder=tmp_path).returncode == 1
+        return list(tmp_path.iterdir())
+
+    (first,) = files()
+    assert files() == [first]
+    first.write_text("edited")
+    assert (len(files()), first.read_text()) == (2, "edited")
+
+
+def test_an_outdated_step_file_is_refused_by_name_and_listed_in_a_folder(tmp_path: Path) -> None:
+    (tmp_path / "old.yaml").write_text("{protocol: raft, steps: [{node: n1, timer: renamed}]}")
+    with pytest.raises(UserError, match="inconclusive"):
+        leadersim.fuzz("raft", start_with=tmp_path / "old.yaml", cases=1)
+
+    assert "old.yaml" in leadersim.fuzz("raft", start_with=tmp_path, cases=1).skipped[0]
+
+
+def test_a_guarantee_without_anything_to_check_is_named() -> None:
+    assert leadersim.fuzz(f"{__name__}:WITHOUT_LOG", cases=1).skipped[0].startswith("log_matching: ")

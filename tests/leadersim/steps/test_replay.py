@@ -5,10 +5,13 @@ from __future__ import annotations
 import json
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
 from leadersim import replay
+from protocols.raft import make_spec
+from protocols.raft.server import Raft
 from sim.errors import ScenarioError
 from tests.mutants.subtle import SUBTLE
 from tests.support.paths import ROOT
@@ -104,3 +107,40 @@ def test_a_report_has_the_diagram(name: str, tmp_path: Path) -> None:
     leadersim("run", FILES / "S01.yaml", "-o", tmp_path / name)
 
     assert "n2 campaigns in term 1" in (tmp_path / name).read_text("utf-8")
+
+
+class _Cancels(Raft):
+    def start(self) -> None:
+        second = self.host.timer("second", self.become_candidate)
+        second.set(2000)
+        self.host.timer("first", second.cancel).set(1000)
+
+
+class _Spins(Raft):
+    def start(self) -> None:
+        self.host.timer("second", self.become_candidate).set(2000)
+        self.host.timer("first", self.start).set(0)
+
+
+class _Echoes(Raft):
+    def start(self) -> None:
+        self.handlers[str] = self.host.send
+        self.host.send(self.id, "again")
+
+
+@pytest.mark.parametrize(
+    ("process", "status"), [(_Cancels, "inconclusive"), (_Spins, "fail"), (_Echoes, "fail")]
+)
+def test_a_timer_that_never_fires_does_not_pass(process: type[Raft], status: str) -> None:
+    spec = make_spec("never-fires", process=process)
+    with patch("protocols.registry.get", return_value=spec):
+        steps = [{"node": "n1", "timer": "second"}, {"wait": "1s"}]
+        assert replay({"protocol": "raft", "steps": steps}).status == status
+
+
+@pytest.mark.parametrize(
+    ("steps", "prevented"),
+    [([], []), ([ASK], [1]), ([{"node": "n2", "do": "crash"}, ASK | {"receive": "RequestBallot"}], [2])],
+)
+def test_a_file_that_tests_nothing_does_not_pass(steps: list[dict[str, str]], prevented: list[int]) -> None:
+    assert replay({"protocol": "raft", "steps": steps, "prevented": prevented}).status == "inconclusive"

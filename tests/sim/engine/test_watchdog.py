@@ -12,7 +12,7 @@ from contextlib import suppress
 
 import pytest
 
-from sim.engine.watchdog import EndlessLoop, Watchdog, watched
+from sim.engine.watchdog import EndlessLoop, Watchdog, remembering, watched
 from tests.support.loops import impatient  # noqa: F401
 
 pytestmark = pytest.mark.usefixtures("impatient")
@@ -70,8 +70,13 @@ def test_the_head_of_the_loop_is_named(handler: Callable[[], None], monkeypatch:
     line = first + ["# endless" in each for each in lines].index(True)
     hooks = sys.gettrace(), sys.getprofile()
 
+    loops: dict[tuple[str, str], int] = {}
     for _ in range(2):
-        with pytest.raises(EndlessLoop, match=f"watchdog.py:{line} in {handler.__name__}"), watched(int):
+        with (
+            remembering(loops),
+            pytest.raises(EndlessLoop, match=f"watchdog.py:{line} in {handler.__name__}"),
+            watched(int),
+        ):
             handler()
         monkeypatch.setattr(Watchdog, "patience_s", 1e6)
 
@@ -112,5 +117,13 @@ def test_code_runs_unwatched_where_no_signal_arrives(monkeypatch: pytest.MonkeyP
     with ThreadPoolExecutor() as threads:
         threads.submit(watched(int)(_compute)).result()
     monkeypatch.delattr(signal, "setitimer")
+    with watched(int):
+        _compute()
+
+
+def test_a_loop_that_was_endless_once_may_be_long_later(monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(EndlessLoop), watched(int):
+        _compute(5)
+    monkeypatch.setattr(Watchdog, "patience_s", 1e6)
     with watched(int):
         _compute()

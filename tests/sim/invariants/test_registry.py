@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 import pytest
 
 from protocols.api import Entry, ProtocolSpec
+from sim.errors import UserError
 from sim.invariants import GENERIC, OPT_IN, Invariant, applicable, attach
 from sim.invariants.base import KINDS, REPORTS_MAX, Handler, handlers, show
 from sim.invariants.leadership import ElectionSafety, ExclusiveLeadership, TokenOrder
@@ -37,7 +38,7 @@ def test_an_unknown_guarantee_is_refused() -> None:
     """Otherwise a misspelt guarantee would silently go unchecked."""
     misspelt = replace(SPEC, conditions=lambda _: {"exclusive_leader": None})
 
-    with pytest.raises(ValueError, match=r"toy guarantees unknown properties: exclusive_leader$"):
+    with pytest.raises(UserError, match="toy guarantees unknown properties: exclusive_leader;"):
         applicable(misspelt, NoParameters())
 
 
