@@ -23,8 +23,10 @@ No field contains text from a file other than the names of objects and settings,
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any, Literal
 
 from analysis.answers import Finding
@@ -54,6 +56,18 @@ class Location:
         file = "".join(each if each.isprintable() else ascii(each)[1:-1] for each in self.file)
         return f"{file}:{self.line}" if self.line else file
 
+    def short_name(self, election: str) -> str:
+        """Return the name of an election as it is shown beside this location.
+
+        An election without a name of its own is called `path` or `path:keys`. That path is not repeated.
+        """
+        path, _, keys = election.partition(":")
+        return keys if Path(os.path.abspath(self.file)).as_posix().endswith(f"/{path}") else election
+
+    def with_name(self, election: str) -> str:
+        """Return this location, followed by the `short_name` of an election if it has one."""
+        return f"{self}: {self.short_name(election)}".removesuffix(": ")
+
 
 @dataclass(frozen=True, slots=True)
 class Diagnostic:
@@ -76,7 +90,7 @@ class Diagnostic:
     @property
     def finding(self) -> Finding:
         """It as the renderer takes it."""
-        return Finding(self.code, self.fields, place=f"{self.location}: {self.election}".removesuffix(": "))
+        return Finding(self.code, self.fields, place=self.location.with_name(self.election))
 
 
 @dataclass(frozen=True, slots=True)

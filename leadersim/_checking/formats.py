@@ -21,7 +21,9 @@ _IN_PROPERTY = _IN_MESSAGE | {":": "%3A", ",": "%2C"}
 
 def _message(diagnostic: Diagnostic) -> str:
     """Return the name of the election, if there is one, and the sentences."""
-    return f"{diagnostic.election}: {diagnostic.finding.text}".removeprefix(": ")
+    return f"{diagnostic.location.short_name(diagnostic.election)}: {diagnostic.finding.text}".removeprefix(
+        ": "
+    )
 
 
 def lines(diagnostics: Sequence[Diagnostic], look: terminal.Look | None = None) -> str:

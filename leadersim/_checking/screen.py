@@ -34,7 +34,9 @@ def screens(assessments: Iterable[Assessment]) -> Iterator[tuple[Answer, Assessm
             answer = _results(found, deployment)
             groups.setdefault((deployment.system, repr(answer)), (answer, found, []))[2].append(deployment)
     for answer, found, group in groups.values():
-        places = [Paragraph(f"{each.election.location}: {each.election.name}", minor=True) for each in group]
+        places = [
+            Paragraph(each.election.location.with_name(each.election.name), minor=True) for each in group
+        ]
         yield replace(answer, subject=places, blocks=[*answer.blocks, _notes(group, found)]), found
 
 

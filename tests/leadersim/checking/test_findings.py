@@ -244,3 +244,20 @@ def test_the_script_of_the_action(run: Run, tmp_path: Path) -> None:
     done = subprocess.run(["bash", "-ec", script], env=os.environ | inputs, capture_output=True, text=True)
 
     assert (done.returncode, "::error file=b c.yaml" in done.stdout) == (3, True)
+
+
+@pytest.mark.parametrize("path", ["a/own.yaml", "./a/own.yaml", "{}/a/own.yaml"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "kind: KubeSchedulerConfiguration\nleaderElection: {leaseDuration: 15s}",
+        "election-timeout: 100\nheartbeat-interval: 100",
+    ],
+)
+def test_an_election_that_is_named_after_its_file_shows_the_path_once(run: Run, text: str, path: str) -> None:
+    Path("a").mkdir()
+    Path("a/own.yaml").write_text(text, "utf-8")
+
+    _, screen, _ = run(path.format(Path.cwd()), "--findings-only", "--members", "3")
+
+    assert max(line.count("own.yaml") for line in screen.splitlines()) == 1
