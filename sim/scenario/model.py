@@ -341,6 +341,11 @@ class Scenario(Model):
         """Return the text of a scenario file that gives the same runs. Paths of data files are absolute."""
         return to_yaml({"schema": VERSION, **self.as_dict()})
 
+    def __str__(self) -> str:
+        return self.to_yaml().rstrip()
+
+    __repr__ = __str__
+
     @property
     def source(self) -> str:
         """The path of the file as it was given, or a placeholder such as `<mapping>`."""

@@ -210,3 +210,13 @@ def rejected_by_type_checkers() -> None:
     Pause("leader", at="1s")  # type: ignore[call-arg]
     Trigger(event="elected")  # type: ignore[arg-type]
     Scenario(duration=30, protocol=Raft())  # type: ignore[arg-type]
+
+
+def test_a_scenario_is_displayed_as_its_file() -> None:
+    """A notebook shows the same text as `print`, and no other form takes precedence."""
+    formatter = pytest.importorskip("IPython.core.formatters").DisplayFormatter()
+    scenario = leadersim.Scenario(name="a", duration="3s", protocol="raft")
+
+    for each in (scenario, leadersim.load("leader-crash")):
+        assert formatter.format(each)[0] == {"text/plain": each.to_yaml().rstrip()}
+        assert str(each) == each.to_yaml().rstrip()
