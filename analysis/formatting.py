@@ -5,8 +5,9 @@ Durations for scenario files are formatted by `sim.schema.quantities.written_dur
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import count
+from typing import Any
 
 from protocols.api import MS, SECOND
 
@@ -158,3 +159,22 @@ def format_value(value: float | None, unit: str) -> str:
     ('50ppm', '25%')
     """
     return "-" if value is None else _FORMATTERS["seconds" if unit == "s" else unit](value)
+
+
+_TIMING = {"for": "duration", "at": "time", "every": "interval"}
+
+
+def setting_name(path: str, faults: Iterable[Mapping[str, Any]]) -> str:
+    """Return the name of a varied setting: "loss" for `network.loss`, "pause duration" for `faults.0.for`.
+
+    `faults` are the rows of the table of faults. A fault that its action does not identify keeps its index.
+    """
+    section, *keys = path.split(".")
+    if section != "faults" or not keys:
+        return " ".join(keys) or section
+    index, *keys = keys
+    struck = {(str(row["fault"]), row["action"]) for row in faults if row["action"]}
+    own = {action for fault, action in struck if fault == index}
+    others = {action for fault, action in struck if fault != index}
+    subject = min(own) if len(own) == 1 and own.isdisjoint(others) else f"fault {index}"
+    return " ".join([subject, *(_TIMING.get(key, key) for key in keys if key != subject)])

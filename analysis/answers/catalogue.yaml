@@ -1746,6 +1746,15 @@ phrases:
   lanes-store: "store: {nodes}"
   lanes-legend: "{roles}. Each leadership has its own colour."
   failover-at: "{cause} at {time}"
+  left-out-error: "Left out: {count:,} of {total:run|runs}, which ended with an error."
+  left-out-leaderless: "Left out of {quantity}: {count:,} of {total:run|runs}, which never had an effective leader."
+  left-out-unchanged: "Left out of {quantity}: {count:,} of {total:run|runs}, which had no such leader change to time."
+  left-out-unmeasured: "Left out of {quantity}: {count:,} of {total:run|runs}, which did not measure it."
+  left-out-unpaired: "Left out of the row \"{row}\": {count:run|runs} without a value of the same seed to compare with."
+  left-out-of-curve: "{curve}: {count:,} of {total:run|runs} left out, which did not measure this"
+  left-out-untimed: "Left out: {count:leader change|leader changes} without an onset."
+  left-out-later: Only the first {count:,} of {total:,} timed leader changes are shown.
+  left-out-better: Only the worst of {total:run|runs} is shown.
   lanes-outage: outage
   lanes-partial-outage: partial outage
   lanes-until-the-end: "{outage} until the end"

@@ -14,13 +14,14 @@ from analysis import tables
 from analysis.answers import say
 from analysis.formatting import format_duration, format_time_of_day
 from analysis.measures.distribution import Distribution, Observed
+from analysis.plots.captions import Captions
 from analysis.plots.style import (
     QUIET,
     SERIES,
     annotate_row,
     axes_or_new,
     bar,
-    label,
+    footnote,
     label_rows,
     legend_below,
     line_style,
@@ -31,7 +32,7 @@ from analysis.plots.style import (
     swatch,
 )
 from analysis.tables.across_runs import By, group_columns, grouped
-from analysis.tables.per_run import Source, items, run_columns, sweeps
+from analysis.tables.per_run import Source, run_columns, sweeps
 from analysis.tables.phase_breakdown import PHASES, phase_groups
 
 # Failover times ----------------------------------------------------------------------------------
@@ -104,11 +105,11 @@ def failover_tail(
 
 
 def _plot_times(source: Source, metric: str, by: By, ax: Axes | None, tail: bool) -> Axes:
-    parts = list(items(source))  # an iterator could be read only once
-    changes = tables.leader_changes(parts)
+    captions = Captions(source)
+    changes = tables.leader_changes(captions.source)
     table = tables.durations(changes, metric)
-    has_runs = not any(isinstance(part, pd.DataFrame) for part in parts)
-    runs = tables.runs(parts) if has_runs else changes
+    has_runs = not any(isinstance(part, pd.DataFrame) for part in captions.source)
+    runs = tables.runs(captions.source) if has_runs else changes
     keys = group_columns(runs if by is None else table, by)
     of_run = [key for key in keys if key in run_columns(runs)]
 
@@ -116,9 +117,13 @@ def _plot_times(source: Source, metric: str, by: By, ax: Axes | None, tail: bool
     notes = []
     for key, rows in grouped(changes[changes["onset_s"].isna()], of_run):
         count = "1 leader change" if len(rows) == 1 else f"{len(rows):,} leader changes"
-        notes.append(f"{label(of_run, key)}: {count} without an onset, not timed")
-    plotted = {label(of_run, key) for key, _ in grouped(table, of_run)}
-    absent = [label(of_run, key) for key, _ in grouped(runs, of_run) if label(of_run, key) not in plotted]
+        notes.append(f"{captions.label(of_run, key)}: {count} without an onset, not timed")
+    plotted = {captions.label(of_run, key) for key, _ in grouped(table, of_run)}
+    absent = [
+        captions.label(of_run, key)
+        for key, _ in grouped(runs, of_run)
+        if captions.label(of_run, key) not in plotted
+    ]
 
     if by is None and table["fault"].nunique() > 1:
         keys.append("cause")
@@ -127,10 +132,13 @@ def _plot_times(source: Source, metric: str, by: By, ax: Axes | None, tail: bool
     curves = {}
     for key, rows in grouped(table, keys):
         observed = map(Observed, rows["value_s"].fillna(rows["at_least_s"]), rows["value_s"].isna())
-        curves[label(keys, key)] = Distribution(metric, "seconds", {i: [o] for i, o in enumerate(observed)})
+        curves[captions.label(keys, key)] = Distribution(
+            metric, "seconds", {i: [o] for i, o in enumerate(observed)}
+        )
     if curves:
         curves |= {name: Distribution(metric, "seconds") for name in absent}
-    return cdf(curves, metric.replace("_", " "), ax, tail, notes)
+    ax = cdf(curves, metric.replace("_", " "), ax, tail, notes)
+    return footnote(ax, captions.left_out(runs, metric) if has_runs else ())
 
 
 @styled
@@ -218,14 +226,20 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
     """
     loaded = sweeps(source)
     table = tables.failover_phases(loaded)
+    captions = Captions(loaded)
+    notes = list(captions.left_out(tables.runs(loaded), "failover_time", "handover_time"))
+    if untimed := int(tables.leader_changes(loaded)["onset_s"].isna().sum()):
+        notes.append(say("left-out-untimed", count=untimed))
     if not len(table):
-        return placeholder(axes_or_new(ax), "no timed leader changes")
+        return footnote(placeholder(axes_or_new(ax), "no timed leader changes"), notes)
     keys = phase_groups(table, by)
     if by is None and len(table[run_columns(table)].drop_duplicates()) <= 1:
+        if len(table) > MAX_FAILOVERS:
+            notes.append(say("left-out-later", count=MAX_FAILOVERS, total=len(table)))
         table, keys = table.head(MAX_FAILOVERS), ["cause"]
         table = table.assign(cause=[_cause_and_time(row, start_of(loaded)) for row in rows_of(table)])
     groups = list(grouped(tables.phases(table, keys), keys))
-    ax = axes_or_new(ax, 1.5 + 0.42 * len(groups))
+    ax = axes_or_new(ax, 1.5 + 0.42 * len(groups) + 0.2 * len(notes))
     drawn = set()
     for y, (_, phases) in enumerate(groups):
         left, count, lost = 0.0, phases["failovers"].max(), phases["not_recovered"].max()
@@ -234,10 +248,10 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
             left += row["mean_s"]
             drawn.add(row["phase"])
         annotate_row(ax, y, _phases_remark(left, count, lost))
-    label_rows(ax, [label(keys, key) for key, _ in groups])
+    label_rows(ax, [captions.label(keys, key) for key, _ in groups])
     ax.set(xlim=(0, None), xlabel="time since the fault (s)")
     legend_below(ax, [swatch(name.replace("_", " "), *_PHASES[name]) for name in PHASES if name in drawn], 3)
-    return ax
+    return footnote(ax, notes)
 
 
 def _cause_and_time(row: Mapping[str, Any], time_of_day_ns: int | None) -> str:

@@ -19,6 +19,7 @@ from analysis.plots.style import (
     SOFT,
     axes_or_new,
     draw_faults,
+    footnote,
     label_rows,
     legend_below,
     styled,
@@ -118,4 +119,5 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     legend_below(ax, list(legend.values()), 4, say("lanes-legend", roles="; ".join(roles(run.records))))
     ax.set_title(title(run.records), pad=7 + draw_faults(ax, run.records))
     time_axis(ax, facts.duration_ns / 1e9, facts.start.time_of_day_ns)
-    return ax
+    total = found[0].summary.runs
+    return footnote(ax, [say("left-out-better", total=total)] if total > 1 else [])

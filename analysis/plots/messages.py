@@ -5,6 +5,7 @@ from __future__ import annotations
 from matplotlib.axes import Axes
 
 from analysis import tables
+from analysis.plots.captions import Captions
 from analysis.plots.style import (
     SERIES,
     SOFT,
@@ -12,7 +13,7 @@ from analysis.plots.style import (
     axes_or_new,
     bar,
     draw_heat_map,
-    label,
+    footnote,
     label_rows,
     legend_below,
     placeholder,
@@ -50,15 +51,18 @@ def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
         >>> plots.message_cost(examples.split_brain()).get_xlabel()
         'messages per simulated second'
     """
-    table = tables.runs(source)
-    if not len(table):
-        return placeholder(axes_or_new(ax, 3), "no runs")
+    captions = Captions(source)
+    table = tables.runs(captions.source)
     require(table, ["messages_per_second"])
+    notes = list(captions.left_out(table, "messages_per_second"))
+    table = table.dropna(subset="messages_per_second")
+    if not len(table):
+        return footnote(placeholder(axes_or_new(ax, 3), "no runs"), notes)
     keys = group_columns(table, by)
     groups = list(grouped(table, keys))
     ax = axes_or_new(ax, 1.4 + 0.45 * len(groups))
     try:
-        sent = tables.messages(source)
+        sent = tables.messages(captions.source)
         kinds = sent["type"].where(
             sent["type"].isin(sent["type"].value_counts().index[:MAX_MESSAGE_TYPES]), "others"
         )
@@ -74,10 +78,10 @@ def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
             bar(ax, y, left, mean * fraction, styles.get(kind, (SOFT, "")))
             left += mean * fraction
         annotate_row(ax, y, f"{mean:.4g}/s (n = {len(rows):,})")
-    label_rows(ax, [label(keys, key) for key, _ in groups])
+    label_rows(ax, [captions.label(keys, key) for key, _ in groups])
     ax.set_xlabel("messages per simulated second")
     legend_below(ax, [swatch(str(kind), *style) for kind, style in styles.items()], 3)
-    return ax
+    return footnote(ax, notes)
 
 
 @styled

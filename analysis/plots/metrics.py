@@ -2,27 +2,33 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Any
+
 import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
 
 from analysis import tables
+from analysis.answers import say
 from analysis.formatting import format_duration
 from analysis.measures.columns import AT_LEAST
 from analysis.measures.metrics import METRICS
+from analysis.plots.captions import Captions
 from analysis.plots.style import (
     HARMS,
     INK,
     annotate_row,
     axes_or_new,
     draw_heat_map,
+    footnote,
     label_rows,
     line_style,
     placeholder,
     rows_of,
     styled,
 )
-from analysis.tables.across_runs import configuration_columns, grouped
+from analysis.tables.across_runs import compared_column, configuration_columns, grouped
 from analysis.tables.per_run import Source, require
 
 LINEAR_PERCENT = 10
@@ -59,13 +65,11 @@ def comparison_forest(source: Source, by: str | None = None, ax: Axes | None = N
         >>> ax.get_yticklabels()[0].get_text()
         'downtime: zab'
     """
-    is_table = isinstance(source, pd.DataFrame) and "lower_fraction" in source.columns
-    table = source if isinstance(source, pd.DataFrame) and is_table else tables.differences(source, by=by)
-    require(table, tables.differences([]).columns)
+    table, notes = _differences(source, by)
     table = table[(table["pairs"] > 0) | (table["censored"] > 0)]
-    ax = axes_or_new(ax, 1.2 + 0.4 * max(2, len(table)))
+    ax = axes_or_new(ax, 1.2 + 0.4 * max(2, len(table)) + 0.2 * len(notes))
     if not len(table):
-        return placeholder(ax, "nothing to compare: one configuration, or no common seeds")
+        return footnote(placeholder(ax, "nothing to compare: one configuration, or no common seeds"), notes)
     others = list(dict.fromkeys(table["other"]))
     order = list(dict.fromkeys(table["metric"]))
     rows = sorted(rows_of(table), key=lambda row: order.index(row["metric"]))
@@ -86,15 +90,38 @@ def comparison_forest(source: Source, by: str | None = None, ax: Axes | None = N
     ax.axvline(0, color=INK, linewidth=0.8)
     ax.set_xscale("symlog", linthresh=LINEAR_PERCENT, linscale=0.8)  # keeps outliers in check
     ax.xaxis.set_major_formatter(lambda value, _: f"{value:+,.0f}" if value else "0")
-    names = [f"{row['metric'].replace('_', ' ')}: {row['other']}, {row['within']}" for row in rows]
-    label_rows(ax, [name.removesuffix(", ") for name in names])
+    label_rows(ax, [_row_name(row) for row in rows])
     ax.margins(x=0.1)
     baseline = table["baseline"].iloc[0]
     if table["low"].notna().any():
         ax.set_xlabel(f"difference from {baseline} (%), with 95% confidence interval")
     else:
         ax.set_xlabel(f"difference from {baseline} (%)")
-    return ax
+    return footnote(ax, notes)
+
+
+def _differences(source: Source, by: str | None) -> tuple[pd.DataFrame, list[str]]:
+    """Return the table of differences, and the sentences on the runs that it leaves out."""
+    notes: list[str] = []
+    if isinstance(source, pd.DataFrame) and "lower_fraction" in source.columns:
+        table = source
+        require(table, tables.differences([]).columns)
+    else:
+        captions = Captions(source)
+        runs = tables.runs(captions.source)
+        table = tables.differences(captions.source, by=by)
+        table["baseline"] = [
+            captions.label([compared_column(runs, by)], [each]) for each in table["baseline"]
+        ]
+        for metric in table.query("pairs + unpaired + censored > 0")["metric"].unique():
+            notes += captions.left_out(runs, metric)
+    for row in rows_of(table.query("unpaired > 0 and censored == 0")):
+        notes.append(say("left-out-unpaired", row=_row_name(row), count=row["unpaired"]))
+    return table, notes
+
+
+def _row_name(row: Mapping[str, Any]) -> str:
+    return f"{row['metric'].replace('_', ' ')}: {row['other']}, {row['within']}".removesuffix(", ")
 
 
 def _format_difference(value: float, unit: str) -> str:
@@ -115,7 +142,7 @@ def heat_map(
 
     A cell shows "-" if none of its runs has a value for the metric, and "not recovered" if any run ended
     before the measured duration did. For `availability` and `downtime`, it also says if any run had split
-    brain or lost writes.
+    brain or lost writes. If only some of its runs have a value, it says how many.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, or a list of these. It may also be a table from
@@ -139,7 +166,8 @@ def heat_map(
         >>> ax.get_xlabel(), ax.get_ylabel()
         ('seed', 'protocol')
     """
-    table = tables.runs(source, details=True)
+    captions = Captions(source)
+    table = tables.runs(captions.source, details=True)
     if not len(table):
         return placeholder(axes_or_new(ax), "no runs")
     varied = sorted(configuration_columns(table), key=lambda name: not name.startswith("vary."))
@@ -154,14 +182,22 @@ def heat_map(
         table[y], table[x], values, aggfunc=lambda cell: cell.dropna().sum() / (cell.count() or np.nan)
     )
     cells = cells.reindex(index=table[y].dropna().unique(), columns=table[x].dropna().unique())
-    ax = axes_or_new(ax, 1.6 + 0.42 * len(cells))
-    remarks = {}
-    if metric in ("availability", "downtime"):
-        for cell, rows in grouped(table, [y, x]):
-            harms = [words for name, words in HARMS.items() if name in rows and (rows[name] > 0).any()]
-            remarks[cell[0], cell[1]] = ", ".join(harms)
+    notes = list(captions.left_out(table, metric))
+    ax = axes_or_new(ax, 1.6 + 0.42 * len(cells) + 0.2 * len(notes))
+    remarks = {(cell[0], cell[1]): _cell_remark(rows, metric) for cell, rows in grouped(table, [y, x])}
     draw_heat_map(
         ax, cells, METRICS[metric].unit if metric in METRICS else "count", "mean over runs", remarks
     )
-    ax.set(xlabel=x.removeprefix("vary."), ylabel=y.removeprefix("vary."), title=metric.replace("_", " "))
-    return ax
+    ax.set(xlabel=captions.name(x), ylabel=captions.name(y), title=metric.replace("_", " "))
+    return footnote(ax, notes)
+
+
+def _cell_remark(runs: pd.DataFrame, metric: str) -> str:
+    """Return what the mean of a cell hides: harm that raises the availability, and runs without a value."""
+    remarks = []
+    if metric in ("availability", "downtime"):
+        remarks = [words for name, words in HARMS.items() if name in runs and (runs[name] > 0).any()]
+    measured = runs.filter([metric, metric + AT_LEAST]).notna().any(axis=1).sum()
+    if measured < len(runs):
+        remarks.append(f"{measured:,} of {len(runs):,} runs")
+    return ", ".join(remarks)

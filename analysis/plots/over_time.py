@@ -10,11 +10,12 @@ from matplotlib.ticker import PercentFormatter
 
 from analysis import tables
 from analysis.formatting import format_duration
+from analysis.plots.captions import Captions
 from analysis.plots.style import (
     HARMS,
     axes_or_new,
     draw_faults,
-    label,
+    footnote,
     legend_below,
     line_style,
     placeholder,
@@ -67,7 +68,8 @@ def availability_over_time(source: Source, by: By = None, ax: Axes | None = None
         downtime = format_duration(rows["downtime"].mean() * 1e9)
         return f"downtime {downtime} per run, {', '.join(harms) or 'no split brain'} (n = {len(rows):,})"
 
-    return _over_time(source, loaded, runs, changes, by, remark, end_s, "runs that serve all clients", ax)
+    ax = _over_time(source, loaded, runs, changes, by, remark, end_s, "runs that serve all clients", ax)
+    return footnote(ax, Captions(loaded).left_out(tables.runs(loaded), "availability"))
 
 
 @styled
@@ -102,7 +104,8 @@ def split_brain(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
         return f"split brain in {split:,} of {len(rows):,} runs, stale writes {writes}"
 
     end_s = runs["duration_s"].max()
-    return _over_time(source, loaded, runs, changes, by, remark, end_s, "runs in split brain", ax)
+    ax = _over_time(source, loaded, runs, changes, by, remark, end_s, "runs in split brain", ax)
+    return footnote(ax, Captions(loaded).left_out(tables.runs(loaded), "split_brain_time"))
 
 
 def _over_time(
@@ -128,7 +131,7 @@ def _over_time(
         )
         steps = steps[steps.index < end_s]
         fractions = [0, *(steps.cumsum() / len(rows))]
-        name = f"{label(keys, key)}: {remark(rows)}"
+        name = f"{Captions(loaded).label(keys, key)}: {remark(rows)}"
         ax.step(
             [0, *steps.index, end_s],
             [*fractions, fractions[-1]],

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import wraps
 from textwrap import fill
 from typing import Any, ParamSpec
@@ -168,13 +168,12 @@ def truncated(text: str, max_length: int = 28) -> str:
     return text if len(text) <= max_length else text[: max_length - 1] + "…"
 
 
-def label(columns: Sequence[str], values: Sequence[Any]) -> str:
-    """Return the label of a group, such as "raft, loss=5%", or "all" if it has no columns."""
-    named = ("scenario", "protocol", "cause")
-    texts = (
-        str(v) if c in named else f"{c.rpartition('.')[2]}={v}" for c, v in zip(columns, values, strict=True)
-    )
-    return truncated(", ".join(texts) or "all", 160)
+def footnote(ax: Axes, sentences: Iterable[str]) -> Axes:
+    """Write each distinct sentence below the finished plot and its legend, and return the axes."""
+    if text := "\n".join(fill(sentence, 90) for sentence in dict.fromkeys(sentences)):
+        below: Any = ("axes fraction", ax.get_legend() or ax.xaxis.label)
+        ax.annotate(text, (0, 0), (0, -6), below, "offset points", va="top", fontsize=8, color=SOFT)
+    return ax
 
 
 # Drawing helpers ---------------------------------------------------------------------------------

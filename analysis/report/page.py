@@ -132,17 +132,25 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[Block]:
     Failover times are folded away where they hardly differ from the election times.
     """
     figures: dict[str, dict[str, Distribution]] = {}
+    left_out: dict[tuple[str, str], str] = {}
     for summary, name in names.items():
         for row in summary.by_fault if summary.runs > 1 else ():
             title = f"{row.label}: {row.cause}" if name else row.label
-            figures.setdefault(title[:1].upper() + title[1:], {})[name or row.cause] = row
+            title, curve = title[:1].upper() + title[1:], name or row.cause
+            figures.setdefault(title, {})[curve] = row
+            if absent := summary.runs - row.runs:
+                left_out[title, curve] = say(
+                    "left-out-of-curve", curve=curve, count=absent, total=summary.runs
+                )
     is_failover_slow = any(map(has_slow_failover, names))
     for title, curves in figures.items():
         if all(observed.censored for row in curves.values() for observed in row.observations):
             continue
+        shown = dict([*curves.items()][:MAX_CURVES])
+        notes = [left_out[title, curve] for curve in shown if (title, curve) in left_out]
         if len(curves) > MAX_CURVES:
             title = say("first-curves", title=title, shown=MAX_CURVES, count=len(curves))
-        plot = _plot(title, plots.cdf(dict([*curves.items()][:MAX_CURVES]), "duration"))
+        plot = _plot(title, plots.cdf(shown, "duration", notes=notes))
         is_failover = any(row.metric == "failover_time" for row in curves.values())
         yield _folded(plot) if is_failover and not is_failover_slow else plot
 

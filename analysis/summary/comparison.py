@@ -25,6 +25,7 @@ from analysis.answers import (
     say,
 )
 from analysis.confidence import FEWEST_FOR_A_MEAN
+from analysis.formatting import setting_name
 from analysis.measures.metrics import headlines
 from analysis.measures.verdict import ACCEPTED
 from analysis.summary import side_by_side
@@ -86,6 +87,8 @@ class Comparison(Displayed):
                 *dict.fromkeys([*(p for p in self._differing if len(keys) > 1), *summaries[0].varied])
             ]
         self._cells = {s: [key[p] for p in self._differing] for s, key in zip(summaries, keys, strict=True)}
+        faults = [row for summary in summaries for row in summary.rows("faults")]
+        self._settings = {path: setting_name(path, faults) for path in self._differing}
 
     def name(self, summary: Summary) -> str:
         """Return what distinguishes a configuration from the others, such as "raft" or "fenced=true".
@@ -94,9 +97,7 @@ class Comparison(Displayed):
             summary: One of `summaries`.
         """
         cells = zip(self._differing, self._cells[summary], strict=True)
-        return " ".join(
-            f"{p.rpartition('.')[2]}={cell}" if p in summary.varied else cell for p, cell in cells
-        )
+        return " ".join(f"{self._settings[p]}={cell}" if p in summary.varied else cell for p, cell in cells)
 
     # Ranking ------------------------------------------------------------------------------------
 

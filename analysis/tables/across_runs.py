@@ -328,7 +328,7 @@ def differences(
         0     b      2        0.06             0.0
     """
     rows = runs(source, details=True)
-    by = ["protocol", *configuration_columns(rows)][-1] if by is None else by
+    by = compared_column(rows, by)
     metrics = group_columns(rows, metrics)
     require(rows, [by])
     if by == "seed":
@@ -352,6 +352,11 @@ def differences(
     if not differences:
         return empty(_DIFFERENCES)
     return pd.DataFrame(differences)[[*_DIFFERENCES]].astype(_DIFFERENCES)
+
+
+def compared_column(rows: pd.DataFrame, by: str | None) -> str:
+    """Return the column whose values `differences` compares."""
+    return ["protocol", *configuration_columns(rows)][-1] if by is None else by
 
 
 def _side(rows: pd.DataFrame, by: str, value: str, shared: list[str]) -> pd.DataFrame:

@@ -18,9 +18,12 @@ from matplotlib.text import Text
 import leadersim
 from analysis import plots, tables
 from analysis.examples import nothing_happened, split_brain, three_elections
+from analysis.formatting import setting_name
 from analysis.measures.state_history import fault_spans
 from analysis.plots.style import HUES
+from analysis.report.page import _distributions
 from leadersim._cli.commands.report import KINDS as NAMES
+from leadersim._sweeps.store import crashed
 from sim.errors import UserError
 
 
@@ -180,7 +183,7 @@ def test_heat_map_finds_what_was_varied() -> None:
     """Two losses from left to right, two protocols from top to bottom, means in the cells."""
     ax = plots.heat_map(table(**{"availability": [0.5, 1.0, 0.2, 0.4, 1, 1, 0, 0]}), "availability")
 
-    assert (ax.get_xlabel(), ax.get_ylabel()) == ("network.loss", "protocol")
+    assert (ax.get_xlabel(), ax.get_ylabel()) == ("loss", "protocol")
     assert {"75%", "30%", "100%", "0%"} <= set(texts(ax))
     with pytest.raises(UserError, match="no column 'nothing'"):
         plots.heat_map(table(downtime=1.0), "nothing")
@@ -330,3 +333,76 @@ def test_distribution_names_the_changes_that_it_cannot_show() -> None:
     legend = texts(plots.failover_cdf(leadersim.run(scenario), "election_time"))
 
     assert "raft: 1 leader change without an onset, not timed" in legend
+
+
+# Names of settings, and what is left out ---------------------------------------------------------
+
+
+@pytest.fixture(scope="module")
+def pauses() -> Any:
+    """Return five of eight planned runs: two keep their leader, two replace it, and one raised an error."""
+    faults = [{"at": "1s", "pause": "leader", "for": "1s"}]
+    scenario = {"duration": "3s", "protocol": "raft", "faults": faults}
+    sweep = leadersim.sweep(scenario, seeds=2, vary={"faults.0.for": ["10ms", "1s"]}, jobs=1)
+    sweep.summaries[1].add(crashed(2, "KeyError"))
+    return replace(sweep, planned=8)
+
+
+def words(ax: Axes) -> str:
+    """Return all text of the figure in one line."""
+    return " ".join(" ".join(texts(ax)).split())
+
+
+@pytest.mark.parametrize("kind", sorted({*plots.KINDS} - {"lanes", "latency"}))
+def test_plots_of_a_sweep_name_its_setting_and_count_what_they_leave_out(kind: str, pauses: Any) -> None:
+    """Only a plot of failovers leaves out the runs whose leader survives."""
+    shown = words(plots.draw(kind, pauses))
+    has_failovers = kind in ("cdf", "tail", "phases", "heatmap", "forest")
+
+    assert "pause duration" in shown
+    assert "1 of 5 runs, which ended with an error" in shown
+    assert "5 of 8 planned runs" in shown
+    assert ("2 of 5 runs, which had no such leader change" in shown) == has_failovers
+
+
+def test_a_run_with_an_error_is_not_counted_in_a_mean(pauses: Any) -> None:
+    assert "n = 3" not in words(plots.message_cost(pauses))
+    assert "2 of 3 runs" in words(plots.heat_map(pauses))
+
+
+def test_the_plots_of_a_report_name_the_setting_and_count_what_they_leave_out(pauses: Any) -> None:
+    drawn = _distributions({each: pauses.summary.name(each) for each in pauses.summaries})
+
+    assert "pause duration=1s: 1 of 3 runs left out" in repr(list(drawn))
+
+
+@pytest.mark.parametrize(
+    ("path", "actions", "name"),
+    [
+        ("protocol.election_timeout", [], "election_timeout"),
+        ("disk.fsync.lognormal.p99", [], "fsync lognormal p99"),
+        ("duration", [], "duration"),
+        ("faults.0.clock.rate", [(0, "clock")], "clock rate"),
+        ("faults.1.at", [(0, "pause"), (1, "crash"), (1, "")], "crash time"),
+        ("faults.1.for", [(0, "pause"), (1, "pause")], "fault 1 duration"),
+        ("faults.0", [(0, "pause"), (0, "crash")], "fault 0"),
+        ("faults.0.for", [], "fault 0 duration"),
+    ],
+)
+def test_a_fault_is_named_by_its_action_if_that_identifies_it(path: str, actions: Any, name: str) -> None:
+    assert setting_name(path, [{"fault": fault, "action": action} for fault, action in actions]) == name
+
+
+def test_a_run_without_a_leader_is_told_from_one_without_a_failover() -> None:
+    """A failover that did not end is drawn, so its run is not left out."""
+    runs = [three_elections(), reseeded(nothing_happened())]
+
+    assert "1 of 2 runs, which never had an effective leader" in words(plots.failover_cdf(runs))
+    assert "Left out" not in words(plots.failover_cdf(three_elections()))
+    assert "the worst of 2 runs" in words(plots.lanes(runs))
+
+
+def test_phases_of_one_run_count_the_failovers_without_a_bar(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("analysis.plots.failovers.MAX_FAILOVERS", 1)
+
+    assert "first 1 of 2" in words(plots.failover_phases(three_elections()))
