@@ -5,10 +5,16 @@
     failovers.set_index("cause").answered_s.round(2).to_dict() == {"crash": 0.22, "partition": 0.31}
   Most of that time was spent waiting: >-
     leadersim.failover_phases(result).eval("detection_s + failed_rounds_s").gt(failovers.answered_s / 2).all()
+  mainly because the fault was detected later, and the clients were slower: >-
+    set(leadersim.failover_phases(result).loc[:, "detection_s":"client_discovery_s"].diff().iloc[1].nlargest(2).index)
+    == {"detection_s", "client_discovery_s"}
   its first round of voting elected nobody: result.leaderships.term.diff()[1:].tolist() == [1, 2]
   until the partition healed, 1.7 s after its successor was elected: >-
     round(result.leaderships.to_s[1], 1) == 8 and round(result.metrics["stale_leader_time"], 1) == 1.7
   a stale leader but not split brain: result.split_brain.empty
+  Each fault cost one election and one outage: failovers.cause.tolist() == result.outages.cause.tolist() == ["crash", "partition"]
+  add up to 0.5 s, which is an availability of 95%: >-
+    round(result.outages.duration_s.sum(), 1) == 0.5 and round(result.metrics["availability"], 2) == 0.95
 
 2-how-long:
   the fastest, with a median of 0.17 s: times["50%"].idxmin() == "[150ms, 300ms]" and round(times["50%"].min(), 2) == 0.17
@@ -39,8 +45,12 @@
 
 4-which-protocol:
   The partition and the pause last 25 s: runs.leader_changes.ge(1).all() and fenced.leader_changes.ge(1).all()
-  Raft fails over in 0.2 s: failover.filter(like="raft").round(1).eq(0.2).all()
-  take 9 to 12 s: failover.drop(["raft", "raft-check-quorum"]).round().between(9, 12).all()
+  Raft elects a new leader in 0.2 s: election.filter(like="raft").round(1).eq(0.2).all()
+  take 9 to 12 s: election.drop(["raft", "raft-check-quorum"]).round().between(9, 12).all()
+  Plain Raft is always available, but it has 25 s of split brain: >-
+    partitioned.availability["raft"] == 1 and round(partitioned.split_brain_time["raft"]) == 25
+  ZooKeeper, Kubernetes and the lock server have no split brain, and pay for that with a gap: >-
+    partitioned.loc[["zookeeper", "kubernetes", "lock-server"]].eval("split_brain_time == 0 and availability < 1").all()
   A crashed leader writes nothing: stale.crash.eq(0).all()
   about 250 stale writes: round(stale.partition["raft"], -1) == 250
   fewer than one per run: 0 < stale.partition["raft-check-quorum"] < 1
@@ -79,7 +89,7 @@
   mostly because the rate comes from only 12 observed faults: all(year.figures[name].by_rates for name in figures)
   A freeze of up to 15 s is downtime, but the leader keeps its lease: >-
     runs[seconds <= 15].leader_changes.eq(0).all() and cost.downtime.loc[:15].round().tolist() == [5, 10, 15]
-  takes over after about 17 s: cost.downtime.loc[20:].between(16, 18).all()
+  takes over after about 18 s: cost.downtime.loc[20:].round().eq(18).all()
   10 s of split brain, however long the freeze was: cost.split_brain_time.loc[20:].round().eq(10).all()
   halves the split brain and the stale writes: >-
     (means[settings[0]] / means["as it is"])[figures[1:]].round(1).tolist() == [1, 0.5, 0.5]
