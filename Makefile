@@ -15,7 +15,7 @@ BIN := .venv/bin
 PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile
 PYTEST := $(BIN)/python -m pytest
 
-.PHONY: help setup demo test slow lint verify fix browser notebook bench soak corpus alarms calibrate conformance bugs gallery servers sockets matrix wheel page docs site clean
+.PHONY: help setup demo test slow lint verify fix browser notebook bench soak corpus alarms calibrate conformance bugs gallery servers sockets matrix wheel page pictures docs site clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -101,6 +101,9 @@ wheel: .venv/.installed-dev ## build dist/*.whl; test it and `make setup` beside
 page: ## build the pages of `leadersim play` and of reports from page/src; needs Node
 	@command -v npm >/dev/null || { echo "make page needs Node 20 or newer: apt install nodejs npm" >&2; exit 1; }
 	cd page && npm ci --no-audit --no-fund && npm run build
+
+pictures: .venv/.installed-dev ## draw the pictures of the README from new runs (a minute)
+	$(BIN)/python -m tools.pictures
 
 docs: .venv/.installed-dev ## build the documentation in out/site, and run its notebooks
 	$(BIN)/python -m sphinx --fail-on-warning --keep-going --quiet --doctree-dir .cache/doctrees $(WITH) docs out/site

@@ -90,25 +90,33 @@ def test_measured_medians_are_those_of_the_data() -> None:
     assert shown <= known
 
 
-def test_readme_quotes_the_medians_of_the_full_table() -> None:
-    """Both the measured and the simulated median, rounded to hundredths of a second."""
-    full = {
-        row[0]: [f"{float(cell.removesuffix(' ms')) / 1000:.2f} s" for cell in row[2:4]]
-        for row in table(ACCURACY, "| what was done |")
-    }
-    quoted = {row[0]: row[1:] for row in table(README, "| | measured |")}
+def test_readme_quotes_the_largest_difference_of_the_held_out_trials() -> None:
+    differences = [abs(int(row[4].strip("*% "))) for row in table(ACCURACY, "| what was done |")]
+    (tolerance,) = re.findall(r"accepts a difference of (\d+ %) for etcd", prose(ACCURACY))
 
-    assert quoted == {name: full[name] for name in quoted}
+    assert len(differences) == 9
+    for claim in ("nine comparisons", f"within {max(differences)} %", f"tolerance of {tolerance}"):
+        assert claim in prose(README)
+
+
+def test_readme_quotes_bugs_that_are_reproduced() -> None:
+    """Each has the library, the affected release and the title of a row of the full table."""
+    rows = table(ROOT / "docs" / "upstream-bugs.md", "| library | bug |")
+    bugs = [f"**{row[0]} {row[2]}**: {row[1][1:].partition(']')[0]}." for row in rows]
+
+    assert len(bugs) == 9
+    assert "nine known bugs" in prose(README)
+    assert sum(bug in prose(README) for bug in bugs) == 3
 
 
 def test_only_what_was_measured_is_said_to_be_compared_with_real_processes() -> None:
     """That claim needs data in tools/calibration."""
     claimed = {name for name, each in of_protocols().items() if "real processes" in each.compared_with}
-    sentence = re.search(r"The models ([^.]+) have been compared with measurements", prose(README))
+    sentence = re.search(r"Some models, such as ([^.]+) were never compared", prose(README))
 
     assert claimed == measured_protocols()
     assert sentence
-    assert set(re.findall(r"`(.+?)`", sentence[1])) == measured_protocols()
+    assert set(re.findall(r"`(.+?)`", sentence[1])) <= of_protocols().keys() - claimed
 
 
 def test_nothing_tells_users_to_install_leadersim_by_name() -> None:

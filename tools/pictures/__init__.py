@@ -1,0 +1,1 @@
+"""The pictures of the README, drawn from simulations. `make pictures` renews them."""

@@ -1,0 +1,29 @@
+"""An animation of one run in real time: a partition, split brain, and a store that checks fencing tokens."""
+
+from __future__ import annotations
+
+import leadersim
+from analysis.answers.lanes import strikes
+from protocols.api import SECOND
+from sim.trace.records import WriteJudged
+from tools.pictures.svg import HERE, render
+
+
+def draw() -> str:
+    """Simulate fencing.yaml, and return the animation as SVG."""
+    run = leadersim.run(HERE / "fencing.yaml", trace="summary")
+    if not all(each.ok for each in (*run.verdict.preconditions, *run.verdict.expectations)):
+        raise RuntimeError(f"the run no longer shows what the captions say:\n{run}")
+    old, new = run.leaderships.itertuples()
+    (partition,) = strikes(run.records)
+    (split,) = run.split_brain.itertuples()
+    return render(
+        "fencing",
+        old=old,
+        new=new,
+        split=split,
+        cut_s=partition.from_ns / SECOND,
+        healed_s=partition.to_ns / SECOND,
+        end_s=run.metrics.facts.duration_ns // SECOND,
+        writes=[record for record in (*run.records, *run.details) if isinstance(record, WriteJudged)],
+    )
