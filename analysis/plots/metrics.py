@@ -110,9 +110,8 @@ def _differences(source: Source, by: str | None) -> tuple[pd.DataFrame, list[str
         captions = Captions(source)
         runs = tables.runs(captions.source)
         table = tables.differences(captions.source, by=by)
-        table["baseline"] = [
-            captions.label([compared_column(runs, by)], [each]) for each in table["baseline"]
-        ]
+        for side in ("baseline", "other"):
+            table[side] = [captions.label([compared_column(runs, by)], [each]) for each in table[side]]
         for metric in table.query("pairs + unpaired + censored > 0")["metric"].unique():
             notes += captions.left_out(runs, metric)
     for row in rows_of(table.query("unpaired > 0 and censored == 0")):
