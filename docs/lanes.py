@@ -6,12 +6,14 @@
     ```
 
 The scenario is an example, or a file that the page shows. What stands below the options is the caption.
+In a container of the class `runs`, one run is shown at a time, and `:tab:` labels the button that selects it.
 """
 
 from __future__ import annotations
 
 import re
 import shlex
+from html import escape
 from pathlib import Path
 from typing import ClassVar
 
@@ -34,7 +36,7 @@ class Lanes(SphinxDirective):
 
     required_arguments = 1
     has_content = True
-    option_spec: ClassVar = {"seed": directives.nonnegative_int, "set": shlex.split}
+    option_spec: ClassVar = {"seed": directives.nonnegative_int, "set": shlex.split, "tab": str}
 
     def run(self) -> list[nodes.Node]:
         """Return the picture and its caption."""
@@ -43,7 +45,11 @@ class Lanes(SphinxDirective):
         text = dict(FILE.findall(page)).get(name) or find([name])[0].read_text("utf-8")
         scenario = loads(text, overrides=self.options.get("set", ()))
         result = leadersim.run(scenario, seed=self.options.get("seed"))
-        figure = nodes.figure("", nodes.raw("", framed(result.metrics, result.close_up), format="html"))
+        tab = self.options.get("tab", "")
+        html = framed(result.metrics, result.close_up, folded=bool(tab))
+        if tab:
+            html = f'<button type="button">{escape(tab)}</button>{html}'
+        figure = nodes.figure("", nodes.raw("", html, format="html"))
         figure += nodes.caption("", "", *self.parse_inline(" ".join(self.content))[0])
         return [figure]
 

@@ -12,14 +12,11 @@ self.fetch = async (address, ...options) => {
 async function begin() {
   const [python, libraries] = await Promise.all([loadPyodide(), originalFetch('python/libraries.tar.packed').then((response) => response.arrayBuffer())]);
   python.unpackArchive(libraries, 'gztar', { extractDir: '/libraries' });
-  python.globals.set('link', self.name);
   return python.runPython(`
     import sys
     sys.path.insert(0, "/libraries")
-    from functools import cache
-    from leadersim._play.playground import CALLS, Playground, example, reply
-    playground = cache(lambda: Playground(example(link)[0]))
-    calls = {name: (lambda *arguments, name=name: getattr(playground(), name)(*arguments)) for name in CALLS}
+    from leadersim._play.playground import CALLS, reply, shipped
+    calls = {call: (lambda name, *arguments, call=call: getattr(shipped(name), call)(*arguments)) for call in CALLS}
     lambda call, arguments: reply(calls[call], arguments)
   `);
 }

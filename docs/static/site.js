@@ -15,3 +15,17 @@ addEventListener('DOMContentLoaded', () => {
     table.classList.add('stacked', 'labelled');
   }
 });
+
+// Several runs in one place, with a row of buttons that select one. docs/lanes.py puts a button into each figure.
+addEventListener('DOMContentLoaded', () => {
+  for (const runs of document.querySelectorAll('.runs')) {
+    const figures = [...runs.querySelectorAll('figure')], buttons = figures.map((figure) => figure.querySelector('button'));
+    const select = (chosen) => figures.forEach((figure, i) => {
+      figure.hidden = i !== chosen;
+      buttons[i].setAttribute('aria-pressed', i === chosen);
+    });
+    buttons.forEach((button, i) => button.addEventListener('click', () => select(i)));
+    runs.prepend(...buttons);
+    select(0);
+  }
+});

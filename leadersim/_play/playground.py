@@ -12,7 +12,7 @@ import json
 import traceback
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qs, urldefrag
@@ -26,6 +26,7 @@ from analysis.result import Result
 from analysis.summary.summary import Summary
 from leadersim._loading import load
 from leadersim._play.close_up import close_up
+from leadersim._play.course import Lesson, lessons, menu
 from leadersim._runner.single import run
 from protocols.api import MS, SECOND
 from sim.cluster.topology import Topology
@@ -33,7 +34,7 @@ from sim.errors import BusyLoop, ScenarioError, UserError
 from sim.faults import FAULTS
 from sim.run import simulate
 from sim.scenario import Fault, Scenario
-from sim.scenario.loading import names
+from sim.scenario.loading import library
 from sim.schema.quantities import written_duration
 from sim.schema.times import is_time_of_day, written_time_of_day
 from sim.schema.trust import Trusted
@@ -46,12 +47,14 @@ Times are in seconds. `timeouts` has the changed ones of each protocol: {key: {n
 `of` is the index of a fault in the file, or null for a new one. Any other null keeps the file's value.
 """
 
-DEFAULT = "five-nodes-and-a-store"
-"""The example that the page opens by default."""
+FREE_PLAY = "free-play"
+"""The example that follows the lessons."""
 CALLS = ("start", "draw", "glance", "look", "copy")
-"""The methods of `Playground` that the page calls."""
+"""The methods of `Playground` that the page calls. The name of the scenario precedes their arguments."""
 EDITABLE = ("partition", "pause", "crash", "clock")
 """The faults that the user can add, and move to other nodes."""
+NO_ELECTION = "leadersim._play.no_election:SPEC"
+"""The only module that a lesson may load."""
 MAX_FAULTS = 50
 TIMEOUT_FACTOR = 20
 """A timeout can be made this many times shorter or longer. Shorter ones would keep a run busy for minutes."""
@@ -86,8 +89,19 @@ class Playground:
         return scenario
 
     @cached_property
+    def lesson(self) -> Lesson | None:
+        """The lesson about this file, unless options have changed what its text describes."""
+        return None if self.overrides or self.protocol else lessons().get(self.path.resolve())
+
+    def named(self, name: str) -> Playground:
+        """Return this playground if the name is its own or empty, and otherwise that of a shipped example."""
+        return self if name in ("", self.own.name) else shipped(name)
+
+    @cached_property
     def protocols(self) -> dict[str, tuple[str, dict[str, Any]]]:
-        """The title and scenario block of each protocol that can run this scenario, the file's own first."""
+        """The title and block of each protocol that can run this scenario. The file's own has no block."""
+        if self.lesson:
+            return self.lesson.protocols
         name = self.own.protocol.name
         own_key = next((key for key, (_, block) in ALTERNATIVES.items() if block["name"] == name), "own")
         offered: dict[str, tuple[str, dict[str, Any]]] = {}
@@ -113,7 +127,8 @@ class Playground:
 
     def _load(self, changes: Mapping[str, Any]) -> Scenario:
         written = (f"{key}={json.dumps(value)}" for key, value in changes.items())
-        return load(self.path, (*self.overrides, *written), self.protocol, trusted=self.trusted)
+        trusted = (NO_ELECTION,) if self.lesson else self.trusted
+        return load(self.path, (*self.overrides, *written), self.protocol, trusted=trusted)
 
     # From a setup to a scenario -----------------------------------------------------------------
 
@@ -132,7 +147,8 @@ class Playground:
                 changes[f"protocol.{name}"] = _written_timeout(offered[name], numbers)
             if setup["fenced"] is not None:
                 changes["workload.fenced"] = bool(setup["fenced"])
-            if {**setup, "seed": self.own.seed} != self._untouched():  # the file's conditions no longer apply
+            # The file's conditions hold only for its own run. In a lesson, they would call harm "expected".
+            if self.lesson or {**setup, "seed": self.own.seed} != self._untouched():
                 changes |= {"preconditions": [], "expect": {}}
         except (KeyError, IndexError, TypeError, ValueError, AttributeError) as error:
             raise UserError(f"not a setup of this page: {error!r}") from None
@@ -171,6 +187,7 @@ class Playground:
     def start(self) -> dict[str, Any]:
         """Return what the page needs to know about the file before the first run."""
         topologies = {key: self._topology(key) for key in self.protocols}
+        is_in_course = self.lesson is not None or self.path == shipped(FREE_PLAY).path
         return {
             "name": self.own.name,
             "title": self.own.title,
@@ -181,6 +198,9 @@ class Playground:
             "timeouts": {key: _timeouts(topology) for key, topology in topologies.items()},
             "notes": {key: _store_note(topology) for key, topology in topologies.items()},
             "setup": self._untouched(),
+            "lesson": self.lesson.for_page(self._untouched()) if self.lesson else None,
+            "menu": menu() if is_in_course else [],
+            "free_play": FREE_PLAY,
         }
 
     def _untouched(self) -> dict[str, Any]:
@@ -189,7 +209,7 @@ class Playground:
         entries = NodeNames(self.own.names).in_value(self.own.written.get("faults", ()))  # as on the lanes
         faults = zip(self.own.faults, entries, strict=True)
         return {
-            "protocol": next(iter(self.protocols)),
+            "protocol": next(key for key, (_, block) in self.protocols.items() if not block),
             "seed": self.own.seed,
             "fenced": getattr(workload.parameters, "fenced", None) if workload else None,
             "faults": [_for_page(index, fault, entry) for index, (fault, entry) in enumerate(faults)],
@@ -296,17 +316,24 @@ def _outcome(summary: Summary) -> dict[str, Any]:
 
 
 def example(link: str) -> tuple[Path, str]:
-    """Return the shipped scenario that a shared link refers to, and the link's fragment.
-
-    Links are untrusted, so they can name only shipped scenarios and never a file.
-    """
+    """Return the shipped scenario that a shared link refers to, and the link's fragment."""
     fragment = urldefrag(link).fragment
-    name = parse_qs(fragment).get("scenario", [DEFAULT])[0]
-    files = [path for shipped, path in names().items() if shipped.rpartition("/")[2] == name]
+    return shipped(parse_qs(fragment).get("scenario", [""])[0]).path, fragment
+
+
+@cache
+def shipped(name: str) -> Playground:
+    """Return the playground of a shipped scenario, or of the first lesson if the name is empty.
+
+    Pages and links are untrusted, so they can name only shipped scenarios and never a file.
+    """
+    if not name:
+        return Playground(next(iter(lessons())))
+    files = [path for path in library() if path.stem == name]
     if not files:
         raise UserError(f"this link is about {name}, which is no example: ask its sender for the YAML")
     _check_playable(files[0].parent.name)  # by its folder, because a browser cannot even load the protocol
-    return files[0], fragment
+    return Playground(files[0])
 
 
 def _check_playable(protocol: str) -> None:

@@ -34,7 +34,7 @@ POLICY = (
 
 
 class Server(ThreadingHTTPServer):
-    """Serves one playground until it is shut down."""
+    """Serves one playground, and the shipped examples, until it is shut down."""
 
     daemon_threads = True
     allow_reuse_address = sys.platform != "win32"  # there it would let two servers listen on one port
@@ -51,21 +51,22 @@ class Server(ThreadingHTTPServer):
         """The URL of the page."""
         return f"http://127.0.0.1:{self.server_port}/"
 
-    def answer(self, call: str, *arguments: Any) -> Any:
+    def answer(self, call: str, name: str, *arguments: Any) -> Any:
         """Execute a call. `glance` comes for many seeds and runs in workers; others run here, one by one."""
+        playground = self.playground.named(name)
         if call == "glance":
-            return self._glance(arguments)
+            return self._glance(playground, arguments)
         with self._running:
-            return getattr(self.playground, call)(*arguments)
+            return getattr(playground, call)(*arguments)
 
-    def _glance(self, arguments: tuple[Any, ...]) -> Any:
+    def _glance(self, playground: Playground, arguments: tuple[Any, ...]) -> Any:
         workers = None
         try:
             with self._submitting:
                 if self._closed:
                     raise CancelledError
                 workers = self._workers = self._workers or LocalPool(cores(), low_priority=True)
-                future = workers.call(self.playground.glance, *arguments)
+                future = workers.call(playground.glance, *arguments)
             return future.result()
         except (CancelledError, BrokenExecutor):
             self._close_workers(workers)  # the next call starts new ones

@@ -13,7 +13,7 @@ from tests.support.scenarios import scenario_file
 
 def test_run_prints_the_anomalies_and_the_exceeded_assumption() -> None:
     """A holder is paused for two leases: stale writes are accepted, and the pause is the cause."""
-    done = leadersim("run", "scenarios/leases/pause-two-leases-unfenced.yaml", "-v")
+    done = leadersim("run", "tests/data/scenarios/leases/pause-two-leases-unfenced.yaml", "-v")
     lines = done.stdout.splitlines()
 
     assert done.returncode == 0
@@ -24,7 +24,7 @@ def test_run_prints_the_anomalies_and_the_exceeded_assumption() -> None:
 
 def test_json_has_anomalies_bounds_and_cause() -> None:
     """The same as JSON. With fencing there are no anomalies, although two leaders overlap."""
-    done = leadersim("run", "scenarios/leases/pause-two-leases-fenced.yaml", "--json")
+    done = leadersim("run", "tests/data/scenarios/leases/pause-two-leases-fenced.yaml", "--json")
     found = json.loads(done.stdout)
     pause = next(bound for bound in found["assumptions"] if bound["bound"] == "pause")
 
@@ -38,7 +38,11 @@ def test_json_has_anomalies_bounds_and_cause() -> None:
 def test_granted_pause_makes_it_a_failure() -> None:
     """The same run, in a world that is said to have such pauses: the protocol does not fit it."""
     done = leadersim(
-        "run", "scenarios/leases/pause-two-leases-fenced.yaml", "--set", "must_tolerate.pause=4s", "--json"
+        "run",
+        "tests/data/scenarios/leases/pause-two-leases-fenced.yaml",
+        "--set",
+        "must_tolerate.pause=4s",
+        "--json",
     )
 
     assert done.returncode == 1

@@ -11,7 +11,8 @@ import pytest
 
 from leadersim import run
 from leadersim._loading import loads
-from leadersim._play.playground import DEFAULT, Playground
+from leadersim._play.course import menu
+from leadersim._play.playground import Playground
 from leadersim._play.server import Server
 from sim.scenario import find
 from tests.e2e.browsing import Page
@@ -31,8 +32,8 @@ def serving(path: Path) -> Iterator[Server]:
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[Server]:
-    """Return a server of the scenario that `leadersim play` begins with."""
-    yield from serving(find([DEFAULT])[0])
+    """Return a server of a cluster without faults, whose store is outside Raft."""
+    yield from serving(find(["five-nodes-and-a-store"])[0])
 
 
 class Play(Page):
@@ -69,6 +70,83 @@ class Play(Page):
         """Move the mouse to a point of the lanes, as fractions of their size."""
         lanes = self.page.locator(".stage .lanes > svg").bounding_box()
         self.page.mouse.move(lanes["x"] + lanes["width"] * x, lanes["y"] + lanes["height"] * y, steps=6)
+
+
+SAFE = "Nothing unsafe happened"
+LESSONS = [
+    # The button, and a part of the verdict before and after it is clicked.
+    ("Elect a leader", "The cluster lost", SAFE),
+    ("Crash the leader", SAFE, "outage"),
+    ("Crash the leader", SAFE, "outage"),
+    ("Crash the holder", SAFE, "outage"),
+    ("Use the correct recipe", "More than one node", SAFE),
+    ("Crash the second leader", SAFE, SAFE),
+    ("Partition the leader", SAFE, SAFE),
+    ("Slow the holder's clock", SAFE, "had been replaced"),
+    ("Pause the leader", SAFE, "had been replaced"),
+    ("Switch on fencing tokens", "had been replaced", SAFE),
+    ("Pause the primary", SAFE, "overwrote"),
+    ("Pause the scheduler", SAFE, "already started"),
+    ("Pause the holder", SAFE, "critical section"),
+    ("Partition the publisher", SAFE, "after a newer one"),
+    ("Partition the leader and one client", SAFE, "over its limit"),
+    ("Measure all five", SAFE, SAFE),
+]
+MAGNIFIED = {2: "watch fired", 3: "vote granted", 4: "renew"}
+
+
+def test_a_student_takes_the_course_on_a_phone(browser: Any, server: Server) -> None:
+    opened = Play(browser, server, "scenario=01-why-a-leader", viewport={"width": 400, "height": 860})
+    page, verdict = opened.page, opened.page.locator(".verdict")
+    for number, (entry, (action, before, after)) in enumerate(zip(menu(), LESSONS, strict=True), 1):
+        opened.headline(entry["title"])
+        digest = opened.shown()
+        assert before in verdict.inner_text()
+        assert not page.locator(".notice").is_visible()
+        page.get_by_role("button", name=action).click()
+        opened.shown(digest)
+        assert after in verdict.inner_text()
+        assert page.get_by_role("heading", name="What to notice").is_visible()
+        if number in MAGNIFIED:
+            page.locator(".message", has_text=MAGNIFIED[number]).first.wait_for(state="attached")
+        assert page.evaluate("document.documentElement.scrollWidth") <= 400
+        if number < len(LESSONS):
+            page.get_by_role("button", name="Continue").click()
+
+    page.locator(".comparison tr", has_text="Lease").get_by_role("button", name="unsafe").click()
+    verdict.locator(".anomaly").wait_for()
+    assert page.locator(".comparison .anomaly").count() == 4  # the pause, for all but Raft
+    page.get_by_role("button", name="Go on to free play").click()
+    opened.headline("Break it")
+    assert opened.complaints == []
+
+
+def test_a_lesson_follows_the_ordinary_controls_and_the_history(browser: Any, server: Server) -> None:
+    opened = Play(browser, server, "scenario=12-job-scheduler")
+    page = opened.page
+    page.get_by_role("button", name="Pause", exact=True).click()
+    page.get_by_role("heading", name="What to notice").wait_for()
+    page.locator("label.fence").click()
+    opened.until(lambda: "fence=on" in page.url)
+    digest = opened.shown()
+    page.get_by_label("Lesson", exact=True).select_option("03-raft")
+    opened.headline("Raft")
+    page.go_back()
+    page.get_by_role("heading", name="Before your own changes").wait_for()
+    assert opened.shown() == digest
+    page.get_by_role("button", name="Start over").click()
+    page.get_by_role("button", name="Pause the scheduler").wait_for()
+    assert opened.complaints == []
+
+
+def test_two_clicks_make_overlapping_faults(browser: Any, server: Server) -> None:
+    """A lease survives a slow clock, and a partition, but not both at once."""
+    opened = Play(browser, server, "scenario=free-play&protocol=lease&seed=1")
+    opened.page.get_by_role("button", name="Slow clock").click()
+    opened.headline("PASSED")
+    opened.page.get_by_role("button", name="Partition", exact=True).click()
+    opened.headline("FAILED")
+    assert opened.complaints == []
 
 
 def test_a_partition_causes_stale_writes_and_fencing_prevents_them(browser: Any, server: Server) -> None:

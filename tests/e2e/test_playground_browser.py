@@ -46,7 +46,7 @@ def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 
 def test_the_engine_runs_in_the_browser(browser: Any, address: str) -> None:
-    """A link opens its example, and its copy has the digest on screen. Nobody else is asked."""
+    """A link opens its example, and its copy has the digest on screen. The course works too."""
     setup = "#scenario=five-nodes-and-a-store&protocol=kubernetes&seed=7&fence=off&pause=leader@12.5:18"
     allowed = {"permissions": ["clipboard-read", "clipboard-write"]}
     opened = Page(browser, address + setup, (address, f"blob:{address}"), **allowed)
@@ -58,4 +58,12 @@ def test_the_engine_runs_in_the_browser(browser: Any, address: str) -> None:
     assert run(copied).digest == opened.page.locator("main").get_attribute("data-digest")
     opened.page.get_by_role("button", name="Try 100 seeds").click()
     opened.until(lambda: opened.page.locator(".seeds circle").count() >= 4)
+
+    opened.page.goto(f"{address}#")  # the same page, so Python need not start again
+    opened.page.locator(".verdict .anomaly").wait_for()
+    opened.page.get_by_role("button", name="Elect a leader").click()
+    opened.page.locator(".verdict", has_text="Nothing unsafe").wait_for()
+    opened.page.get_by_label("Lesson", exact=True).select_option("16-comparison")
+    opened.page.get_by_role("button", name="Measure all five").click()
+    opened.page.locator(".comparison tr", has_text="Lease").locator(".anomaly").wait_for()
     assert opened.complaints == []

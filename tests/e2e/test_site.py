@@ -68,6 +68,20 @@ def test_pages_show_runs(browser: Any, site: Path) -> None:
     assert opened.complaints == []
 
 
+def test_the_landing_page_opens_with_a_live_diagram(browser: Any, site: Path) -> None:
+    """This site has no playground, so the diagram cannot depend on Python."""
+    opened = Page(browser, (site / "index.html").as_uri(), viewport={"width": 1280, "height": 720})
+    frame = opened.page.locator(".runs iframe:visible")
+    stale_write = frame.content_frame.get_by_role("button", name="The first stale write")
+    assert stale_write.bounding_box()["y"] < 720
+    stale_write.click()
+    frame.content_frame.locator(".excerpt").wait_for()
+    opened.page.get_by_role("button", name="With fencing").click()
+    frame.content_frame.get_by_text("write rejected by fencing").wait_for()
+
+    assert opened.complaints == []
+
+
 def test_requests_to_others_are_seen() -> None:
     """The pattern finds scripts, styles and fonts, and lets links be."""
     assert ASKED.search('<script src="https://cdn.example/x.js">')

@@ -33,7 +33,7 @@ import simpy
 
 import leadersim
 from leadersim._loading import from_dict
-from leadersim._play.playground import Playground, example
+from leadersim._play.playground import shipped
 from leadersim._play.server import Server
 from leadersim._sweeps import plan, run_sweep
 from sim.cluster.topology import Topology
@@ -318,7 +318,7 @@ _FOLLOWED = """() => {
 
 def drags(rounds: int) -> Iterator[Measurement]:
     """A fault is dragged in `leadersim play`, a run of 60 s with five nodes: when the lanes have followed."""
-    playground = Playground(example("")[0])
+    playground = shipped("five-nodes-and-a-store")
     setup = playground.start()["setup"]
     run = Turns({"run": lambda: playground.draw(setup)}, rounds)
     yield Measurement("run and drawing for the page, ms of CPU", 1000 * run.median("run"), "<= 100")

@@ -1,4 +1,4 @@
-/* built by `make page` from sources with a hash of 5f146479f98242c3485672106ffbb4b656067e7676e384379aa2ab742348ec1c
+/* built by `make page` from sources with a hash of cc5e3329088b9a8c58eb6a959a42ae551a90c01ddfeed6a52c98aa4c9713090d
   With Preact:
   The MIT License (MIT)
   

@@ -24,7 +24,7 @@ PORT = 8377
 
 
 @click.command()
-@click.argument("scenario", required=False, default="#")  # a link that names no example
+@click.argument("scenario", required=False)
 @click.option("--seed", type=read_seed, metavar="N", help="Start with this seed.")
 @click.option("--set", "overrides", metavar="K=V", multiple=True, help="Override a value of the scenario.")
 @click.option(
@@ -38,7 +38,7 @@ PORT = 8377
 @click.option("--no-browser", is_flag=True, help="Print the URL without opening a browser.")
 @color_option
 def play(
-    scenario: str,
+    scenario: str | None,
     seed: int | None,
     overrides: tuple[str, ...],
     protocols: tuple[str, ...],
@@ -49,21 +49,25 @@ def play(
     """Watch a run in the browser. Move or add faults, or try other protocols.
 
     \b
-    leadersim play                    start with five nodes and a store
+    leadersim play                    take the course on leader election
+    leadersim play free-play          break a cluster of five nodes
     leadersim play leader-crash       start with an example or a file
     leadersim play 'http://...'       open a link that was copied from the page
 
     The page is served locally, and no data leaves this machine.
     """
-    from leadersim._play.playground import Playground, example
+    from leadersim._play.playground import FREE_PLAY, Playground, example
     from leadersim._play.server import Server
 
-    file, fragment = example(scenario) if "#" in scenario else (_file(scenario), "")
     changes = overrides if seed is None else (*overrides, f"seed={seed}")
+    if scenario is None:
+        scenario = FREE_PLAY if changes or protocols else "#"  # a link without an example opens the course
+    file, fragment = example(scenario) if "#" in scenario else (_file(scenario), "")
     flags: dict[str, Any] = {"paths": (scenario,), "protocols": protocols, "overrides": changes, "vary": ()}
     trusted = Request.of(None, None, trust, **flags).trusted
     playground = Playground(file, changes, next(iter(protocols), None), trusted)
-    say(f"{playground.own.name}: {playground.own.description}")  # report scenario errors in the terminal
+    own = playground.own  # report scenario errors in the terminal
+    say(f"{own.name}: {own.title or own.description}")
     with _listening(partial(Server, playground, secrets.token_urlsafe(16)), port) as server:
         address = f"{server.address}#{'&'.join(filter(None, (fragment, f'token={server.token}')))}"
         say(f"{address}\nPress Ctrl-C to stop.")

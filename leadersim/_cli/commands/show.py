@@ -509,9 +509,11 @@ def _scenarios() -> list[Item]:
 
     loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     items = []
-    for library, file in names().items():
+    for library, file in sorted(names().items(), key=lambda pair: pair[1].parent.name != "course"):
         values = yaml.load(file.read_text("utf-8"), loader)
         name, summary = values.get("name", file.stem), _one_line(values.get("description", ""))
+        if file.parent.name == "course":
+            summary = values["title"]
         items.append({"name": name, "summary": summary, "library": library, "file": str(file)})
     return items
 
@@ -585,6 +587,7 @@ TOPICS = {
         _summary_row,
         lambda scenario, _: Path(scenario["file"]).read_text("utf-8"),
         [
+            Step("course", command="leadersim play"),
             Step("print one", command="leadersim show leader-crash"),
             Step("filter", command="leadersim show scenarios WORD"),
         ],

@@ -5,50 +5,66 @@ import { Lanes } from '../Lanes';
 import { ExcerptPanel } from '../ExcerptPanel';
 import { hue } from '../drawing';
 import { layout } from '../layout';
+import { Comparison, LessonText, Menu } from './Course';
 import { EditableFault, Suggestion, spansOf } from './EditableFault';
 import { Seeds } from './Seeds';
 import { Timeouts } from './Timeouts';
 import { ask } from './engine';
-import { type Answer, type Outcome, type RunView, TOOLS, toAddress, tone } from './setup';
-import { type State, add, change, openExcerpt, now, open, editSelected, set, trySeeds } from './state';
+import { type Answer, type Outcome, type RunView, TOOLS, isSame, toAddress, tone } from './setup';
+import { type State, act, add, change, leaderAt, openExcerpt, now, open, editSelected, set, trySeeds } from './state';
 
 export function Page({ state }: { state: State }) {
+  const { start, setup, view, of, error } = state, { lesson } = start;
+  return (
+    <main class={state.late ? 'late' : ''} data-digest={view && of === setup ? view.digest : ''}>
+      {start.menu.length > 0 && <Menu start={start} />}
+      {lesson ? <LessonText state={state} lesson={lesson} /> : <Subject state={state} />}
+      {lesson && lesson.rows.length > 0 && state.acted && <Comparison state={state} rows={lesson.rows} />}
+      {view && <Run state={state} />}
+      {!view && (error ? <ErrorMessage error={error}><button class="link" onClick={() => change(start.setup)}>Start from the scenario file</button></ErrorMessage> : <p>Simulating…</p>)}
+    </main>
+  );
+}
+
+/** The run and its controls. In a lesson the controls come last, so that the text and the lanes fit on one screen. */
+function Run({ state }: { state: State }) {
   const stage = useRef<HTMLDivElement>(null);
-  const { start, setup, view, of, panel, selected, runs } = state;
-  if (!view) {
-    return <main>{state.error ? <ErrorMessage error={state.error}><button class="link" onClick={() => change(start.setup)}>Start from the scenario file</button></ErrorMessage> : <p>Starting…</p>}</main>;
-  }
+  const { start, setup, view, of, panel, selected, runs } = state, { lesson } = start;
   const shown = setup.faults.map((fault) => ({ fault, spans: spansOf(view, of, setup, fault) }));
   const all = shown.flatMap(({ spans }) => spans);
-  return (
-    <main class={state.late ? 'late' : ''} data-digest={of === setup ? view.digest : ''}>
-      <Subject state={state} />
-      <Protocols state={state} />
-      <Headline state={state} />
+  const controls = (
+    <>
       <div class="tools">
         {Object.keys(TOOLS).map((kind) => <Tool key={kind} kind={kind} stage={() => stage.current!.querySelector('svg')!} />)}
         {setup.fenced !== null && view.resources.length > 0 && <label class="fence"><input type="checkbox" checked={setup.fenced} onChange={(e) => change({ fenced: e.currentTarget.checked })} /><i />Fencing tokens</label>}
       </div>
       <Timeouts offered={start.timeouts[setup.protocol]} setup={setup} />
+    </>
+  );
+  return (
+    <>
+      {Object.keys(start.protocols).length > 1 && <Protocols state={state} />}
+      {lesson ? <Verdict state={state} /> : <><Headline state={state} />{controls}</>}
       <div ref={stage} class="stage">
         <Lanes drawing={view} fenced={of.fenced ?? false} open={panel?.excerpt} onOpen={(excerpt) => void openExcerpt(excerpt).then(reveal)} onBackground={() => set({ selected: null })}
           overlay={(g) => <>
             {shown.flatMap(({ fault, spans }, i) => spans.map((span, k) => <EditableFault key={`${i} ${k}`} g={g} all={all} span={span} fault={fault} view={view} selected={fault === selected} />))}
-            {!shown.length && <Suggestion g={g} view={view} activate={(at, length) => add('partition', at, length, ['leader'])} />}
+            {!shown.length && !lesson && <Suggestion g={g} view={view} activate={(at, length) => add('partition', at, length, ['leader'])} />}
           </>} />
       </div>
       {panel && <ExcerptPanel key={panel.excerpt.join()} drawing={view} {...panel} above={stage.current?.clientWidth ?? 0} close={() => set({ panel: null })} />}
-      {!state.error && <Findings state={state} />}
+      {lesson && controls}
+      {!state.error && (lesson ? <details class="more"><summary>All results of this run</summary><Figures rows={view.answer.figures} /><Findings state={state} /></details> : <Findings state={state} />)}
       {runs && <Seeds runs={runs} seed={setup.seed} />}
       <footer>
         <button disabled={!state.steps} onClick={() => history.back()}>Undo</button>
         <button onClick={() => void trySeeds()}>Try 100 seeds</button>
         <button onClick={() => open(setup.seed + 1)}>Another seed</button>
-        <Copy name="Copy YAML" text={() => ask('copy', setup)} />
+        <Copy name="Copy YAML" text={() => ask('copy', start.name, setup)} />
         <Copy name="Copy link" text={async () => location.href} />
         <span>{start.name}, seed {setup.seed}, {view.digest.slice(0, 8)}</span>
       </footer>
-    </main>
+    </>
   );
 }
 
@@ -58,7 +74,7 @@ const reveal = () => setTimeout(() => document.querySelector('.excerpt')?.scroll
 /** The title and the description of the file. The description tells of its faults, so it is hidden once they have changed. */
 function Subject({ state: { start, setup } }: { state: State }) {
   if (!start.title && !start.description) return null;
-  const isOutdated = toAddress('', { ...start.setup, faults: setup.faults }) !== toAddress('', start.setup);
+  const isOutdated = start.name !== start.free_play && toAddress('', { ...start.setup, faults: setup.faults }) !== toAddress('', start.setup);
   return <p class="subject">{start.title && <b>{start.title} </b>}<span class={isOutdated ? 'outdated' : ''}>{start.description}</span></p>;
 }
 
@@ -100,6 +116,14 @@ function Headline({ state: { setup, view, error } }: { state: State }) {
   );
 }
 
+/** The result of a lesson's run in one line, with the harm that the lesson is about. A student would take "FAILED" for a mark. */
+function Verdict({ state: { start, view: { answer, outcome }, error } }: { state: State }) {
+  if (error) return <ErrorMessage error={error} />;
+  const harm = answer.findings.find(({ code }) => code === start.lesson!.harm);
+  const isUnsafe = outcome.findings.some(({ severity }) => severity === 'unsafe');
+  return <p class="verdict" aria-live="polite">{isUnsafe && <b class="anomaly">Unsafe</b>} {harm?.text ?? answer.text}</p>;
+}
+
 /** The main results side by side, so that each keeps its place while a fault is dragged. */
 function Figures({ rows }: { rows: Answer['figures'] }) {
   const figures: [label: string, lines: string[]][] = [];
@@ -113,9 +137,12 @@ function Figures({ rows }: { rows: Answer['figures'] }) {
 /** The other findings. They stand below the lanes, which would otherwise shift as they come and go. */
 function Findings({ state: { start, view, of } }: { state: State }) {
   const note = start.notes[of.protocol], hasOldLeader = view.stale.length + view.refused.length + view.split_brain.length > 0;
+  // The file of free play describes the store of the other protocols. That Raft has no use for it is no news to the user.
+  const isRaftAsShipped = start.name === start.free_play && !view.resources.length && !of.timeouts[of.protocol];
+  const findings = view.answer.findings.filter(({ code }) => !(isRaftAsShipped && code === 'notice'));
   return (
     <ul class="findings">
-      {view.answer.findings.map((finding) => <li data-code={finding.code}><b class={tone([finding])}>{finding.severity}</b> <span>{finding.text}</span></li>)}
+      {findings.map((finding) => <li data-code={finding.code}><b class={tone([finding])}>{finding.severity}</b> <span>{finding.text}</span></li>)}
       {note && hasOldLeader && <li><b>note</b> <span>{note}</span></li>}
     </ul>
   );
@@ -135,13 +162,23 @@ const NoFaults = ({ view }: { view: RunView }) => (
   </div>
 );
 
+/** Return a contender that no fault affects at a time in seconds, or else the first one. */
+function runningAt(view: RunView, at: number): string {
+  const part = view.parts.find(([lane, , condition, , from, to]) => lane < view.contenders && !condition && from <= at * 1e6 && at * 1e6 < to);
+  return view.nodes[part?.[0] ?? 0];
+}
+
 /** A button for a kind of fault. Drag it onto a lane, or click it to apply the fault to the leader. */
 function Tool({ kind, stage }: { kind: string; stage: () => SVGElement }) {
   const { label, length, icon } = TOOLS[kind];
   const fit = (end: number) => Math.min(length, end / 3);
   const click = () => {
-    const { setup, view } = now(), end = view.end / 1e6, busy = setup.faults.map((fault) => (fault.at ?? 0) + (fault.for ?? 0));
-    add(kind, Math.min(end - fit(end) - 0.5, Math.max(end / 6, ...busy.map((to) => to + 2))), fit(end), ['leader']);
+    const { start: { lesson }, setup, view } = now(), end = view.end / 1e6, lasts = fit(end);
+    if (lesson && isSame(setup, lesson.before) && lesson.after.faults[setup.faults.length]?.kind === kind) return act();
+    // A further fault begins halfway through the last one, because the interesting failures need two at once.
+    const last = setup.faults.at(-1), at = last?.at == null ? end / 6 : last.at + (last.for ?? lasts) / 2;
+    const from = Math.min(at, end - lasts - 0.5);
+    add(kind, from, lasts, [leaderAt(view, from) < 0 ? runningAt(view, from) : 'leader']);
   };
   const grab = (down: PointerEvent) => {
     if (down.button) return;

@@ -7,8 +7,9 @@ type Ask = (call: string, text: string) => Promise<string>;
 const { worker } = document.documentElement.dataset;
 const send = worker ? inBrowser(worker) : inProcess();
 
-export async function ask<Name extends keyof Calls>(call: Name, ...args: Parameters<Calls[Name]>): Promise<ReturnType<Calls[Name]>> {
-  const reply = JSON.parse(await send(call, JSON.stringify(args)));
+/** `scenario` names the file that is served or a shipped example. If it is empty, the engine chooses. */
+export async function ask<Name extends keyof Calls>(call: Name, scenario: string, ...args: Parameters<Calls[Name]>): Promise<ReturnType<Calls[Name]>> {
+  const reply = JSON.parse(await send(call, JSON.stringify([scenario, ...args])));
   if (reply?.error) throw Error(reply.error);
   return reply;
 }
@@ -36,8 +37,7 @@ function inBrowser(address: string): Ask {
     current = waiting.splice(Math.max(0, waiting.findIndex(({ call }) => call !== 'glance')), 1)[0];
     if (current) engine.postMessage([current.call, current.text]);
   };
-  // The worker reads the name of the example scenario from its own name.
-  const engine = new Worker(address, { type: 'module', name: location.hash });
+  const engine = new Worker(address, { type: 'module' });
   engine.onmessage = ({ data }) => { current!.done(data); next(); };
   engine.onerror = ({ message }) => current?.fail(Error(`This browser cannot run Python: ${message || 'it is too old'}`));
   return (call, text) => new Promise((done, fail) => {

@@ -3,5 +3,8 @@ import { Page, ErrorMessage } from './Page';
 import { begin, now } from './state';
 
 const root = document.getElementById('page')!;
-begin(() => now().setup && render(<Page state={now()} />, root))
-  .catch((error: Error) => render(<main><ErrorMessage error={error.message} /></main>, root));
+begin(() => {
+  const state = now();
+  if (state.setup) render(<Page state={state} />, root);
+  else if (state.error) render(<main><ErrorMessage error={state.error} /></main>, root);
+});

@@ -12,6 +12,13 @@ export interface Start {
   /** The names of the clients, which have no lanes. */
   clients: string[];
   protocols: Record<string, string>; timeouts: Record<string, Timeout[]>; notes: Record<string, string>;
+  /** Outside the course, the menu is empty. `free_play` names the example that follows the lessons. */
+  lesson: Lesson | null; menu: { name: string; part: string; title: string }[]; free_play: string;
+}
+/** See leadersim/_play/course.py. The keys of `cells` are the titles of the columns. */
+export interface Lesson {
+  prompt: string; action: string; notice: string; magnify: '' | 'election' | 'lease'; harm: string; before: Setup; after: Setup;
+  rows: { protocol: string; needs: string; cells: Record<string, Setup | null> }[];
 }
 export type Severity = 'unsafe' | 'error' | 'inconclusive' | 'warning' | 'note' | 'detail';
 /** What `leadersim run` says about a run. A row of `figures` without a label continues the one above it. */
@@ -56,11 +63,13 @@ export function toAddress(name: string, setup: Setup): string {
   return [`scenario=${name}`, `protocol=${setup.protocol}`, `seed=${setup.seed}`, ...fence, ...timeouts, ...faults].join('&');
 }
 
-/** Decode a setup; the default is the file's own. Throws if the URL is for another scenario. */
+/** Return whether two setups differ at most in their seeds. */
+export const isSame = (one: Setup, other: Setup) => toAddress('', { ...one, seed: other.seed }) === toAddress('', other);
+
+/** Decode a setup; the default is the first of the lesson, or else the file's own. */
 export function fromAddress(text: string, start: Start): Setup {
   const parameters = new URLSearchParams(text), own = start.setup, seed = parameters.get('seed');
-  if (parameters.has('scenario') && parameters.get('scenario') !== start.name) throw Error(`This link is for the scenario ${parameters.get('scenario')}, but this page shows ${start.name}.`);
-  if (!seed) return own;
+  if (!seed) return start.lesson?.before ?? own;
   const faults: FaultSetup[] = [];
   for (const [key, value] of parameters) {
     const [, who, at, length] = /^([^@]*)@([\d.]*):([\d.]*)$/.exec(value) ?? [];

@@ -1,7 +1,7 @@
 // The state of the page. At most one run is in progress at a time, and the next one always uses the newest setup.
 import type { CloseUp, Excerpt } from '../drawing';
 import { ask } from './engine';
-import { type Outcome, type RunView, type FaultSetup, type Setup, type Start, fromAddress, toAddress } from './setup';
+import { type Lesson, type Outcome, type RunView, type FaultSetup, type Setup, type Start, fromAddress, isSame, toAddress } from './setup';
 
 export interface State {
   start: Start;
@@ -9,11 +9,13 @@ export interface State {
   view: RunView;
   of: Setup; // the setup that `view` was computed from
   late: boolean; // `view` is outdated, because the next run is slow or failed
+  leaving: boolean; // the address names another scenario, which is being loaded
   error: string;
   selected: FaultSetup | null;
   panel: (CloseUp & { excerpt: Excerpt }) | null;
   outcomes: Record<string, { of: Setup; outcome: Outcome | string }>; // the outcome of the current faults on each protocol
   runs: [seed: number, outcome: Outcome][] | null;
+  acted: boolean; // the action of the lesson has been taken
   steps: number; // the number of changes that can be undone
 }
 
@@ -28,20 +30,47 @@ export function set(part: Partial<State>) {
   queueMicrotask(() => { queued = false; redraw(); });
 }
 
-export async function begin(draw: () => void) {
+export function begin(draw: () => void) {
   redraw = draw;
-  const start = await ask('start');
-  try {
-    set({ start, setup: fromAddress(location.hash.slice(1), start) });
-  } catch (error) {
-    set({ start, setup: start.setup, error: (error as Error).message });
+  addEventListener('popstate', () => void followAddress());
+  void followAddress();
+}
+
+/** Open another lesson or example. */
+export function visit(name: string) {
+  location.hash = `scenario=${name}`;
+}
+
+/** Show the scenario and the setup that the address names. */
+async function followAddress() {
+  const address = location.hash.slice(1), name = new URLSearchParams(address).get('scenario') ?? '';
+  let { start } = state;
+  clearTimeout(settleTimer);
+  if (name !== start?.name) {
+    set({ late: true, leaving: true });
+    try {
+      start = await ask('start', name);
+    } catch (error) {
+      return set({ error: (error as Error).message, leaving: false });
+    }
+    if (address !== location.hash.slice(1)) return; // the user has moved on
+    set({ start, view: undefined, error: '', panel: null, outcomes: {}, steps: 0 });
   }
-  history.replaceState(null, '', '#' + toAddress(start.name, state.setup));
-  addEventListener('popstate', () => {
-    set({ steps: Math.max(0, state.steps - 1), selected: null });
-    change(fromAddress(location.hash.slice(1), start));
-  });
-  change({});
+  const setup = fromAddress(address, start), acted = start.lesson !== null && !isSame(setup, start.lesson.before);
+  history.replaceState(null, '', '#' + toAddress(start.name, setup));
+  set({ steps: Math.max(0, state.steps - 1), selected: null, leaving: false, acted });
+  change(setup);
+}
+
+/** Take the action of the lesson. */
+export function act() {
+  change({ ...state.start.lesson!.after, seed: state.setup.seed });
+}
+
+/** Return to the beginning of the lesson. */
+export function restart() {
+  set({ acted: false, panel: null, selected: null });
+  change(state.start.lesson!.before);
 }
 
 // Changes ------------------------------------------------------------------------------------------
@@ -49,6 +78,9 @@ export async function begin(draw: () => void) {
 export function change(part: Partial<Setup>) {
   generation++;
   set({ setup: { ...state.setup, ...part }, runs: null });
+  // A student may also take the action with the ordinary controls, such as a tab or the switch for fencing.
+  const { lesson } = state.start;
+  if (lesson && isSame(state.setup, lesson.after)) set({ acted: true });
   waiting = true;
   if (!busy) void rerun();
 }
@@ -84,11 +116,12 @@ async function rerun() {
   clearTimeout(settleTimer);
   while (waiting) {
     waiting = false;
-    const of = state.setup, slow = setTimeout(() => set({ late: true }), 700);
+    const { start, setup: of } = state, slow = setTimeout(() => set({ late: true }), 700);
     try {
-      set({ view: await ask('draw', of), of, error: '', late: false });
+      const view = await ask('draw', start.name, of);
+      if (state.start === start) set({ view, of, error: '', late: false });
     } catch (error) {
-      set({ error: (error as Error).message, late: true });
+      if (state.start === start) set({ error: (error as Error).message, late: true });
     }
     clearTimeout(slow);
   }
@@ -104,7 +137,7 @@ export function leaderAt(view: RunView, at: number): number {
 /** Once editing pauses: generalise the targets, record an undo step, refresh the excerpt, and run the other protocols. */
 async function settle() {
   const { setup, view, panel, start } = state;
-  if (!view || state.of !== setup) return;
+  if (!view || state.of !== setup || state.leaving) return;
   // A fault on the node that led at its start targets "leader", so that it means the same under other seeds and protocols.
   const generalised = setup.faults.map((fault) => {
     if (!fault.who || fault.at === null) return fault;
@@ -122,16 +155,23 @@ async function settle() {
     set({ steps: state.steps + 1 });
   }
   const again = panel && view.excerpts.find((excerpt) => excerpt[4] === panel.excerpt[4]);
-  if (panel) void (again ? openExcerpt(again) : set({ panel: null }));
+  if (start.lesson?.magnify && isSame(setup, start.lesson.after)) void openExcerpt(magnified(view, start.lesson));
+  else if (panel) void (again ? openExcerpt(again) : set({ panel: null }));
   await Promise.all(Object.keys(start.protocols).map(async (protocol) => {
-    const outcome = await ask('glance', { ...setup, protocol }).catch((error: Error) => error.message);
+    const outcome = await ask('glance', start.name, { ...setup, protocol }).catch((error: Error) => error.message);
     if (state.setup === setup) set({ outcomes: { ...state.outcomes, [protocol]: { of: setup, outcome } } });
   }));
 }
 
+/** Return the last election, or for a lease everything up to a second after it. */
+function magnified(view: RunView, lesson: Lesson): Excerpt {
+  const election = view.excerpts.at(-1)!, [row, at, , , , leadership] = election;
+  return lesson.magnify === 'lease' ? [row, at, 0, at + 1e6, 'Acquire, renew, expire', leadership] : election;
+}
+
 export async function openExcerpt(excerpt: Excerpt) {
-  const of = state.of, closeUp = await ask('look', of, excerpt[2], excerpt[3]);
-  if (state.of === of) set({ panel: { excerpt, ...closeUp } });
+  const of = state.of, closeUp = await ask('look', state.start.name, of, excerpt[2], excerpt[3]);
+  if (state.view && state.of === of) set({ panel: { excerpt, ...closeUp } });
 }
 
 // Many seeds ---------------------------------------------------------------------------------------
@@ -140,12 +180,12 @@ export const SEED_COUNT = 100;
 let generation = 0;
 
 export async function trySeeds() {
-  const started = ++generation, setup = state.setup;
+  const started = ++generation, { start, setup } = state;
   let next = 0;
   set({ runs: [] });
   await Promise.all(Array.from({ length: 4 }, async () => {
     while (next < SEED_COUNT && started === generation) {
-      const seed = next++, outcome = await ask('glance', { ...setup, seed });
+      const seed = next++, outcome = await ask('glance', start.name, { ...setup, seed });
       if (started === generation) set({ runs: [...(state.runs ?? []), [seed, outcome]] });
     }
   })).catch((error: Error) => set({ error: error.message }));

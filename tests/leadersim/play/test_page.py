@@ -18,7 +18,7 @@ BUNDLES = {
     "analysis/answers/lanes/lanes.js": 35_000,
     "leadersim/_play/play.js": 60_000,
     "analysis/answers/lanes/lanes.css": 8_000,
-    "leadersim/_play/play.css": 12_000,
+    "leadersim/_play/play.css": 13_000,
 }
 
 

@@ -221,12 +221,12 @@ def test_calls_need_the_token_and_the_right_host(server: Server) -> None:
     """A foreign page has no token, and comes under a name of its own."""
     ours = {"X-Token": "secret"}
     host = f"127.0.0.1:{server.server_port}"
-    told = json.loads(asked(server, "POST", "/start", "[]", **ours)[1])
+    told = json.loads(asked(server, "POST", "/start", '[""]', **ours)[1])
 
     assert told["name"] == "short"
-    assert asked(server, "POST", "/start", "[]")[0] == 403
-    assert asked(server, "POST", "/start", "[]", **{"X-Token": "guess"})[0] == 403
-    assert asked(server, "POST", "/start", "[]", **ours, Host="evil.example")[0] == 403
+    assert asked(server, "POST", "/start", '[""]')[0] == 403
+    assert asked(server, "POST", "/start", '[""]', **{"X-Token": "guess"})[0] == 403
+    assert asked(server, "POST", "/start", '[""]', **ours, Host="evil.example")[0] == 403
     assert asked(server, "POST", "/own", "[]", **ours)[0] == 403
     assert asked(server, "GET", "/", Host="evil.example")[0] == 404
     assert asked(server, "GET", "/", Host=host)[0] == 200
@@ -282,20 +282,29 @@ def test_a_client_that_hangs_up_leaves_no_traceback(
 def test_workers_that_died_are_replaced(server: Server, ground: Playground) -> None:
     """The call that notices it says so, and the next one has the same answer as before."""
     setup = ground.start()["setup"]
-    before = server.answer("glance", setup)
+    before = server.answer("glance", "", setup)
     for worker in multiprocessing.active_children():
         worker.kill()
         worker.join()
 
     with pytest.raises(UserError, match="a worker process died"):
-        server.answer("glance", setup)
-    assert server.answer("glance", setup) == before
+        server.answer("glance", "", setup)
+    assert server.answer("glance", "", setup) == before
+
+
+def test_a_page_can_open_examples_but_no_other_file(server: Server, ground: Playground) -> None:
+    assert server.answer("start", "03-raft")["name"] == "03-raft"
+    for name in (str(ground.path), str(ground.path.with_suffix("")), "../course/03-raft"):
+        with pytest.raises(UserError, match="is no example"):
+            server.answer("start", name)
 
 
 def test_a_mistake_of_the_page_is_told_in_a_sentence(server: Server) -> None:
     """And the server goes on."""
     setup = {"protocol": "raft", "seed": 1, "fenced": False, "faults": [{**NEW, "at": 99}]}
-    told = json.loads(asked(server, "POST", "/draw", json.dumps([setup]), **{"X-Token": "secret"})[1])
+    told = json.loads(
+        asked(server, "POST", "/draw", json.dumps(["short", setup]), **{"X-Token": "secret"})[1]
+    )
 
     assert told["error"].startswith("Found ")
     assert "expected a time before 6s" in told["error"]
@@ -305,9 +314,9 @@ def test_a_mistake_of_the_page_is_told_in_a_sentence(server: Server) -> None:
 def test_it_ends_while_seeds_are_tried(ground: Playground) -> None:
     """Ctrl-C ends the workers. A page that still asks them is told so, without a traceback."""
     server, setup = Server(ground, "secret"), ground.start()["setup"]
-    server.answer("glance", setup)
+    server.answer("glance", "", setup)
     with ThreadPoolExecutor(30) as asking:
-        asked = [asking.submit(server.answer, "glance", {**setup, "seed": seed}) for seed in range(30)]
+        asked = [asking.submit(server.answer, "glance", "", {**setup, "seed": seed}) for seed in range(30)]
         server.server_close()
         problems = [each.exception() for each in asked]
 

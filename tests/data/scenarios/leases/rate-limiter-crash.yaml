@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../scenario.schema.json
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: rate-limiter-crash
 description: The rate limiter crashes in the middle of a window. Its successor continues from the same count.

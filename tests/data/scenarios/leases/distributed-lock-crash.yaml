@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../scenario.schema.json
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: distributed-lock-crash
 description: The lock holder crashes in its critical section. A waiter enters when the lease expires.

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../scenario.schema.json
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: database-primary-crash
 description: The database primary crashes. Clients wait for the next one, and no update is lost.

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../scenario.schema.json
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: clock-holder-slow-5pct
 description: The lease holder's clock runs 5% slow, beyond the drift margin of 1%. The result is split brain.

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../scenario.schema.json
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: pause-two-leases-fenced
 description: The lease holder is paused for two leases just before it writes. The store checks fencing tokens and rejects the stale write.

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../scenario.schema.json
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: pause-two-leases-unfenced
 description: The lease holder is paused for two leases between its leadership check and its write. The store accepts the stale write.

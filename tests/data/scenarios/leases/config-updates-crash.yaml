@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../scenario.schema.json
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: config-updates-crash
 description: The configuration publisher crashes. Subscribers keep the old configuration until a new publisher is elected.

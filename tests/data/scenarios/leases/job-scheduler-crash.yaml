@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../scenario.schema.json
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: job-scheduler-crash
 description: The job scheduler crashes. Its successor starts the overdue jobs late, and no job runs twice.

@@ -1,0 +1,38 @@
+"""Replicas that all act as the leader. Only the first lesson needs them, so they are not built in."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from protocols.api import Group, Handler, Host, ProtocolSpec, Role, parameter
+from protocols.classic.base import HighestStorage
+
+
+@dataclass(frozen=True, slots=True)
+class Parameters:
+    """The size of the cluster."""
+
+    nodes: int = parameter(3, "count", "Number of replicas.", 1)
+
+
+class Replica:
+    """A process that never talks to its peers."""
+
+    def __init__(self, host: Host, group: Group, parameters: Parameters, storage: Any) -> None:
+        self.host, self.number = host, group.contenders.index(host.id) + 1
+        self.handlers: dict[type, Handler] = {}
+
+    def start(self) -> None:
+        """Lead at once. The replica's number stands in for a term, so that each has its own colour."""
+        self.host.lead(self.number)
+
+
+SPEC = ProtocolSpec(
+    name="no-election",
+    summary="UNSAFE: every replica acts as the leader",
+    parameters=Parameters,
+    roles=(Role("contender", "n", lambda parameters: parameters.nodes, Replica, HighestStorage),),
+    check=lambda parameters: (),
+    quorum="none",
+)

@@ -1,0 +1,15 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: free-play
+title: Free play
+description: >-
+  Five nodes serve a database. Raft keeps the data in its replicated log; with a lease or a lock, the leader writes to
+  a separate store.
+duration: 60s
+protocol: {name: raft, nodes: 5}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: database-primary, rate: 5/s, clients: 1, arrival: steady, work: 200ms}
+preconditions: [detail.operations.ok >= 1]
+expect:
+  # Without faults, the first leader stays in place for the whole run.
+  leader_changes: 0

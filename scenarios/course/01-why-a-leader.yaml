@@ -1,0 +1,17 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: 01-why-a-leader
+title: Why does a cluster need a leader?
+description: >-
+  Three servers update one counter in a database: each reads it, adds one, and writes it back. If they all do so at
+  once, they overwrite each other's updates. An election picks one of them to do the work, and keeps the others in
+  reserve.
+duration: 10s
+names: {r1: database}
+protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: distributed-lock, hold: [200ms, 400ms], resign: false}
+preconditions: [detail.writes.accepted >= 10]
+expect:
+  # Each update is written before the next one is read.
+  lost_writes: 0

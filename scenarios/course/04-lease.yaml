@@ -1,0 +1,18 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: 04-lease
+title: How does a lease work?
+description: >-
+  A lease is a lock with a time limit, its TTL. One node acquires it from a lock server for 3 s, and renews it every
+  second. The other asks for it every second, and is refused until it expires.
+duration: 12s
+names: {s1: lock-server}
+protocol: {name: lock-server, nodes: 2, ttl: 3s, poll_interval: 1s}
+network: {latency: {uniform: [1ms, 5ms]}}
+faults:
+  - {at: 3.5s, crash: leader, restart_after: 8s}
+preconditions: [leader_changes >= 1]
+expect:
+  stale_leader_time: 0s
+  # The last renewal is at most 1 s old, and the other node asks every second.
+  election_time: [1.9s, 4.1s]

@@ -1,0 +1,19 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: 06-crashes
+title: How many crashes can a cluster survive?
+description: >-
+  Raft needs a majority of all its nodes, which here is two of three. One leader has crashed, and the other two nodes
+  have replaced it. Until it is back, the cluster has no node to spare.
+duration: 24s
+protocol: {name: raft, nodes: 3, election_timeout: [1s, 2s], heartbeat_interval: 100ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: database-primary, rate: 10/s}
+faults:
+  - {at: 4s, crash: leader, restart_after: 12s}
+  - {at: 10s, crash: leader, restart_after: 11s}
+preconditions: [leader_changes >= 1]
+expect:
+  # Two of three nodes are down from 10 s to 16 s.
+  downtime: ">= 6s"
+  lost_writes: 0

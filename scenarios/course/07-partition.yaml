@@ -1,0 +1,20 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: 07-partition
+title: What if the leader is only cut off?
+description: >-
+  In a network partition, nodes keep running but cannot reach each other. To the followers, a leader that is cut off
+  looks exactly like one that has crashed. Here the data is in Raft's replicated log, where a write counts only once a
+  majority has stored it.
+duration: 16s
+protocol: {name: raft, nodes: 5, election_timeout: [1s, 2s], heartbeat_interval: 100ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: database-primary, rate: 10/s}
+faults:
+  - {at: 5.5s, partition: [[leader], [others]], for: 8s}
+preconditions: [leader_changes >= 1]
+expect:
+  # Two nodes believe that they lead, but the old one has no majority with which to commit.
+  stale_leader_time: "> 0s"
+  split_brain_time: 0s
+  lost_writes: 0

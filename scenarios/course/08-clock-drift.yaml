@@ -1,0 +1,21 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: 08-clock-drift
+title: What if the clock of a lease holder is slow?
+description: >-
+  The holder of a 3 s lease is cut off from the lock server, but still reaches the store. It cannot renew the lease,
+  so it stops by itself just before the server gives the lease away. That works only if both clocks agree on how long
+  3 s are.
+duration: 16s
+names: {s1: lock-server, r1: store}
+protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: external-store, rate: 10/s}
+faults:
+  - {at: 5.5s, partition: [[leader], [others]], for: 8s}
+  - {at: 2s, clock: {of: leader, rate: -25%}, for: 8s}
+preconditions: [leader_changes >= 1]
+expect:
+  # 3 s on the slow clock are 4 s. The successor acquires the lease after 3 s and at most one poll.
+  split_brain_time: [0.8s, 1s]
+  stale_writes: ">= 1"

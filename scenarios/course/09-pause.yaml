@@ -1,0 +1,19 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: 09-pause
+title: Can a timeout protect against a pause?
+description: >-
+  A careful leader checks that it still leads, then prepares a write, and then sends it. But a process can freeze
+  between any two steps, for a garbage collection or while its virtual machine is moved. It does not notice that time
+  has passed.
+duration: 16s
+names: {r1: store}
+protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: external-store, rate: 2/s, work: 499ms}
+faults:
+  - {at: 5.25s, pause: leader, for: 6s}
+preconditions: [leader_changes >= 1]
+expect:
+  # The leader is nearly always between a check and its write, and the pause outlasts the lease.
+  stale_writes: 1

@@ -1,0 +1,19 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: 10-fencing
+title: How does a fencing token stop an old leader?
+description: >-
+  A paused leader wakes up and writes, although it has been replaced. Only the store can stop that write. With
+  fencing, each new leader gets a higher number, its token, and the store rejects any token below the highest that it
+  has seen.
+duration: 16s
+names: {s1: lock-server, r1: store}
+protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: external-store, rate: 2/s, work: 499ms, fenced: true}
+faults:
+  - {at: 5.25s, pause: leader, for: 6s}
+preconditions: [detail.writes.refused >= 1]
+expect:
+  # The store has seen the successor's token before the old leader wakes up.
+  stale_writes: 0

@@ -1,0 +1,20 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: 11-database-primary
+title: What does an old leader do to a database?
+description: >-
+  Clients send their updates to the primary, which holds a lease. It reads a row from shared storage, changes it, and
+  writes it back. The clients rely on every update that it has acknowledged.
+duration: 16s
+names: {s1: lock-server, r1: storage}
+protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: database-primary, rate: 10/s, clients: 1, arrival: steady, keys: 4, work: 120ms}
+faults:
+  - {at: 5.25s, pause: leader, for: 6s}
+preconditions: [leader_changes >= 1]
+expect:
+  # An update takes longer than the gap between two, so the pause interrupts one.
+  detail.anomalies.updates_overwritten: ">= 1"
+  stale_writes: ">= 1"
+  lost_writes: ">= 1"

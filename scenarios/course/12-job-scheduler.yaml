@@ -1,0 +1,19 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: 12-job-scheduler
+title: Can a scheduled job run twice?
+description: >-
+  A job, such as sending an invoice, is due twice a second. Three schedulers share a lease, so that only one of them
+  starts it. A new leader catches up on the jobs that nobody has started.
+duration: 16s
+names: {s1: lock-server, r1: executor}
+protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: job-scheduler, interval: 500ms, work: 499ms}
+faults:
+  - {at: 5.25s, pause: leader, for: 6s}
+preconditions: [leader_changes >= 1]
+expect:
+  # Both leaders start the one job that the pause interrupted.
+  detail.anomalies.jobs_run_twice: 1
+  stale_writes: ">= 1"

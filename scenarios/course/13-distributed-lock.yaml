@@ -1,0 +1,20 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: 13-distributed-lock
+title: Can a lock have two holders?
+description: >-
+  A lock should admit one node at a time to a critical section, in which it edits a file. A distributed lock must also
+  expire, or a crashed holder would block the others forever. So it is really a lease.
+duration: 16s
+names: {s1: lock-server, r1: file}
+protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: distributed-lock, hold: [500ms, 500ms], gap: 1ms, resign: false}
+faults:
+  - {at: 5.25s, pause: leader, for: 6s}
+preconditions: [leader_changes >= 1]
+expect:
+  # The holder is nearly always in the critical section, and stays there while it is paused.
+  detail.anomalies.two_in_critical_section: ">= 1"
+  stale_writes: ">= 1"
+  lost_writes: ">= 1"

@@ -1,0 +1,20 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: 14-configuration
+title: Can an old configuration replace a newer one?
+description: >-
+  The leader numbers each configuration, saves it in a registry, and pushes it to subscribers. Raft elects that
+  leader. But the configurations bypass Raft's log, so publishing one needs no majority.
+duration: 16s
+names: {r1: registry}
+protocol: {name: raft, nodes: 3, election_timeout: [1s, 2s], heartbeat_interval: 100ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: config-updates, interval: 250ms}
+faults:
+  - {at: 5.5s, partition: [[leader], [others, c1]], for: 5s}
+preconditions: [leader_changes >= 1]
+expect:
+  # TCP delivers what the old leader pushed to c1 once the partition has healed.
+  detail.anomalies.older_after_newer: ">= 1"
+  stale_writes: ">= 1"
+  split_brain_time: "> 0s"
