@@ -190,6 +190,7 @@ class SectionChecker(AnomalyChecker):
         self._parameters = parameters
         self._inside: dict[NodeId, tuple[int, int]] = {}  # (term, visit)
         self._last_ended: dict[NodeId, int] = {}  # the last visit that each node ended
+        self._lost: set[int] = set()  # several holders may overwrite one version, which counts once
         self._holder = ""  # the node that entered last
         self._free_since: int | None = None
         self._poll_ns = longest_poll_ns(world.parameters)
@@ -205,9 +206,10 @@ class SectionChecker(AnomalyChecker):
             self._enter(node, term, visit)
             return
         self.leave(node, visit)
-        if read[0] != result:
+        if lost := set(range(read[0] + 1, result + 1)) - self._lost:
+            self._lost |= lost
             detail = f"wrote over version {result}, having read version {read[0]}"
-            self.count("updates_lost", resource, node, term, detail, result - read[0])
+            self.count("updates_lost", resource, node, term, detail, len(lost))
 
     def _enter(self, node: NodeId, term: int, visit: int) -> None:
         """Record that a node entered, unless it has abandoned the visit or the request is a retry."""
