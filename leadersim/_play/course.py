@@ -28,7 +28,7 @@ class Lesson:
         before: How the first setup differs from the file. By default, it lacks the file's last fault.
         after: How the setup after the action differs from the file.
         protocols: The title and the `protocol:` block of each tab. The file's own has an empty block.
-        magnify: The messages that the action opens: those of the last "election", or the whole first "lease".
+        magnify: The messages that the action opens: those of the last "election", or those of a "lease".
         harm: The code of the finding that the lesson is about, which becomes the headline.
         rows: For a table that compares the protocols: what each `needs`, and its most important `server`.
     """

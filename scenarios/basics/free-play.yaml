@@ -8,7 +8,8 @@ description: >-
 duration: 60s
 protocol: {name: raft, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
-workload: {name: database-primary, rate: 5/s, clients: 1, arrival: steady, work: 200ms}
+# With a separate store, `work` keeps the leader between a read and its write, where a pause does harm.
+workload: {name: database-primary, rate: 5/s, clients: 1, arrival: steady, work: 250ms}
 preconditions: [detail.operations.ok >= 1]
 expect:
   # Without faults, the first leader stays in place for the whole run.

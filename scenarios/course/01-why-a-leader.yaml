@@ -3,7 +3,7 @@ schema: 2
 name: 01-why-a-leader
 title: Why does a cluster need a leader?
 description: >-
-  Three servers update one counter in a database: each reads it, adds one, and writes it back. If they all do so at
+  Three servers update one record in a database: each reads it, changes it, and writes it back. If they all do so at
   once, they overwrite each other's updates. An election picks one of them to do the work, and keeps the others in
   reserve.
 duration: 10s

@@ -6,6 +6,7 @@ description: >-
   A lease is a lock with a time limit, its TTL. One node acquires it from a lock server for 3 s, and renews it every
   second. The other asks for it every second, and is refused until it expires.
 duration: 12s
+seed: 4  # any seed will do, but the messages are easier to read if n1 leads first
 names: {s1: lock-server}
 protocol: {name: lock-server, nodes: 2, ttl: 3s, poll_interval: 1s}
 network: {latency: {uniform: [1ms, 5ms]}}

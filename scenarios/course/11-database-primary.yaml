@@ -8,8 +8,8 @@ description: >-
 duration: 16s
 names: {s1: lock-server, r1: storage}
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
-network: {latency: {uniform: [1ms, 5ms]}}
-workload: {name: database-primary, rate: 10/s, clients: 1, arrival: steady, keys: 4, work: 120ms}
+network: {latency: {uniform: [100us, 500us]}}
+workload: {name: database-primary, rate: 10/s, clients: 1, arrival: steady, keys: 5, work: 200ms}
 faults:
   - {at: 5.25s, pause: leader, for: 6s}
 preconditions: [leader_changes >= 1]

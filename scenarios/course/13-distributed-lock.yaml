@@ -8,8 +8,8 @@ description: >-
 duration: 16s
 names: {s1: lock-server, r1: file}
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
-network: {latency: {uniform: [1ms, 5ms]}}
-workload: {name: distributed-lock, hold: [500ms, 500ms], gap: 1ms, resign: false}
+network: {latency: {uniform: [100us, 500us]}}
+workload: {name: distributed-lock, hold: [1s, 1s], gap: 1ms, resign: false}
 faults:
   - {at: 5.25s, pause: leader, for: 6s}
 preconditions: [leader_changes >= 1]

@@ -92,7 +92,7 @@ LESSONS = [
     ("Partition the leader and one client", SAFE, "over its limit"),
     ("Measure all five", SAFE, SAFE),
 ]
-MAGNIFIED = {2: "watch fired", 3: "vote granted", 4: "renew"}
+MAGNIFIED = {2: "watch fired", 3: "vote granted", 4: "lock refused"}
 
 
 def test_a_student_takes_the_course_on_a_phone(browser: Any, server: Server) -> None:

@@ -1,4 +1,4 @@
-/* built by `make page` from sources with a hash of cc5e3329088b9a8c58eb6a959a42ae551a90c01ddfeed6a52c98aa4c9713090d
+/* built by `make page` from sources with a hash of 57176a2c1151a4dd00ec460cc371eccdc613044851f79210c55c9bc687e31d7c
   With Preact:
   The MIT License (MIT)
   

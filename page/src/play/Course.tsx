@@ -87,11 +87,11 @@ export function Comparison({ state: { start, setup }, rows }: { state: State; ro
 function Cell({ runs, open }: { runs?: Run[]; open: Setup }) {
   if (!runs) return <>…</>;
   const median = [...runs].sort((a, b) => a.outcome.values[2] - b.outcome.values[2])[runs.length >> 1];
-  const unsafe = runs.filter(({ outcome }) => tone(outcome.findings) === 'anomaly').length;
+  const unsafe = runs.filter(({ outcome }) => tone(outcome.findings) === 'anomaly');
   return (
-    <button aria-pressed={runs.some(({ setup }) => isSame(setup, open))} onClick={() => change(median.setup)}>
+    <button aria-pressed={runs.some(({ setup }) => isSame(setup, open))} onClick={() => change((unsafe[0] ?? median).setup)}>
       {median.outcome.texts[2]}
-      {unsafe ? <small class="anomaly">unsafe in {unsafe} of {runs.length}</small> : <small>no harm</small>}
+      {unsafe.length ? <small class="anomaly">unsafe in {unsafe.length} of {runs.length}</small> : <small>no harm</small>}
     </button>
   );
 }

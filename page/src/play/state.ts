@@ -163,10 +163,10 @@ async function settle() {
   }));
 }
 
-/** Return the last election, or for a lease everything up to a second after it. */
+/** Return the last election, or for a lease also the renewals before it. The first second would add only TCP handshakes. */
 function magnified(view: RunView, lesson: Lesson): Excerpt {
   const election = view.excerpts.at(-1)!, [row, at, , , , leadership] = election;
-  return lesson.magnify === 'lease' ? [row, at, 0, at + 1e6, 'Acquire, renew, expire', leadership] : election;
+  return lesson.magnify === 'lease' ? [row, at, 1e6, at + 1e6, 'Renew, expire, acquire', leadership] : election;
 }
 
 export async function openExcerpt(excerpt: Excerpt) {
