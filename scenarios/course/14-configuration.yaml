@@ -8,7 +8,7 @@ description: >-
 duration: 16s
 names: {r1: registry}
 protocol: {name: raft, nodes: 3, election_timeout: [1s, 2s], heartbeat_interval: 100ms}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: {uniform: [100us, 500us]}}
 workload: {name: config-updates, interval: 250ms}
 faults:
   - {at: 5.5s, partition: [[leader], [others, c1]], for: 5s}

@@ -21,6 +21,7 @@ from protocols.etcd.messages import Get
 from protocols.lease.database_row import Row, Surrender
 from protocols.raft.server import Raft
 from protocols.raft.transfer import Transfer
+from tests.support.scenarios import scenario_file
 
 NO_QUORUM = """
 duration: 100s
@@ -72,8 +73,8 @@ faults:
 
 
 def chain_of(text: str, failure: str = "downtime") -> list[ChainStep]:
-    """Return the chain of a failure in a scenario or a shipped example."""
-    result = run(loads(text) if ":" in text else load(text), trace="full")
+    """Return the chain of a failure in a scenario, given as text or by its name."""
+    result = run(loads(text) if ":" in text else load(scenario_file(text)), trace="full")
     subject = subject_of(Facts(result), failure)
     assert subject is not None
     chain = causal_chain(result, subject)
