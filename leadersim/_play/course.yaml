@@ -135,8 +135,8 @@
   action: Partition the publisher
   harm: configuration-out-of-order
   notice: >-
-    Both leaders publish. The old one is also cut off from one subscriber, which gets an outdated configuration
-    after the partition, and applies it over a newer one. Raft protects only what goes through its log; anything
+    Both leaders publish. The old one is also cut off from two subscribers, which get an outdated configuration
+    after the partition, and apply it over a newer one. Raft protects only what goes through its log; anything
     else needs fencing tokens.
 
 15-rate-limiter:

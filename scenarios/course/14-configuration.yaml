@@ -9,12 +9,12 @@ duration: 16s
 names: {r1: registry}
 protocol: {name: raft, nodes: 3, election_timeout: [1s, 2s], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 500us]}}
-workload: {name: config-updates, interval: 250ms}
+workload: {name: config-updates, interval: 500ms}
 faults:
-  - {at: 5.5s, partition: [[leader], [others, c1]], for: 5s}
+  - {at: 5.5s, partition: [[leader], [others, c1, c2]], for: 5s}
 preconditions: [leader_changes >= 1]
 expect:
-  # TCP delivers what the old leader pushed to c1 once the partition has healed.
+  # TCP delivers what the old leader pushed to c1 and c2 once the partition has healed.
   detail.anomalies.older_after_newer: ">= 1"
   stale_writes: ">= 1"
   split_brain_time: "> 0s"
