@@ -1,4 +1,4 @@
-/* built by `make page` from sources with a hash of 5f146479f98242c3485672106ffbb4b656067e7676e384379aa2ab742348ec1c
+/* built by `make page` from sources with a hash of 57176a2c1151a4dd00ec460cc371eccdc613044851f79210c55c9bc687e31d7c
   With Preact:
   The MIT License (MIT)
   
