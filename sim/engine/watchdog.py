@@ -103,7 +103,7 @@ class Watchdog:
         """Note the progress, and forget the calls that were seen before it."""
         self.stop_tracing()
         self._seen, self._memory = self._progress(), getrusage(RUSAGE_SELF).ru_maxrss
-        self.calls: set[_Call] = set()
+        self.calls: list[_Call] = []
         setitimer(signal.ITIMER_PROF, TICK_S if self.known else CHECK_S, TICK_S)
 
     def stop_tracing(self) -> None:
@@ -124,8 +124,8 @@ class Watchdog:
             # The frame refers to the call, because a reference to a frame would keep its variables alive.
             if not isinstance(frame.f_trace, _Call) or frame.f_trace not in self.calls:
                 frame.f_trace = _Call(self, self.known.get(_function(frame)))
+                self.calls.append(frame.f_trace)
             call = frame.f_trace
-            self.calls.add(call)
             if is_growing:
                 call.age_s = max(call.age_s, self.patience_s)
             if call.age_s >= (KNOWN_S if call.known_line else self.patience_s):

@@ -449,8 +449,8 @@ class Execution:
 
     def _end(self, machine: Machine, action: Action) -> None:
         node, world = machine.id, self.world
-        stopping = {each.id for each in self.machines.values() if each.is_stopping}
-        if self._down_at_once is not None and len({node, *stopping, *world.down}) > self._down_at_once:
+        stopping = [each.id for each in self.machines.values() if each.is_stopping]
+        if self._down_at_once is not None and len(world.down | {node, *stopping}) > self._down_at_once:
             raise Impossible("more nodes would be down at once than the protocol assumes")
         if action != "stop" or Stop not in world.handlers[node]:
             machine.has_power = action != "power_off"
