@@ -235,9 +235,7 @@ def gather(results: Sequence[Result]) -> Sweep:
             first.name, first.protocol, varied, first.expect or (), replay, notices=first.notices, **words
         )
         for run in runs:
-            # As in a sweep, expectations on percentiles apply to all runs together.
-            each = run.expect and [condition for condition in run.expect if not condition.percentile]
-            verdict = judge(run, run.preconditions, each, run.metrics)
+            verdict = judge(run, run.preconditions, run.expect, run.metrics, among_many=True)
             summary.add(rows_of(run.metrics, verdict, METRICS, STORED[:-1]))
         by_summary[summary] = runs
     scenarios = {summary: run.scenario.as_dict() for summary, (run, *_) in by_summary.items() if run.scenario}

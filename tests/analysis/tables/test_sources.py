@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from pathlib import Path
 
 import pandas as pd
@@ -11,14 +12,15 @@ import pytest
 
 import leadersim
 from analysis import sweep_files, tables
-from analysis.examples import three_elections
+from analysis.examples import split_brain, three_elections
 from analysis.measures.metrics import METRICS
 from analysis.result import Result, read_run
-from analysis.sweep import Sweep
+from analysis.sweep import Sweep, gather
 from analysis.tables import per_run
 from leadersim import read, run
 from leadersim._sweeps import sweep
 from sim.errors import TraceError, UserError
+from sim.trace.expectation import Condition
 
 TABLES = ("leader_changes", "split_brain", "leaderships", "outages")
 SHORT = ("duration=4s", "workload.rate=10/s", "faults.0.at=1s", "faults.1.at=3s", "faults.1.for=500ms")
@@ -257,3 +259,11 @@ def test_a_misspelt_property_has_no_count() -> None:
     assert metrics["detail.violations.election_safety"] == 0
     with pytest.raises(KeyError, match="electoin_safety"):
         metrics["detail.violations.electoin_safety"]
+
+
+def test_gathered_runs_may_have_the_harm_that_a_percentile_demands() -> None:
+    harms = ("split_brain_time", "stale_writes")
+    expect = [Condition(metric, ">", 0, "> 0", percentile="max") for metric in harms]
+    result = replace(split_brain(), expect=expect)
+
+    assert gather([result]).summary.status == result.verdict.status == "unsafe_as_expected"
