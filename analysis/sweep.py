@@ -188,7 +188,7 @@ class Sweep(Displayed):
         }
         for path in dict.fromkeys(path for summary in self.summaries for path in summary.varied):
             columns[f"vary.{path}"] = series((owner.varied.get(path) for owner in owners), "text")
-        for column, kind in {"seed": "int", **TABLES[name]}.items():
+        for column, kind in {"seed": "seed", **TABLES[name]}.items():
             columns[column] = series([row.get(column) for row in rows], kind)
         return pd.DataFrame(columns)
 

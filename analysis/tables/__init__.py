@@ -2,8 +2,8 @@
 
 Every function takes a *source*: a `Result`, a `Sweep`, a path (a trace file, or the directory of one run,
 several runs or a sweep), or a list of these. Columns ending in `_s` are seconds (float64, NaN if the event
-did not happen before the run ended). Counts and terms are `Int64`, and names are `string`. An empty table has
-the same columns and types as a full one.
+did not happen before the run ended). Counts and terms are `Int64`, seeds `UInt64`, and names `string`. An
+empty table has the same columns and types as a full one.
 """
 
 from __future__ import annotations

@@ -267,3 +267,10 @@ def test_gathered_runs_may_have_the_harm_that_a_percentile_demands() -> None:
     result = replace(split_brain(), expect=expect)
 
     assert gather([result]).summary.status == result.verdict.status == "unsafe_as_expected"
+
+
+def test_tables_hold_seeds_of_64_bits() -> None:
+    seeds = [0, 2**64 - 1]
+    both = [run({"protocol": "raft", "duration": "1s"}, seed=seed) for seed in seeds]
+
+    assert tables.runs(both)["seed"].tolist() == gather(both).runs["seed"].tolist() == seeds
