@@ -61,7 +61,7 @@ class Result(Run):
         preconditions: The conditions of the scenario's `preconditions:`.
         expect: The conditions of the scenario's `expect:`. None if they are unknown, because the trace was
             read without its `result.json`.
-        replay: The command that repeats the run. It is empty if the scenario did not come from a file.
+        replay: The command that repeats the run. It is empty if there is none.
         scenario: The scenario, or None if the result was read from files.
         excerpt: A function that repeats the run and returns all trace events between two times in
             nanoseconds, or None if the run cannot be repeated.
@@ -127,7 +127,7 @@ class Result(Run):
 
     @property
     def violations(self) -> list[Violated]:
-        """All violations, including those that are excused because the run broke a protocol assumption."""
+        """All violations, including those after the run had broken an assumption of the protocol."""
         return [record for record in self.records if type(record) is Violated]
 
     @cached_property
@@ -426,9 +426,9 @@ def _is_always_recorded(record: Record) -> bool:
 def _with_sums(path: Path, records: list[Record], details: list[Record]) -> Result:
     saved = _saved_result(path, records)
     if not saved:
-        effects = sum(type(record) is WriteJudged and record.accepted for record in (*records, *details))
+        accepted = sum(type(record) is WriteJudged and record.accepted for record in (*records, *details))
         tally = tally_of(records, details)
-        return Result(records, details, tally, Costs(), effects, level=_level(details), expect=None)
+        return Result(records, details, tally, Costs(), accepted, level=_level(details), expect=None)
     try:
         sums = saved["sums"]
         return Result(

@@ -1,1 +1,1 @@
-"""How one run is presented: sentences, the timeline of lanes, and the notebook card."""
+"""The figures and findings of one run, of many runs, and of several configurations side by side."""

@@ -69,9 +69,8 @@ def events(facts: Facts) -> list[Event]:
         else:
             listed.append(_leader_change(change, facts))
     for outage in outages:
-        if (
-            outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND
-        ):  # else its time would be wrong
+        # An effect is shown at the time of its fault, so an outage that began much later is its own event.
+        if outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:
             by_fault[id(outage.fault)].append(_outage(outage))
         else:
             listed.append(_outage(outage))

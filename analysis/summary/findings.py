@@ -217,7 +217,6 @@ class _Finder:
         if never := self._never_served:
             metric = "not_recovered" if runs.values("not_recovered")[never[0]] else ""
             yield self._found("no-leader", never, metric, self._waiting(never[0]))
-            # A run with split brain has had leaders, although they may have been of no use.
             elected = runs.above_zero("detail.leaderships").keys() - runs.values("startup_time").keys()
             if useless := [seed for seed in never if seed in elected]:
                 yield self._found("leader-never-served", useless)

@@ -175,7 +175,7 @@ class Summary(Runs, Displayed):
         return max(downtime, key=downtime.__getitem__, default=self._runs[0]["seed"])
 
     def replay(self, seed: int) -> str:
-        """Return the command that repeats one run, or "" if the scenario did not come from a file.
+        """Return the command that repeats one run, or "" if there is none.
 
         Args:
             seed: The seed of the run.

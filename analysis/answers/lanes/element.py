@@ -31,8 +31,7 @@ def element(
 
     Args:
         metrics: The metrics of the run.
-        close_up: The result of the function `close_up`. The element initially shows this excerpt, unless a
-            violation has an excerpt of its own.
+        close_up: The result of the function `close_up`. The element initially shows this excerpt.
         every_excerpt: Also include the messages of the other elections, and those that precede the first
             violation of each invariant. This needs a full trace.
         folded: Show no excerpt until the reader asks for one.
@@ -45,8 +44,6 @@ def element(
         for index, (_, _, from_us, to_us, *_) in enumerate(excerpts[:MAX_EXCERPTS]):
             messages_by_index.setdefault(index, messages(_between(run, from_us, to_us), _cluster(run)))
         violations = list(_violation_excerpts(run, {excerpts[index][1] for index in messages_by_index}))
-        if violations:
-            initial = len(excerpts)
         # Client messages are included, since many invariants are about what clients saw.
         nodes = {*_cluster(run), *started(run.records).clients}
         for excerpt in violations[:MAX_EXCERPTS]:
@@ -100,8 +97,8 @@ def close_up(metrics: Metrics, excerpt: Excerpt | None) -> list[Any]:
     """Return `[[index in the drawing, messages]]` for the most notable trace excerpt, or [] if there is none.
 
     In order of preference, that is the first stale write, an election that violated an invariant, the
-    election after the first failover, or the initial election. If the trace has no messages, `excerpt` is
-    called to get all trace events between two times.
+    first election since an outage began or, without outages, the initial one. If the trace has no messages,
+    `excerpt` is called to get all trace events between two times.
     """
     data, run = drawing(metrics), metrics.facts.run
     excerpts = data["excerpts"]
