@@ -166,14 +166,12 @@ class Metrics(Mapping[str, Value]):
         count = sum(VIOLATION_PREFIX + violation.property == name for violation in self.facts.of(Violated))
         if not count and not _is_property(name.removeprefix(VIOLATION_PREFIX)):
             raise KeyError(f"unknown metric '{name}'; `leadersim show properties` lists the properties")
-        if self.facts.run.level == "off" and not count:  # no invariant has watched the run
-            return None
         if name == linearizability.METRIC and not count:
             # No invariant watches this property during the run, so the lack of a violation proves nothing.
             if isinstance(self.facts.client_history, linearizability.Undecided):
                 return None
             return int(isinstance(self.facts.client_history, linearizability.Conflict))
-        return count
+        return _if_checked(count, self.facts)
 
 
 def _is_property(name: str) -> bool:
@@ -608,13 +606,16 @@ def disk_syncs(facts: Facts) -> Value:
 @metric("detail.violations", unit="count")
 def violations(facts: Facts) -> Value:
     """Violations of safety properties while the protocol's assumptions held."""
-    return sum(
-        not violation.broken_assumption and violation.property not in LIVENESS
-        for violation in facts.of(Violated)
-    )
+    count = sum(not each.broken_assumption and each.property not in LIVENESS for each in facts.of(Violated))
+    return _if_checked(count, facts)
 
 
 @metric("detail.violations.assumptions_broken", unit="count")
 def violations_beyond_assumptions(facts: Facts) -> Value:
     """Violations after one of the protocol's assumptions was broken."""
-    return sum(bool(violation.broken_assumption) for violation in facts.of(Violated))
+    return _if_checked(sum(bool(violation.broken_assumption) for violation in facts.of(Violated)), facts)
+
+
+def _if_checked(count: int, facts: Facts) -> Value:
+    """Return a count of violations, or None if it is 0 and no invariant has watched the run."""
+    return None if facts.run.level == "off" and not count else count

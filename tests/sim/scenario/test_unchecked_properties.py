@@ -42,3 +42,11 @@ def test_a_run_without_invariants_does_not_meet_a_condition_on_them() -> None:
 
     assert leadersim.run(scenario).verdict.status == "pass"
     assert leadersim.run(scenario, trace="off").verdict.status == "inconclusive"
+
+
+@pytest.mark.parametrize("total", ["detail.violations", "detail.violations.assumptions_broken"])
+def test_no_total_of_violations_is_zero_without_invariants(total: str) -> None:
+    scenario = {"protocol": "raft", "duration": "1s", "expect": {total: 0}}
+
+    assert leadersim.run(scenario).verdict.status == "pass"
+    assert leadersim.run(scenario, trace="off").verdict.status == "inconclusive"
