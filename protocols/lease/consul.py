@@ -44,6 +44,7 @@ from protocols.tcp import Connection, Connections, Timeouts
 TTL_MULTIPLIER = 2  # structs.SessionTTLMultiplier
 TTL_MIN, TTL_MAX = 10 * SECOND, 24 * 3600 * SECOND  # the default session_ttl_min, and structs.SessionTTLMax
 LOCK_DELAY_MAX = 60 * SECOND  # structs.MaxLockDelay
+INVALIDATE_ATTEMPTS, INVALIDATE_RETRY_BASE = 6, 10 * SECOND  # agent/consul/session_ttl.go
 LOCK_RETRY_TIME = 5 * SECOND  # api.DefaultLockRetryTime
 QUERY_TIME = 300 * SECOND  # default_query_time
 QUERY_TIME_MAX = 600 * SECOND  # max_query_time
@@ -435,7 +436,17 @@ class Endpoints(NoService):
     def _invalidate(self, session: Session) -> None:
         self._renewed_at.pop(session, None)
         if session in self.store.sessions:
-            self.member.propose(Write(session.id, "destroy", session))
+            self._destroy(session, attempt=0)
+
+    def _destroy(self, session: Session, attempt: int) -> None:
+        """End a session, and try again if Raft refuses, as it does during a transfer (invalidateSession)."""
+
+        def retry(outcome: str, result: Any) -> None:
+            if outcome != "ok" and attempt + 1 < INVALIDATE_ATTEMPTS:
+                self.after(INVALIDATE_RETRY_BASE << attempt, partial(self._destroy, session, attempt + 1))
+
+        if self.member.is_leader:  # a successor times the session anew
+            self.member.propose(Write(session.id, "destroy", session), retry)
 
     def _probe_all(self) -> None:
         """Probe each agent that has a session, and end the sessions of those that have failed."""
