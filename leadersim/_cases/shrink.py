@@ -228,15 +228,7 @@ def _valid_settings(settings: Case) -> Case:
     for dropped in (keys for count in range(3) for keys in combinations(_optional_settings(settings), count)):
         remaining = {key: value for key, value in settings.items() if key not in dropped}
         with suppress(UserError):
-            from_dict(
-                {
-                    "schema": 2,
-                    "name": "fitted",
-                    "description": "Settings.",
-                    "duration": "1s",
-                    "protocol": remaining,
-                }
-            )
+            from_dict({"duration": "1s", "protocol": remaining})
             return remaining
     return settings
 
@@ -291,11 +283,11 @@ def _rounder(value: str) -> Iterator[str]:
     if is_duration(value):
         exact = duration(value)
         for digits in (1, 2):
-            shrink_pass = 10 ** max(0, len(str(exact)) - digits)
-            rounded = written_duration(round(exact / shrink_pass) * shrink_pass)
+            unit = 10 ** max(0, len(str(exact)) - digits)
+            rounded = written_duration(round(exact / unit) * unit)
             if exact and rounded != value:
                 yield rounded
     elif match := re.fullmatch(r"(\d{2,})(/min|/s)", value):
-        shrink_pass = 10 ** (len(match[1]) - 1)
-        if int(match[1]) % shrink_pass:
-            yield f"{round(int(match[1]) / shrink_pass) * shrink_pass}{match[2]}"
+        unit = 10 ** (len(match[1]) - 1)
+        if int(match[1]) % unit:
+            yield f"{round(int(match[1]) / unit) * unit}{match[2]}"

@@ -1,1 +1,1 @@
-"""What the commands print: tables, timelines, progress bars and run summaries."""
+"""What the commands print: messages, documents, progress bars and overviews."""
