@@ -61,6 +61,7 @@ class Runner:
         summaries: The runs so far, by the key of their configuration.
         code: The worst exit code so far.
         stopped: Why the sweep ended early, or "" if it did not.
+        stopped_by: The exception that ended it early, or None.
     """
 
     def __init__(self, request: Request, purpose: Purpose = "sweep", goal: str = "downtime") -> None:
@@ -74,6 +75,7 @@ class Runner:
         self._store = None if request.folder is None else self.plan.store(request.folder, request.resume)
         self.summaries = self.plan.summaries()
         self.code, self.stopped = Exit.PASS, ""
+        self.stopped_by: BaseException | None = None
 
     def run(self, further_metrics: Sequence[str]) -> None:
         """Run the plan, and add its rows to `summaries`."""
@@ -88,15 +90,16 @@ class Runner:
                     if batch.fresh:
                         progress.advance(len(verdicts), sum(verdict not in ACCEPTED for verdict in verdicts))
                     self.summaries[batch.configuration.key].add(batch.rows)
-            except KeyboardInterrupt:
-                self._stop(Exit.INTERRUPTED, "interrupted")
+            except KeyboardInterrupt as interruption:
+                self._stop(Exit.INTERRUPTED, "interrupted", interruption)
             except SweepLost as lost:
-                self._stop(Exit.INCOMPLETE, str(lost))
+                self._stop(Exit.INCOMPLETE, str(lost), lost)
             except UserError as error:
-                self._stop(Exit.BAD_INPUT, str(error))
+                self._stop(Exit.BAD_INPUT, str(error), error)
 
-    def _stop(self, code: Exit, why: str) -> None:
+    def _stop(self, code: Exit, why: str, cause: BaseException) -> None:
         self.code, self.stopped = worst((self.code, code)), why
+        self.stopped_by = cause
 
     def report(self) -> Exit:
         """Print the answer, write the document that --out names, and return the exit code."""

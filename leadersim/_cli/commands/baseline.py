@@ -139,8 +139,8 @@ def _checked(before: Recorded, seeds: int, allowed: float, original: Request) ->
     for since, upto in pairwise([0, *baselines.looks(seeds)]):
         runner.plan = replace(runner.plan, seeds=range(since, upto))
         runner.run(("digest", *before.metrics))
-        if runner.stopped:
-            raise KeyboardInterrupt if runner.code is Exit.INTERRUPTED else UserError(runner.stopped)
+        if runner.stopped_by is not None:
+            raise runner.stopped_by
         checked = Check(before, runner.summaries[configuration.key], allowed, is_edited)
         if checked.is_decided:
             break

@@ -74,6 +74,8 @@ def read_seeds(text: str) -> range:
     first, last = int(match[1]), int(match[2])
     if last < first:
         raise click.BadParameter(f"found {text!r}, which counts down; expected {last}..{first}")
+    if last - first >= sys.maxsize:  # such a range has no `len`
+        raise click.BadParameter(f"found {text!r}, which has too many seeds; expected a range such as 0..999")
     return range(first, last + 1)
 
 
@@ -277,7 +279,7 @@ def _colors(watched: bool, environment: Mapping[str, str]) -> bool:
     """
     if environment.get("NO_COLOR"):
         return False
-    if environment.get("FORCE_COLOR") or environment.get("CLICOLOR_FORCE", "0") != "0":
+    if environment.get("FORCE_COLOR") or environment.get("CLICOLOR_FORCE", "") not in ("", "0"):
         return True
     return watched and environment.get("TERM") != "dumb"
 

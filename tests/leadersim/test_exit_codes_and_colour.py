@@ -1,0 +1,35 @@
+"""Exit codes and colours in unusual circumstances."""
+
+from __future__ import annotations
+
+import io
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from leadersim._cli import status
+from leadersim._cli.output.console import Exit, look
+from leadersim.errors import SweepLost
+
+
+def test_an_empty_variable_does_not_force_colour() -> None:
+    pipe = io.StringIO()
+    assert look(pipe, None, {"CLICOLOR_FORCE": ""}) == look(pipe, None, {})
+
+
+def test_more_seeds_than_can_be_counted_are_invalid_input() -> None:
+    assert status(["run", "leader-crash-stop", "--seeds", f"0..{2**64 - 1}"]) == Exit.BAD_INPUT
+
+
+def test_a_baseline_check_that_loses_its_workers_is_incomplete(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def lost(*_: object) -> Iterator[object]:
+        yield from ()
+        raise SweepLost("all workers are dead")
+
+    file = str(tmp_path / "baseline.json")
+    assert status(["run", "leader-crash-stop", "--seeds", "1", "--save-baseline", file]) == Exit.PASS
+    monkeypatch.setattr("leadersim._cli.sweep_runner.run_sweep", lost)
+    assert status(["run", "--baseline", file]) == Exit.INCOMPLETE
