@@ -220,6 +220,7 @@ _count = partial(_integer, 1, _COUNT_MAX)
 CHECKS: dict[str, Callable[[Any], Any]] = {
     "scenario": source,
     "scenarios": sources,
+    "steps": lambda value: value if isinstance(value, Mapping) else _path("a step file or a mapping", value),
     "overrides": settings,
     "vary": varied,
     "seed": _seed,

@@ -1,4 +1,4 @@
-"""Exit codes and colours in unusual circumstances."""
+"""Errors, exit codes and colours in unusual circumstances."""
 
 from __future__ import annotations
 
@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from leadersim import replay
 from leadersim._cli import status
 from leadersim._cli.output.console import Exit, look
-from leadersim.errors import SweepLost
+from leadersim.errors import SweepLost, UserError
 
 
 def test_an_empty_variable_does_not_force_colour() -> None:
@@ -33,3 +34,8 @@ def test_a_baseline_check_that_loses_its_workers_is_incomplete(
     assert status(["run", "leader-crash-stop", "--seeds", "1", "--save-baseline", file]) == Exit.PASS
     monkeypatch.setattr("leadersim._cli.sweep_runner.run_sweep", lost)
     assert status(["run", "--baseline", file]) == Exit.INCOMPLETE
+
+
+def test_replay_refuses_a_bare_list_of_steps() -> None:
+    with pytest.raises(UserError, match="expected a step file or a mapping"):
+        replay([{"node": "n1", "timer": "election"}])  # type: ignore[arg-type]
