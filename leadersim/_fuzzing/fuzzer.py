@@ -123,7 +123,7 @@ def fuzz(
     target, folder = fuzz_target(protocol, keep, ignore), None if corpus is None else Path(corpus)
     paths = tuple(map(Path, [start_with] if isinstance(start_with, str | Path) else start_with))
     campaign = Campaign(target, first_case(seed) if first is None else first, folder, paths)
-    campaign.run(SearchLimits(60.0 if cases is None and seconds is None else seconds, cases), jobs, scheduler)
+    campaign.run(SearchLimits.of(seconds, cases), jobs, scheduler)
     result = campaign.result()
     return saved(result, out) if result and out is not None else result
 

@@ -120,6 +120,11 @@ class SearchLimits:
     seconds: float | None = None
     cases: int | None = None
 
+    @classmethod
+    def of(cls, seconds: float | None, cases: int | None) -> SearchLimits:
+        """Return the limits that a user has asked for, or a minute if they gave none."""
+        return cls(60.0 if seconds is None and cases is None else seconds, cases)
+
     @property
     def budget_s(self) -> float:
         """The CPU seconds after which a worker starts no further test case."""

@@ -140,7 +140,9 @@ class Playground:
         """
         try:
             _, protocol = self.protocols[setup["protocol"]]
-            faults = [self._fault(fault) for fault in setup["faults"][:MAX_FAULTS]]
+            if len(setup["faults"]) > MAX_FAULTS:
+                raise UserError(f"this page takes at most {MAX_FAULTS} faults; use `leadersim run`")
+            faults = [self._fault(fault) for fault in setup["faults"]]
             changes: dict[str, Any] = {"faults": faults, **({"protocol": protocol} if protocol else {})}
             for name, numbers in setup.get("timeouts", {}).get(setup["protocol"], {}).items():
                 offered = {each["name"]: each for each in _timeouts(self._topology(setup["protocol"]))}

@@ -91,10 +91,17 @@ class Store:
             UserError: The directory is not writable or is locked, or it holds a sweep and either `resume` is
                 False or the sweep has a different identity.
         """
-        from importlib.metadata import version
-
         self.close()
         self._lock = lock(self.folder / LOCK)
+        try:
+            self._prepare(resume, described)
+        except UserError:
+            self.close()  # a notebook keeps the traceback, and with it this object
+            raise
+
+    def _prepare(self, resume: bool, described: dict[str, Any]) -> None:
+        from importlib.metadata import version
+
         description = self.folder / sweep_files.DESCRIPTION
         if description.exists():
             check_resumable(self.folder, "a sweep", sweep_files.describe(self.folder), self._identity, resume)

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import io
+import json
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from leadersim import replay
+from leadersim import replay, sweep
 from leadersim._cli import status
 from leadersim._cli.output.console import Exit, look
 from leadersim.errors import SweepLost, UserError
@@ -39,3 +40,18 @@ def test_a_baseline_check_that_loses_its_workers_is_incomplete(
 def test_replay_refuses_a_bare_list_of_steps() -> None:
     with pytest.raises(UserError, match="expected a step file or a mapping"):
         replay([{"node": "n1", "timer": "election"}])  # type: ignore[arg-type]
+
+
+def test_a_refused_folder_can_be_resumed_while_the_error_is_kept(tmp_path: Path) -> None:
+    """A notebook keeps the last traceback."""
+    sweep("leader-crash-stop", seeds=range(1), out=tmp_path)
+    with pytest.raises(UserError) as kept:
+        sweep("leader-crash-stop", seeds=range(1), out=tmp_path)
+
+    assert sweep("leader-crash-stop", seeds=range(1), out=tmp_path, resume=True).summary.runs == 1, kept
+
+
+def test_fuzz_stops_at_the_first_of_two_limits(capsys: pytest.CaptureFixture[str]) -> None:
+    status(["fuzz", "bully", "--cases", "50", "--for", "1ms", "--jobs", "1", "--json"])
+
+    assert json.loads(capsys.readouterr().out)["cases"] < 50

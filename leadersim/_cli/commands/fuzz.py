@@ -41,12 +41,10 @@ if TYPE_CHECKING:
     help="Keep counterexamples and useful test cases here, and run them first next time.",
 )  # fmt: skip
 @click.option(
-    "--for", "budget_ns", metavar="TIME", type=read_duration, default="60s", show_default=True,
-    help="CPU time to search for, per process.",
+    "--for", "budget_ns", metavar="TIME", type=read_duration,
+    help="CPU time to search for, per process (default: 60s, or no limit with --cases).",
 )  # fmt: skip
-@click.option(
-    "--cases", type=click.IntRange(min=1), metavar="N", help="Run N test cases, with no time limit."
-)
+@click.option("--cases", type=click.IntRange(min=1), metavar="N", help="Run at most N test cases.")
 @click.option("--seed", type=read_seed, metavar="N", default="0", help="Select the sequence of test cases.")
 @click.option("--from", "first", type=read_seed, metavar="CASE", help="Number the test cases from here.")
 @click.option(
@@ -76,7 +74,7 @@ def fuzz(
     protocol: str,
     scenarios: tuple[Path, ...],
     corpus: Path | None,
-    budget_ns: int,
+    budget_ns: int | None,
     cases: int | None,
     seed: int,
     first: int | None,
@@ -118,7 +116,9 @@ def fuzz(
     stopped, code = "", Exit.PASS
     try:
         with line:
-            campaign.run(SearchLimits(None if cases else budget_ns / 1e9, cases), jobs, scheduler)
+            campaign.run(
+                SearchLimits.of(None if budget_ns is None else budget_ns / 1e9, cases), jobs, scheduler
+            )
     except KeyboardInterrupt as interruption:
         may_hang_elsewhere = ":" in protocol and jobs != 1 and not campaign.counterexample
         stopped, code = _interrupted(interruption, may_hang_elsewhere), Exit.INTERRUPTED

@@ -59,6 +59,8 @@ def play(
     from leadersim._play.playground import FREE_PLAY, Playground, example
     from leadersim._play.server import Server
 
+    if len(protocols) > 1:
+        raise click.UsageError("--protocol takes one name here; the page has tabs for the others")
     changes = overrides if seed is None else (*overrides, f"seed={seed}")
     if scenario is None:
         scenario = FREE_PLAY if changes or protocols else "#"  # a link without an example opens the course
