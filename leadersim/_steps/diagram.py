@@ -36,6 +36,8 @@ _PHRASES = {
     "restored": "did-restore",
     "session_expired": "did-expire-session",
 }
+_NOTED_FIELDS = ("entries", "voted_for", "from_index")
+"""A protocol with a log reports appends, votes and truncations, so their records would only repeat that."""
 _DISK_PHRASES = {"save_pending": "did-begin-save", "save_completed": "did-save", "save_lost": "did-lose-save"}
 _STEP_PHRASES = {
     "crash": "step-crash",
@@ -88,9 +90,7 @@ class Diagram:
             listen(kind, partial(self._on_note, kind))
         for kind, phrase in _DISK_PHRASES.items():
             listen(kind, partial(self._on_disk, phrase))
-        # The notes of a protocol with a log tell what it saves. For any other, only its records do.
-        if verbose or not any(map(execution.world.durable_log, self._nodes)):
-            listen("saved", partial(self._on_disk, "did-save"))
+        listen("saved", self._on_saved)
         listen("started", self._on_started)
         listen("exited", lambda node, reason: self._effect("did-exit", node, reason=reason))
         listen("appended", self._on_appended)
@@ -138,6 +138,11 @@ class Diagram:
     def _on_disk(self, phrase: str, node: NodeId, record: Any) -> None:
         self._effect(phrase, node, record=self._shown(record))
 
+    def _on_saved(self, node: NodeId, record: Any) -> None:
+        has_log = self._execution.world.durable_log(node) is not None
+        if self._verbose or not (has_log and any(hasattr(record, name) for name in _NOTED_FIELDS)):
+            self._on_disk("did-save", node, record)
+
     def _on_started(self, node: NodeId, incarnation: int) -> None:
         world = self._execution.world
         if incarnation and (vote := world.durable_vote(node)):
@@ -180,14 +185,15 @@ class Diagram:
         elif self._sent_in[sent] < self._number - 1:
             text = say("step-delayed", message=text, number=self._sent_in[sent])
         self._add(node, text, sent.step.source)
+        if sent.channel is not None and not self._execution.is_open(node, sent.step.source, sent.message):
+            self._effect("did-discard", node)
 
     def _on_fired(self, node: NodeId, name: str) -> None:
         self._add(node, say("step-timer", name=name, time=self._execution.now_ns / 1e9), is_timer=True)
 
     def _on_requested(self, node: NodeId, request: Request) -> None:
-        self._add(
-            node, say("step-request", serial=request.serial, command=" ".join(map(str, request.command)))
-        )
+        command, time_s = " ".join(map(str, request.command)), self._execution.now_ns / 1e9
+        self._add(node, say("step-request", serial=request.serial, command=command, time=time_s))
 
     def _fields(self, value: Any) -> str:
         """Return the fields of a message or record, apart from those that have their defaults."""

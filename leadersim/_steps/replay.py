@@ -89,7 +89,7 @@ def replay(
     """Take the steps of a step file, such as a counterexample of `fuzz`, and check the protocol's guarantees.
 
     Args:
-        steps: The path of the file, or a mapping with its keys.
+        steps: The path of the file, or a mapping with its keys, such as `FuzzResult.scenario`.
         overrides: Values to change, as for `load`.
         protocol: A protocol to use instead of the file's. It must have the settings that the file gives.
         trusted: As for `load`.
@@ -153,6 +153,8 @@ class Replayer:
             self._diagram.begin(number, written.step)
             try:
                 self.execution.take(written.step)
+            except engine.Unsupported as error:
+                self._cancel(number, str(error), is_excusable=False)
             except engine.Impossible as error:
                 unknown = self._names.complaint(written.step)
                 self._cancel(number, unknown or str(error), is_excusable=not unknown)

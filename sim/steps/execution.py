@@ -113,6 +113,10 @@ class Impossible(Exception):
     """A step cannot be taken in the current state. The message is a clause that says why."""
 
 
+class Unsupported(Impossible):
+    """A step is impossible in any state, so it is not a fix that prevents it."""
+
+
 class Preempted(Exception):
     """A step has fired earlier timers, which cancelled or postponed its own. The execution can continue."""
 
@@ -335,7 +339,7 @@ class Execution:
     def transmit(self, source: NodeId, target: NodeId, packet: Any) -> None:
         """Carry a packet of TCP. Only data and the end of a connection wait for a step."""
         match packet:
-            case tcp.Segment(payload=tcp.Close()) | tcp.Reset() if not self._is_open(target, source, packet):
+            case tcp.Segment(payload=tcp.Close()) | tcp.Reset() if not self.is_open(target, source, packet):
                 pass  # no program would notice it
             case tcp.Segment() | tcp.Reset():
                 channel = self._channels[source, target, packet.connection, packet.from_opener]
@@ -343,7 +347,8 @@ class Execution:
             case tcp.Open() | tcp.Opened():
                 self.world.soon.append(partial(self.machines[target].on_packet, source, packet))
 
-    def _is_open(self, node: NodeId, peer: NodeId, packet: tcp.Segment | tcp.Reset) -> bool:
+    def is_open(self, node: NodeId, peer: NodeId, packet: tcp.Segment | tcp.Reset) -> bool:
+        """Return whether a node still has the connection to which a packet from its peer belongs."""
         connection = self.machines[node].tcp.connections.get(
             (peer, packet.connection, not packet.from_opener)
         )
@@ -409,7 +414,8 @@ class Execution:
 
     def _fire(self, machine: Machine, name: str) -> None:
         if name not in machine.due:
-            raise Impossible(f"the timer '{name}' of {machine.id} is not set")
+            others = f", only {', '.join(map(repr, machine.due))}" if machine.due else ""
+            raise Impossible(f"the timer '{name}' of {machine.id} is not set{others}")
         nodes = self.machines if self.is_punctual else [machine.id]
         has_fired = self._fire_until(machine.due[name], nodes, last=(machine.id, name))
         if not has_fired and self.violation is None:
@@ -510,7 +516,7 @@ class Execution:
     def _command(self, step: Step) -> None:
         node, world = step.node, self.world
         if not self.supports(node, step.action):
-            raise Impossible(f"{node} does not support `{step.action}` with these settings")
+            raise Unsupported(f"{node} does not support `{step.action}` with this protocol and its settings")
         match step.action:
             case "request":
                 request = self._request(step.value, step.number)
@@ -538,7 +544,7 @@ class Execution:
             self._requests[serial] = Request(CLIENT, serial, oldest, command), self._newest_answer
         request = self._requests[serial][0]
         if request.command[0] != operation:
-            raise Impossible(f"request {serial} is not a {operation}")
+            raise Unsupported(f"request {serial} is not a {operation}")
         return request
 
     def _on_reply(self, node: NodeId, reply: Any) -> None:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from analysis.answers import Answer, Step
 from leadersim._cli.options import SAFETY_ONLY, Request
-from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, worst
+from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, warn, worst
 from leadersim._cli.output.documents import check_out, write_answers
 from leadersim._replay_command import flags, quoted
 from leadersim._steps.replay import Replay, Replayer, load_steps
@@ -20,7 +20,12 @@ def load(path: Path, request: Request) -> StepFile:
     """Return a step file with the changes that the options ask for, or raise UserError."""
     if request.vary or len(request.protocols) > 1:
         raise UserError(f"{path} is a step file, which takes neither --vary nor several protocols")
-    return load_steps(path, _overrides(request), next(iter(request.protocols), None), request.trusted)
+    try:
+        return load_steps(path, _overrides(request), next(iter(request.protocols), None), request.trusted)
+    except UserError:
+        if _overrides(request):  # a mistake in one names only the option
+            warn(f"while reading the step file {path}:")
+        raise
 
 
 def _overrides(request: Request) -> list[str]:
@@ -30,7 +35,9 @@ def _overrides(request: Request) -> list[str]:
 
 def replay_all(paths: Sequence[Path], request: Request, with_scenarios: bool) -> Exit:
     """Replay each file once. Only a single one gets its diagram, unless the request is verbose."""
-    document = None if with_scenarios else request.document
+    document = request.document
+    if document is not None and with_scenarios:
+        raise UserError(f"--out {request.out}: one report cannot have both step files and scenarios")
     if request.folder and not with_scenarios:
         raise UserError(
             f"--out {request.out}: a step file has no trace; name a file that ends in .html or .md"

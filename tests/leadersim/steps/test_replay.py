@@ -49,6 +49,7 @@ def test_a_regression_test_fails_only_with_its_bug(number: str, violated: str) -
         (ASK, [1], "pass"),
         (ASK | {"receive": "RequestBallot"}, [1], "inconclusive"),
         ({"node": "n1", "timer": "heartbeat"}, [1], "pass"),
+        ({"node": "n1", "transfer": "n2"}, [1], "inconclusive"),
         ({"node": "n1", "timer": "heart"}, [1], "inconclusive"),
         ({"node": "n1", "timer": "async heartbeat n2"}, [1], "pass"),  # only a leader creates it
     ],
@@ -144,3 +145,11 @@ def test_a_timer_that_never_fires_does_not_pass(process: type[Raft], status: str
 )
 def test_a_file_that_tests_nothing_does_not_pass(steps: list[dict[str, str]], prevented: list[int]) -> None:
     assert replay({"protocol": "raft", "steps": steps, "prevented": prevented}).status == "inconclusive"
+
+
+def test_the_diagram_shows_snapshots_epochs_and_discarded_messages() -> None:
+    steps = [{"node": "n1", "do": "crash"}, {"node": "n1", "receive": "Notification", "from": "n2"}]
+
+    assert "has saved Snapshot" in str(replay(FILES / "S02.yaml"))
+    assert "has saved CurrentEpoch" in str(replay(FILES / "S04.yaml"))
+    assert "n1 discards it" in str(replay({"protocol": "zookeeper-ensemble", "steps": steps}))
