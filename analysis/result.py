@@ -257,7 +257,11 @@ class Result(Run):
         steps = list(answer.steps)
         if self.metrics["stale_writes"] and not started(self.records).fenced:
             is_service = self.scenario is not None and self.scenario.protocol.spec.is_service
-            steps.insert(0, Step("fix", say("fence-the-service" if is_service else "fence-it")))
+            fix = say("fence-the-service" if is_service else "fence-it")
+            if self.verdict.status == "unsafe_as_expected":
+                # The file expects the harm, so it would fail once that is gone.
+                fix = say("without-expectations", fix=fix)
+            steps.insert(0, Step("fix", fix))
         steps += year_steps(self.summary, self.scenario)
         return replace(answer, blocks=blocks, steps=steps)
 

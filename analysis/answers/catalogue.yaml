@@ -259,7 +259,7 @@ findings:
     about: Two primaries wrote to the same database, and one of them worked from outdated contents.
   critical-sections-overlap:
     severity: warning
-    title: overlapping critical sections
+    title: unfenced overlaps in the critical section
     one: In {count:case|cases} a node entered the critical section while another was in it.
     many: >-
       A node entered the critical section while another was in it in {runs:,} of {total:,} runs, at most
@@ -267,6 +267,7 @@ findings:
     about: >-
       The lock did not provide mutual exclusion, usually because it expired while its holder was paused.
       Fencing tokens protect the data in the store, and nothing else that the critical section does.
+      A holder that is still inside, but whose writes fencing would reject, is not counted.
   duplicate-job:
     severity: warning
     title: duplicate jobs
@@ -1257,10 +1258,11 @@ phrases:
   not-finished: Only {count:,} of {planned:,} planned runs have finished.
   more-seeds: This is one run, and others may differ. To see them, add --seeds 100.
   fence-it: "Let the store check fencing tokens: --set workload.fenced=true"
+  without-expectations: '{fix} --set "expect={{}}"'
   fence-the-service: >-
     Stop working at a deadline on the monotonic clock. For writes that are already on their way by then, let the
     store check a fencing token, name it with
-    `leading(token=...)`, and add --set workload.fenced=true.
+    `leading(token=...)`, and add --set workload.fenced=true
   program-waits: "Where the program waits at the end of the run with seed {seed}:"
 
   # Events -----------------------------------------------------------------------------------------------
@@ -1269,6 +1271,7 @@ phrases:
   event-lasting: "{event} for {duration:seconds}"
   event-down: "{event}, down for {duration:seconds}"
   event-leader-replaced: "{old} was replaced"
+  event-leader-joined: "{old} got a rival"
   event-leader-lost: "{old} lost its role"
   event-elected: "{new} elected after {duration:seconds}"
   event-elected-again: "{new} elected again after {duration:seconds}"

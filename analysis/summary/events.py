@@ -125,6 +125,9 @@ def _leader_change(change: LeaderChange, facts: Facts) -> Event:
     weight = change.to_ns - change.from_ns if change.recovered else inf
     at_ns = onset.at_ns if onset else change.from_ns
     key = "event-leader-replaced" if new and new.node != old else "event-leader-lost"
+    leading_at_end = [(each.node, each.term) for each in facts.leaderships if each.ended_by == "end"]
+    if new and onset is None and (old, change.old.term) in leading_at_end:
+        key = "event-leader-joined"
     return Event(at_ns, say(key, old=old), (*_step_down(change, facts), *effects), weight)
 
 

@@ -30,6 +30,7 @@ class Lesson:
         protocols: The title and the `protocol:` block of each tab. The file's own has an empty block.
         magnify: The messages that the action opens: those of the last "election", or those of a "lease".
         harm: The code of the finding that the lesson is about, which becomes the headline.
+        offers_fencing: Whether the page has the switch for fencing tokens.
         rows: For a table that compares the protocols: what each `needs`, and its most important `server`.
     """
 
@@ -42,6 +43,7 @@ class Lesson:
     protocols: dict[str, tuple[str, dict[str, Any]]] = field(default_factory=lambda: {"own": ("", {})})
     magnify: Literal["", "election", "lease"] = ""
     harm: str = ""
+    offers_fencing: bool = True
     rows: dict[str, dict[str, Any]] = field(default_factory=dict)
 
     def for_page(self, own: dict[str, Any]) -> dict[str, Any]:
@@ -53,6 +55,7 @@ class Lesson:
             "notice": self.notice,
             "magnify": self.magnify,
             "harm": self.harm,
+            "offers_fencing": self.offers_fencing,
             "before": own | before,
             "after": own | self.after,
             "rows": [

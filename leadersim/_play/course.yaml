@@ -11,6 +11,7 @@
   prompt: Below, each server has a lane, and time runs to the right. A thick bar means that it acts as the leader.
   action: Elect a leader
   harm: lost-write
+  offers_fencing: false
   notice: >-
     The lock server s1 has picked one leader, and no update is lost. What you saw before, several leaders acting at
     once, is called split brain. The hard part is to replace a failed leader without causing split brain.
@@ -21,8 +22,9 @@
   action: Crash the leader
   magnify: election
   notice: >-
-    Nobody leads for several seconds, until the session expires and the znode is deleted. The messages below the
-    timeline show what follows: both watchers try to create the znode, and only one succeeds.
+    Nobody leads until the session expires, which can take more than 4 s, because ZooKeeper checks only every 2 s.
+    Then both watchers try to create the znode, and one succeeds. To avoid this rush, the herd effect, larger clusters
+    queue up with sequential (numbered) znodes, each watching the one before.
 
 03-raft:
   part: Electing a leader
@@ -70,8 +72,9 @@
   prompt: Will there be two leaders? Will data be lost?
   action: Partition the leader
   notice: >-
-    Two thick bars overlap: the majority elects a new leader, while the old one still believes that it leads. That
-    does no harm, because the old one cannot commit a write alone. It steps down when the partition heals.
+    Two thick bars overlap: the majority elects a new leader, while the old one believes that it leads until the
+    partition heals. This does not count as split brain, because the old one cannot commit a write alone. It is only a
+    stale leader, and does no harm.
 
 08-clock-drift:
   part: What goes wrong
@@ -98,8 +101,9 @@
   prompt: Will the old leader still send its write? Will the outage be shorter?
   action: Switch on fencing tokens
   notice: >-
-    The old leader still sends its write, but the red line now stops short of the store. This depends on no clock and
-    no timeout. The outage is as long as before: fencing buys safety, not availability.
+    The old leader still sends its write with token 1, but the store has seen token 2, so the red line stops short of
+    it. This depends on no clock and no timeout. The outage is as long as before: fencing buys safety, not
+    availability.
 
 11-database-primary:
   part: What it costs
@@ -125,9 +129,9 @@
   action: Pause the holder
   harm: critical-sections-overlap
   notice: >-
-    The lock expires while its holder is still in the critical section, and a second node enters. The first one then
-    saves its old copy over the edits of the second. Fencing tokens cannot keep the lock from expiring, but they save
-    the edits.
+    The lock expires while its holder is in the critical section, and a second node enters. The first one then saves
+    its old copy over the edits of the second. With fencing tokens both are still inside, but the first can no longer
+    write, so the overlap is not counted.
 
 14-configuration:
   part: What it costs
@@ -135,9 +139,9 @@
   action: Partition the publisher
   harm: configuration-out-of-order
   notice: >-
-    Both leaders publish. The old one is also cut off from two subscribers, which get an outdated configuration
-    after the partition, and apply it over a newer one. Raft protects only what goes through its log; anything
-    else needs fencing tokens.
+    Both leaders publish, but the old one is cut off from two subscribers, which have no lanes here. TCP retries at
+    growing intervals, so its outdated configurations arrive a while after the partition heals, and replace newer
+    ones. Raft protects only what goes through its log; anything else needs fencing tokens.
 
 15-rate-limiter:
   part: What it costs
@@ -156,12 +160,14 @@
     zookeeper: [ZooKeeper, {name: zookeeper-election, session_timeout: 4s}]
     row: [Database row, {name: database-row, ttl: 4s, renew_interval: 1s, poll_interval: 250ms}]
     own: [Lease, {}]
-  prompt: Which will recover fastest from a crash? Which will survive a pause unharmed?
+  prompt: >-
+    Raft times out after 1 to 2 s, and the others after 4 s. Which will recover fastest from a crash?
+    Which will survive a pause unharmed?
   action: Measure all five
   notice: >-
-    After a crash, the timeout decides the downtime. After a pause, only Raft's own log is safe without fencing. A row
-    or a lease is the simplest to run, but its one server takes the leader down with it. Click a cell to see one of its
-    runs.
+    After a crash, the timeout decides the downtime. After a pause, only Raft's own log is safe without fencing: 4
+    unsafe runs of 5 are no safer than 5, only luckier. A row or a lease is the simplest to run, but its one server
+    takes the leader down with it.
   rows:
     raft: {needs: no other service, server: null}
     etcd: {needs: three etcd servers, server: service leader}

@@ -107,10 +107,11 @@ class Txn:
 
     @property
     def label(self) -> str:
-        """The first operation that runs if the comparisons hold."""
+        """The first write that runs if the comparisons hold, or else the first read."""
         if not self.success:
             return "txn"
-        return f"txn: {self.success[0].label}"
+        writes = (operation for operation in self.success if not isinstance(operation, Get))
+        return f"txn: {next(writes, self.success[0]).label}"
 
 
 @message

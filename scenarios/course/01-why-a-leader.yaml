@@ -3,9 +3,8 @@ schema: 2
 name: 01-why-a-leader
 title: Why does a cluster need a leader?
 description: >-
-  Three servers update one record in a database: each reads it, changes it, and writes it back. If they all do so at
-  once, they overwrite each other's updates. An election picks one of them to do the work, and keeps the others in
-  reserve.
+  Three servers can update one record in a database: each reads it, changes it, and writes it back. Without an
+  election, they would overwrite each other's updates. With one, a single leader does the work, and no update is lost.
 duration: 10s
 names: {r1: database}
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}

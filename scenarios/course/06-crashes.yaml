@@ -3,7 +3,7 @@ schema: 2
 name: 06-crashes
 title: How many crashes can a cluster survive?
 description: >-
-  Raft needs a majority of all its nodes, which here is two of three. One leader has crashed, and the other two nodes
+  Raft needs a majority of all its nodes, a quorum: here two of three. One leader has crashed, and the other two nodes
   have replaced it. Until it is back, the cluster has no node to spare.
 duration: 24s
 protocol: {name: raft, nodes: 3, election_timeout: [1s, 2s], heartbeat_interval: 100ms}

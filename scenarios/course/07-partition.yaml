@@ -4,8 +4,8 @@ name: 07-partition
 title: What if the leader is only cut off?
 description: >-
   In a network partition, nodes keep running but cannot reach each other. To the followers, a leader that is cut off
-  looks exactly like one that has crashed. Here the data is in Raft's replicated log, where a write counts only once a
-  majority has stored it.
+  looks exactly like one that has crashed. Here the data is in Raft's replicated log, where a write is committed, or
+  final, once a majority has stored it.
 duration: 16s
 protocol: {name: raft, nodes: 5, election_timeout: [1s, 2s], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -3,9 +3,9 @@ schema: 2
 name: 16-comparison
 title: Which approach should you choose?
 description: >-
-  The same database can get its primary from Raft, etcd, ZooKeeper, a database row or a lease. Raft keeps the data in
-  its own log, and times out after 1 to 2 s. The others only elect a node, which writes to a separate store, and they
-  time out after 4 s.
+  Here a database gets its primary from a lease of 4 s, and the primary crashes. It could also use etcd, ZooKeeper or
+  a database row, which is a lease kept in an SQL table as an owner and an expiry time. All of these only elect a
+  node, whereas Raft also keeps the data in its own log.
 duration: 24s
 protocol: {name: lock-server, ttl: 4s, poll_interval: 250ms}
 network: {latency: {uniform: [1ms, 5ms]}}

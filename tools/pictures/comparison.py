@@ -22,7 +22,7 @@ GROUPS: dict[str, list[tuple[str, str, dict[str, Any]]]] = {
         ("Lease", "TTL 30 s", {"name": "database-row", "ttl": "30s", "renew_interval": "10s"}),
         ("ZooKeeper", "session 10 s", {"name": "zookeeper-election", "session_timeout": "10s"}),
     ],
-    "With the same timeout": [
+    "With timeouts from 4 s": [
         (
             "Raft",
             "timeout 4 to 8 s",

@@ -1,4 +1,4 @@
-/* built by `make page` from sources with a hash of 57176a2c1151a4dd00ec460cc371eccdc613044851f79210c55c9bc687e31d7c
+/* built by `make page` from sources with a hash of 0d70c293d1632550588089eb6d522d7e237ef7ef06fa12bf6ba7f01cf0d6db0d
   With Preact:
   The MIT License (MIT)
   

@@ -75,6 +75,8 @@ def show(words: tuple[str, ...], verbose: bool, as_json: bool) -> Exit:
         counts = {name: len(topic.items()) for name, topic in TOPICS.items()}
         sys.stdout.write(json_of(counts) if as_json else rendered(_overview(counts)))
         return Exit.PASS
+    if words in (("course",), ("lessons",)):
+        words, verbose = ("scenarios", "course/"), True
     topic = next((name for name in TOPICS if TOPIC_ALIASES.get(words[0], words[0]) in (name, name[:-1])), "")
     if words == ("schema",):
         from leadersim._loading import json_schema

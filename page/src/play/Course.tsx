@@ -72,7 +72,7 @@ export function Comparison({ state: { start, setup }, rows }: { state: State; ro
   const isBusy = runs.get(cells.at(-1)!)?.length !== SEEDS;
   return (
     <table class="comparison" aria-busy={isBusy}>
-      <caption>{isBusy && 'Measuring… '}Median downtime of {SEEDS} simulated runs. Each fault lasts {cells[0].faults[0].for} s.</caption>
+      <caption>{isBusy && 'Measuring… '}Median downtime of {SEEDS} simulated runs. Each fault lasts {cells[0].faults[0].for} s. The table ignores your changes below, such as another TTL. Click a cell to see one of its runs.</caption>
       <thead><tr><td />{Object.keys(rows[0].cells).map((title) => <th scope="col">{title}</th>)}</tr></thead>
       <tbody>{rows.map((row) => (
         <tr>

@@ -36,7 +36,7 @@ function Run({ state }: { state: State }) {
     <>
       <div class="tools">
         {Object.keys(TOOLS).map((kind) => <Tool key={kind} kind={kind} stage={() => stage.current!.querySelector('svg')!} />)}
-        {setup.fenced !== null && view.resources.length > 0 && <label class="fence"><input type="checkbox" checked={setup.fenced} onChange={(e) => change({ fenced: e.currentTarget.checked })} /><i />Fencing tokens</label>}
+        {(!lesson || lesson.offers_fencing) && setup.fenced !== null && view.resources.length > 0 && <label class="fence"><input type="checkbox" checked={setup.fenced} onChange={(e) => change({ fenced: e.currentTarget.checked })} /><i />Fencing tokens</label>}
       </div>
       <Timeouts offered={start.timeouts[setup.protocol]} setup={setup} />
     </>
@@ -62,7 +62,7 @@ function Run({ state }: { state: State }) {
         <button onClick={() => open(setup.seed + 1)}>Another seed</button>
         <Copy name="Copy YAML" text={() => ask('copy', start.name, setup)} />
         <Copy name="Copy link" text={async () => location.href} />
-        <span>{start.name}, seed {setup.seed}, {view.digest.slice(0, 8)}</span>
+        <span>{start.name}, seed {setup.seed}, {view.digest.slice(0, 8)}{lesson && ". A seed fixes the random choices of a run."}</span>
       </footer>
     </>
   );

@@ -17,7 +17,7 @@ export interface Start {
 }
 /** See leadersim/_play/course.py. The keys of `cells` are the titles of the columns. */
 export interface Lesson {
-  prompt: string; action: string; notice: string; magnify: '' | 'election' | 'lease'; harm: string; before: Setup; after: Setup;
+  prompt: string; action: string; notice: string; magnify: '' | 'election' | 'lease'; harm: string; offers_fencing: boolean; before: Setup; after: Setup;
   rows: { protocol: string; needs: string; cells: Record<string, Setup | null> }[];
 }
 export type Severity = 'unsafe' | 'error' | 'inconclusive' | 'warning' | 'note' | 'detail';

@@ -64,7 +64,9 @@ async function followAddress() {
 
 /** Take the action of the lesson. */
 export function act() {
-  change({ ...state.start.lesson!.after, seed: state.setup.seed });
+  const { after } = state.start.lesson!, { seed, fenced } = state.setup;
+  set({ acted: true });
+  change({ ...after, seed, fenced: fenced || after.fenced });
 }
 
 /** Return to the beginning of the lesson. */
@@ -155,7 +157,7 @@ async function settle() {
     set({ steps: state.steps + 1 });
   }
   const again = panel && view.excerpts.find((excerpt) => excerpt[4] === panel.excerpt[4]);
-  if (start.lesson?.magnify && isSame(setup, start.lesson.after)) void openExcerpt(magnified(view, start.lesson));
+  if (start.lesson?.magnify && view.excerpts.length && isSame({ ...setup, timeouts: {} }, start.lesson.after)) void openExcerpt(magnified(view, start.lesson));
   else if (panel) void (again ? openExcerpt(again) : set({ panel: null }));
   await Promise.all(Object.keys(start.protocols).map(async (protocol) => {
     const outcome = await ask('glance', start.name, { ...setup, protocol }).catch((error: Error) => error.message);
