@@ -38,7 +38,7 @@ BUILT_IN: dict[str, dict[str, str]] = {
         "late_start.max": "the longest time by which a job started behind schedule, not counting its work",
     },
     "distributed-lock": {
-        "two_in_critical_section": "entries into a critical section while another node was in it",
+        "two_in_critical_section": "entries into a critical section while another, unfenced node was in it",
         **UPDATES_LOST,
         "missed_notifications": "times that the lock stayed free for longer than notification_timeout",
         "hand_over.mean": "mean time from one holder losing the lock to the next holder entering",

@@ -35,6 +35,7 @@ def test_a_message_without_a_label_is_called_by_its_class() -> None:
         (zookeeper.WatchedEvent("deleted", "/leader", 7), "watch fired: /leader deleted"),
         (etcd.Unary(1, etcd.LeaseGrant(5, 10), False), "grant lease"),
         (etcd.Unary(1, etcd.Txn((), (etcd.Put("/leader", "n1"),)), False), "txn: put /leader"),
+        (etcd.Txn((), (etcd.Get("/n1"), etcd.Put("/n1", "n1"))), "txn: put /n1"),
         (etcd.UnaryReply(1, "timeout", None), "request timed out"),
     ],
 )
