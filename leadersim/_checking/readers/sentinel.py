@@ -117,10 +117,14 @@ def _of_servers(
     near = document.nearest(list(files))
     # In a bundle of several installations, each sentinel has the redis.conf of its own ConfigMap.
     near = [each for each in near if each.owner == document.owner] or near
-    return [files[each] for each in near] + [
-        {_normal(flag.name): flag._replace(template=SPACED) for flag in process.flags}
-        for process in _near(document, servers)
-    ]
+    servers, found = _near(document, servers), list[Directives]()
+    for each in near:  # the flags of a server override the file that it mounts
+        found += [files[each] | _flags(server) for server in servers if server.hosts(each)] or [files[each]]
+    return found + [_flags(server) for server in servers if not any(map(server.hosts, near))]
+
+
+def _flags(server: Process) -> Directives:
+    return {_normal(flag.name): flag._replace(template=SPACED) for flag in server.flags}
 
 
 def _edits(draft: Draft, other: Draft) -> bool:
@@ -133,9 +137,11 @@ def _count(draft: Draft, drafts: list[Draft], sentinels: list[Process], servers:
     """Count the containers beside it, unless some may belong to another master."""
     near = draft.document.nearest([other.document for other in drafts])
     if all(other.cluster == draft.cluster for other in drafts if other.document in near):
-        draft.members = draft.members or running(_near(draft.document, sentinels))
+        if draft.members is None:
+            draft.members = running(_near(draft.document, sentinels))
         count = running(_near(draft.document, servers)) or 1
-        draft.replicas = draft.replicas or count - 1 or None
+        if not draft.replicas and count > 1:
+            draft.replicas = count - 1
 
 
 def _normal(name: str) -> str:
@@ -177,9 +183,8 @@ def _statements(document: Document) -> Iterator[list[Node]]:
             rest = line.text[match.start(1) :]
             is_whole_line = match.start(1) == 0 and document.syntax == "text"
             rest = re.sub(r"\$+\([^()]*\)", UNKNOWN, rest)
-            if (words := _words(line.saying(rest if is_whole_line else _END_OF_ARGUMENTS.split(rest)[0])))[
-                2:
-            ]:
+            words = _words(line.saying(rest if is_whole_line else _END_OF_ARGUMENTS.split(rest)[0]))
+            if len(words) > 2:
                 yield words[1:]
 
 
@@ -347,7 +352,9 @@ def _persistence(draft: Draft, server: Directives, usual: Setting) -> None:
         value = 3 if texts.get("appendfsync") == "always" else 2
     else:
         value = int(texts.get("save") == "")
-    if entry := server.get("appendonly") or (server["save"] if value else None):
+    if any(is_placeholder(Node(texts.get(name, ""))) for name in ("appendonly", "appendfsync")):
+        draft.settings["persistence"] = replace(usual, value=value, origin="guessed")
+    elif entry := server.get("appendonly") or (server["save"] if value else None):
         draft.choose("persistence", entry._replace(name=usual.name, template=SPACED), usual, value)
     else:
         draft.settings["persistence"] = usual

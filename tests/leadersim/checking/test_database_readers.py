@@ -131,3 +131,36 @@ def test_a_quoted_tag_is_true_as_for_patroni(tmp_path: Path) -> None:
     (election,) = read([tmp_path / "patroni.yml"]).elections
 
     assert json.loads(election.config)["tags"] == {"nofailover": True}
+
+
+def test_a_single_redis_server_has_no_replica(tmp_path: Path) -> None:
+    (election,) = written(tmp_path, "kind: RedisFailover\nspec: {redis: {replicas: 1}}").elections
+
+    assert election.likely_replicas == 0
+
+
+def test_a_chart_without_pods_has_no_election(tmp_path: Path) -> None:
+    (election,) = written(tmp_path, "sentinel: {enabled: true}\nreplica: {replicaCount: 0}").elections
+
+    assert election.status == "disabled"
+
+
+@pytest.mark.parametrize("text", ["appendonly {{ aof }}", "appendonly yes\nappendfsync ${SYNC}"])
+def test_persistence_from_a_template_is_a_guess(text: str, tmp_path: Path) -> None:
+    (tmp_path / "sentinel.conf").write_text(MONITOR)
+    (tmp_path / "redis.conf").write_text(text)
+    (election,) = read([tmp_path]).elections
+
+    assert election.settings["persistence"].origin == "guessed"
+
+
+def test_the_flags_of_redis_override_its_file(tmp_path: Path) -> None:
+    (tmp_path / "sentinel.conf").write_text(MONITOR)
+    (tmp_path / "redis.conf").write_text("appendonly yes")
+    (tmp_path / "compose.yml").write_text(
+        "services:\n  r:\n    image: redis\n    command: redis-server /redis.conf --appendonly no\n"
+        "    volumes: ['./redis.conf:/redis.conf']"
+    )
+    (election,) = read([tmp_path]).elections
+
+    assert election.settings["persistence"].spelled() == "appendonly no"
