@@ -215,10 +215,14 @@ class _Build:
 def _set_image(workload: Document, entry: Node) -> None:
     path = ["spec", "template", "spec", "containers"]
     for index, container in enumerate(workload.root["spec"]["template"]["spec"]["containers"].items):
-        name, _, tag = container["image"].text.partition(":")
+        name = re.sub("[:@][^/]*$", "", container["image"].text)  # a colon before a slash begins a port
         if name == entry["name"].text:
-            tag = f"@{entry['digest'].text}" if entry["digest"] else tag
-            image = entry.saying(f"{entry['newName'].text or name}:{entry['newTag'].text or tag}")
+            version = container["image"].text.removeprefix(name)
+            if entry["newTag"]:
+                version = f":{entry['newTag'].text}"
+            elif entry["digest"]:
+                version = f"@{entry['digest'].text}"
+            image = entry.saying((entry["newName"].text or name) + version)
             workload.root = _edited(workload.root, [*path, str(index), "image"], "replace", image)
 
 

@@ -50,7 +50,7 @@ def resources(documents: list[Document], drafts: list[Draft]) -> Iterator[Draft]
         is_postgres = (document.root["apiVersion"].text, kind) == (CLOUD_NATIVE_PG, "Cluster")
         has_sentinels = kind.startswith(("Redis", "Valkey")) and document.root["spec"]["sentinel"]
         if kind in UNREAD_KINDS or is_postgres or has_sentinels:
-            yield _skipped(document, name, f"what an operator makes of this {kind} is not known")
+            yield _skipped(document, name, f"what an operator makes of this {printable(kind)} is not known")
         elif kind in _RELEASES and has_word_of_election(_content(document)):
             yield _skipped(document, name, f"the values of this {kind} mention an election; {RENDER}")
 

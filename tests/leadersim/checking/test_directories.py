@@ -198,3 +198,20 @@ def test_no_election_is_invented_or_lost(name: str) -> None:
 
     assert [each.status for each in found.elections] == statuses
     assert "unreadable-file" not in [each.code for each in found.diagnostics]
+
+
+@pytest.mark.parametrize(("name", "version"), [("registry:5000/etcd", ":v3.5.1"), ("etcd", "@sha256:ab")])
+def test_a_new_tag_applies_despite_a_port_or_a_digest(name: str, version: str) -> None:
+    Path("kustomization.yaml").write_text(f"resources: [a.yaml]\nimages:\n- name: {name}\n  newTag: v3.4.1")
+    Path("a.yaml").write_text(
+        f"kind: StatefulSet\nspec:\n  template:\n    spec:\n      containers:\n      - image: {name}{version}"
+    )
+
+    assert [each.variant for each in read(["."]).elections] == ["etcd-3.4"]
+
+
+def test_the_kind_of_a_resource_cannot_control_the_terminal() -> None:
+    Path("a.yaml").write_text('kind: "Redis\\e[2J"\nspec: {sentinel: {size: 3}}')
+    (election,) = read(["a.yaml"]).elections
+
+    assert election.diagnostics[0].fields["reason"].isprintable()
