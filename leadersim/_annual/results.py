@@ -278,7 +278,7 @@ class Year(Displayed):
         return Conclusion(status, LABELS[status], text, deciding)
 
     def _steps(self, deciding: Finding | None) -> list[Step]:
-        if deciding is None or not self.scenario._file:
+        if deciding is None or deciding.seed is None or not self.scenario._file:
             return []
         source, flags = origin(self.scenario)
         command = quoted(["leadersim", "year", source, *flags, "--show", str(deciding.seed)])

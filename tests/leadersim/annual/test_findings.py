@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import math
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -199,3 +200,12 @@ def test_the_limit_on_incidents_is_kept_or_refused() -> None:
     written["faults"] = [{**PAUSE, "rate": "2/year", "for": length} for length in ("5s", "9s")]
 
     assert len(leadersim.year(written, relative_error=0.001, max_incidents=43, jobs=1).rows) == 43
+
+
+def test_a_warning_about_the_settings_has_no_incident_to_show(tmp_path: Path) -> None:
+    path = tmp_path / "unsafe.yaml"
+    path.write_text("duration: 1min\nprotocol: {name: kubernetes, renew_deadline: 14s}")
+    estimate = leadersim.year(path, jobs=1)
+
+    assert estimate.as_dict()["deciding"] == "unsafe-settings"
+    assert "--show" not in str(estimate)
