@@ -16,7 +16,7 @@ durations are nanoseconds. An election with the status `ok` has all the keys of 
 | sentinel | redis-sentinel | quorum, its timers, min_replicas_to_write and _max_lag, persistence | |
 
 Kubernetes also has `release_on_cancel`, which overrides the preset.
-Consul also has `raft_prevote_disabled` if the file sets it.
+Consul also has `raft_prevote_disabled` if a file sets it, and likewise Vault on Consul `raft_multiplier`.
 
 No field contains text from a file other than the names of objects and settings, so all may be printed.
 """

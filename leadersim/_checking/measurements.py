@@ -29,7 +29,7 @@ DELAYS = ("pause", "coordinator_hang", "coordinator_latency")
 _BATCH = 100
 """The most runs in one experiment, so that a p99 can use several cores."""
 _EXTREMES = 3
-"""The seeds with the most extreme failover times are tried first, because their limits often are too."""
+"""How many seeds with extreme failover times are tried first. Their limits are often extreme too."""
 
 LimitKey = tuple[str, LimitKind]
 

@@ -177,7 +177,7 @@ class Check:
         wanted = [
             (each.election, d.missing) for each in self._assessments for d in each.reported if d.missing
         ]
-        return snippet(wanted) if wanted else ""
+        return snippet(wanted)
 
     def _screens(self) -> Iterator[tuple[Answer, Assessment]]:
         return screen.screens(() if self._detail == "findings" else self._assessments)

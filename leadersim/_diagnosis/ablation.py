@@ -25,6 +25,7 @@ from leadersim._runner.single import run
 from leadersim._sweeps.pools import Pool
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
+from sim.schema.yaml_document import Document, parse_value
 
 FAILURES_WANTED = 12
 """The search for failing seeds stops when it has found this many."""
@@ -332,7 +333,6 @@ def _mitigations(
     end_s, scenario, tried = work_s() + budget_s, from_dict(case), 0
     candidates = list(dict.fromkeys((*likely, *mitigations(scenario))))
     effective: dict[Mitigation, int] = {}
-    is_advisable = partial(_is_advisable, trials.signature, tolerated)
     for mitigation in candidates:
         # Fencing changes nothing that a fault depends on, so it is not why one misses with some seeds.
         excused = {*tolerated, "fault-missed"} if mitigation in fence(scenario) else tolerated
@@ -354,8 +354,6 @@ def _mitigations(
 
 def changed(case: Case, setting: str) -> Case:
     """Return the test case with one setting applied, given as `--set` takes it."""
-    from sim.schema.yaml_document import Document, parse_value
-
     dotted, _, written = setting.partition("=")
     value = parse_value(written, Document(setting, {}))
     updated: Case = put(case, tuple(dotted.split(".")), value)

@@ -106,7 +106,7 @@ def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Change, str]]:
 
 
 def _changed(field: Field[Any], value: Any, change: Change) -> Any:
-    if isinstance(change, str) or field.metadata["mitigation"]:
+    if field.metadata["mitigation"]:
         return change
     if field.metadata["unit"] == "duration_range":
         return tuple(int(end * change) for end in value)
