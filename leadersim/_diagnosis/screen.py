@@ -53,7 +53,7 @@ class Explained:
 
     Attributes:
         replay: The command that repeats the run.
-        command: The arguments of the command that runs the scenario, without a seed.
+        command: The arguments of the command with which to try a setting, without a seed.
     """
 
     finding: Finding

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import shlex
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -55,3 +56,13 @@ def test_fuzz_stops_at_the_first_of_two_limits(capsys: pytest.CaptureFixture[str
     status(["fuzz", "bully", "--cases", "50", "--for", "1ms", "--jobs", "1", "--json"])
 
     assert json.loads(capsys.readouterr().out)["cases"] < 50
+
+
+@pytest.mark.slow
+def test_the_advice_of_explain_passes_although_the_file_expects_harm(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    status(["explain", "09-pause", "--jobs", "1"])
+    advice = capsys.readouterr().out.partition("try: leadersim")[2].replace("\\\n", "")
+
+    assert status([*shlex.split(advice), "--seeds", "3"]) == Exit.PASS

@@ -264,6 +264,10 @@ def _of_values(document: Document, trail: Trail, files: Mapping[Document, Direct
         written = _directives(sentinel["customConfig"].items)
         entries = {key: written[name] for key, name in names.items() if name in written}
         defaults = DISTRIBUTIONS["spotahome/redis-operator"] | {"quorum": draft.members // 2 + 1}
+        if is_placeholder(sentinel["replicas"]):
+            draft.members = None
+        if is_placeholder(redis["replicas"]):
+            draft.replicas = None
         if not sentinel["customConfig"]:  # the operator then supplies its own
             defaults |= {"down_after_milliseconds": 5 * SECOND, "failover_timeout": 10 * SECOND}
         return _read(draft, entries, names, SPACED, [_directives(redis["customConfig"].items)], defaults)

@@ -164,3 +164,10 @@ def test_the_flags_of_redis_override_its_file(tmp_path: Path) -> None:
     (election,) = read([tmp_path]).elections
 
     assert election.settings["persistence"].spelled() == "appendonly no"
+
+
+def test_counts_from_a_template_are_unknown(tmp_path: Path) -> None:
+    text = "kind: RedisFailover\nspec: {sentinel: {replicas: '${N}'}, redis: {replicas: '${N}'}}"
+    (election,) = written(tmp_path, text).elections
+
+    assert (election.members, election.replicas) == (None, None)
