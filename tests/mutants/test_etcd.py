@@ -43,10 +43,12 @@ def count(result: Result, metric: str) -> float:
 # Recipes -----------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("kind", ["key-per-node", "blind-put"])
-def test_e01_and_e02_tutorials_elect_several(kind: str) -> None:
+@pytest.mark.parametrize(
+    ("kind", "file"), [("key-per-node", "05-etcd-recipe"), ("blind-put", "etcd-naive-blind-put-start")]
+)
+def test_e01_and_e02_tutorials_elect_several(kind: str, file: str) -> None:
     """E01: a key per node; E02: a put without a condition. In the same scenario the recipe elects one."""
-    scenario = scenario_file(f"etcd-naive-{kind}-start")
+    scenario = scenario_file(file)
     found = [run(load(scenario, protocol=name)) for name in ("etcd-election", f"etcd-naive-{kind}")]
 
     assert [count(each, "detail.stale_leaders") for each in found] == [0, 1]
