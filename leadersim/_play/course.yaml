@@ -43,7 +43,8 @@
   magnify: lease
   notice: >-
     Below the timeline, each renewal (↻) refills the lease. After the crash, the server must wait out the 2 to 3 s that
-    are left, because the holder might still be working. Set the TTL to 6 s, and the outage grows with it.
+    are left, because the holder might still be working, and the other node asks up to 1 s later.
+    Set the TTL to 6 s, and the outage grows with it.
 
 05-etcd-recipe:
   part: Electing a leader
@@ -74,7 +75,7 @@
   notice: >-
     Two thick bars overlap: the majority elects a new leader, while the old one believes that it leads until the
     partition heals. This does not count as split brain, because the old one cannot commit a write alone. It is only a
-    stale leader, and does no harm.
+    stale leader, and does no harm as long as reads also need a majority.
 
 08-clock-drift:
   part: What goes wrong
@@ -129,7 +130,8 @@
   action: Pause the holder
   harm: critical-sections-overlap
   notice: >-
-    The lock expires while its holder is in the critical section, and a second node enters. The first one then saves
+    The lock expires while its holder is in the critical section, and a second node enters, once for each edit.
+    The first one then saves
     its old copy over the edits of the second. With fencing tokens both are still inside, but the first can no longer
     write, so the overlap is not counted.
 
@@ -165,8 +167,8 @@
     Which will survive a pause unharmed?
   action: Measure all five
   notice: >-
-    After a crash, the timeout decides the downtime. After a pause, only Raft's own log is safe without fencing: 4
-    unsafe runs of 5 are no safer than 5, only luckier. A row or a lease is the simplest to run, but its one server
+    After a crash, the timeout decides the downtime. After a pause, only Raft's own log is safe without fencing; the
+    others escape harm only by luck. A row or a lease is the simplest to run, but its one server
     takes the leader down with it.
   rows:
     raft: {needs: no other service, server: null}

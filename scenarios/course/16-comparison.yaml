@@ -3,7 +3,7 @@ schema: 2
 name: 16-comparison
 title: Which approach should you choose?
 description: >-
-  Here a database gets its primary from a lease of 4 s, and the primary crashes. It could also use etcd, ZooKeeper or
+  Here a database gets its primary from a lease of 4 s. It could also use etcd, ZooKeeper or
   a database row, which is a lease kept in an SQL table as an owner and an expiry time. All of these only elect a
   node, whereas Raft also keeps the data in its own log.
 duration: 24s

@@ -149,6 +149,16 @@ def test_two_clicks_make_overlapping_faults(browser: Any, server: Server) -> Non
     assert opened.complaints == []
 
 
+def test_a_fault_that_hit_no_node_is_not_drawn_as_if_it_had(browser: Any, server: Server) -> None:
+    """Nobody leads one second after the holder of a lease has crashed."""
+    opened = Play(
+        browser, server, "scenario=free-play&protocol=lease&seed=1&crash=leader@10:20&pause=leader@11:15"
+    )
+    opened.headline("INCONCLUSIVE")
+
+    assert opened.page.get_by_role("slider", name="no leader: not paused").count() == 1
+
+
 def test_a_partition_causes_stale_writes_and_fencing_prevents_them(browser: Any, server: Server) -> None:
     """One click partitions the leader, a second enables fencing, and Undo reverts the second."""
     opened = Play(browser, server)

@@ -1,4 +1,4 @@
-/* built by `make page` from sources with a hash of 0d70c293d1632550588089eb6d522d7e237ef7ef06fa12bf6ba7f01cf0d6db0d
+/* built by `make page` from sources with a hash of 03c1c69b979e196ed001dd6ccfd801835448a4abc3724a8818fbdd7eb7f1e261
   With Preact:
   The MIT License (MIT)
   

@@ -20,7 +20,10 @@ export function spansOf(view: RunView, of: Setup, setup: Setup, fault: FaultSetu
   const to = fault.for === null ? hits[0]?.to ?? view.end : from + fault.for * 1e6;
   const named = (fault.who ?? ['']).filter((name) => !isClient(name)).map((name) => (name === 'leader' ? leaderAt(view, from / 1e6) : view.nodes.indexOf(name)));
   const lanes = named.length && named.every((lane) => lane >= 0) ? named : hits[0]?.lanes ?? [0];
-  return [{ what: TOOLS[fault.kind]?.past ?? hits[0]?.what ?? fault.kind, lanes, from, to: Math.min(to, view.end) }];
+  let what = TOOLS[fault.kind]?.past ?? hits[0]?.what ?? fault.kind;
+  // A fault that hit no node still needs a frame by which to move it, but must not claim an effect.
+  if (index >= 0 && !hits.length && named.includes(-1)) what = `${fault.who?.includes('leader') ? 'no leader' : 'no target'}: not ${what}`;
+  return [{ what, lanes, from, to: Math.min(to, view.end) }];
 }
 
 export function EditableFault({ g, all, span, fault, view, selected }: { g: Layout; all: FaultSpan[]; span: FaultSpan; fault: FaultSetup; view: RunView; selected: boolean }) {
