@@ -76,7 +76,7 @@ def test_the_other_commands_run(without_posix: Python) -> None:
         "from leadersim._play.server import Playground, Server\n"
         f"assert [status(command.split()) for command in {commands}] == {[0] * len(commands)}\n"
         "with Server(ground := Playground(Path('toy.yaml')), '') as server:\n"
-        "    server.answer('glance', ground.start()['setup'])\n"
+        "    server.answer('glance', '', ground.start()['setup'])\n"
     )
     done = without_posix(code)
 

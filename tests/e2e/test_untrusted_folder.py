@@ -81,7 +81,7 @@ def test_commands_with_workers(theirs: Path, tmp_path: Path, arguments: str) -> 
         f"{ALWAYS_WORKERS}leadersim.sweep('s.yaml', seeds=range(8), jobs=2)",
         "from pathlib import Path\nfrom leadersim._play.server import Playground, Server\n"
         "with Server(ground := Playground(Path('s.yaml')), '') as server:\n"
-        "    server.answer('glance', ground.start()['setup'])",
+        "    server.answer('glance', '', ground.start()['setup'])",
         pytest.param(
             "import leadersim\nleadersim.run('s.yaml', protocol='tests.sim.hosted.lock:THREAD')",
             marks=pytest.mark.skipif(sys.platform != "linux", reason="hosted services need Linux"),

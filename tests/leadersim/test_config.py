@@ -104,6 +104,8 @@ def test_every_scenario_of_the_repository_can_be_built_from_objects_and_written_
     def built(key: str, value: Any) -> Any:
         if key == "faults":
             return [next(FAULTS[name] for name in entry if name in FAULTS)(**entry) for entry in value]
+        if key == "names":  # a plain mapping of nodes
+            return value
         keys = dict(value) if isinstance(value, dict) else None
         name = keys.pop("name") if keys and key in ("protocol", "workload") else key
         return value if keys is None else classes[re.sub("[-_]", "", name)](**keys)
