@@ -90,12 +90,12 @@ def mean(values: Sequence[float]) -> Estimate:
     Rare long outages skew the values, which makes Student's interval too low. Hall's transformation corrects
     for that (Journal of the Royal Statistical Society B 54, 1992).
     """
-    from scipy.special import stdtrit
-
     count = len(values)
     centre = math.fsum(values) / count
     if count < FEWEST_FOR_A_MEAN or min(values) == max(values):
         return Estimate(centre)
+    from scipy.special import stdtrit  # a single run does not pay for this import
+
     deviation = math.sqrt(math.fsum((value - centre) ** 2 for value in values) / count)
     skew = math.fsum(((value - centre) / deviation) ** 3 for value in values) / count
     half = float(stdtrit(count - 1, _ABOVE)) / math.sqrt(count)
