@@ -118,13 +118,17 @@ class ForkServer:
         self._lock = Lock()
         self._channel, child_end = Pipe()
         root = Path(__file__).parents[__name__.count(".")]
+        # Our libraries may be found only through PYTHONPATH. These folders come last, and without the
+        # working directory, so that a user's module cannot take the place of one that the server needs.
+        folders = [str(folder) for folder in sys.path if Path(folder).resolve() != Path.cwd()]
+        set_path = f"import sys; sys.path[:] = [{str(root)!r}, *sys.path, *{folders!r}]"
         personality = getattr(ctypes.CDLL(None), "personality", lambda persona: 0)
         self._process = subprocess.Popen(
             [
                 sys.executable,
                 "-P",  # import nothing from the working directory
                 "-c",
-                f"import sys; sys.path.insert(0, {str(root)!r}); from {__name__} import serve; serve()",
+                f"{set_path}; from {__name__} import serve; serve()",
             ],
             stdin=child_end.fileno(),
             env={name: os.environ[name] for name in STARTUP_VARIABLES if name in os.environ}

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import importlib.util
+import venv
+from pathlib import Path
 
 import pytest
 
 import leadersim
 from leadersim._loading import from_dict
 from sim.errors import UserError
+from sim.hosted import fork_server
 from sim.run import excerpt, simulate
 from sim.trace.records import AnomalyDetected, Exited
 from tests.sim.hosted.lock import paying
@@ -74,6 +77,19 @@ def test_without_greenlet_it_says_what_to_install(monkeypatch: pytest.MonkeyPatc
 
     with pytest.raises(UserError, match=r'pip install "PATH_OF_THE_CHECKOUT\[services\]"'):
         leadersim.service(paying)
+
+
+@pytest.mark.slow
+def test_libraries_need_not_be_installed_in_the_interpreter(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """With `pip install --target`, Bazel or Nix, they are found only through `sys.path`."""
+    expected = leadersim.run(scenario("THREAD", CUT)).digest
+    venv.create(tmp_path, symlinks=True)
+    monkeypatch.setattr("sys.executable", str(tmp_path / "bin" / "python"))
+    monkeypatch.setattr(fork_server, "_servers", {})
+
+    assert leadersim.run(scenario("THREAD", CUT)).digest == expected
 
 
 def test_an_excerpt_is_a_part_of_the_same_run() -> None:
