@@ -73,6 +73,16 @@ def test_help_loads_nothing_heavy(arguments: list[str]) -> None:
     assert done.stdout.splitlines()[-1] == "loaded: click"
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [[], ["--json"]])
+def test_a_single_run_loads_no_library_of_the_analysis(options: list[str]) -> None:
+    """Importing them would take longer than the run."""
+    command = [sys.executable, "-c", LOADED, "run", "leader-crash", *options]
+    output = subprocess.check_output(command, cwd=ROOT, encoding="utf-8")
+
+    assert {"pandas", "scipy", "pyarrow", "matplotlib"}.isdisjoint(output.splitlines()[-1].split())
+
+
 def test_version_names_what_decides_a_run() -> None:
     """A digest holds for one version of each."""
     python = ".".join(map(str, sys.version_info[:3]))
