@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import re
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from pathlib import Path
@@ -212,23 +213,68 @@ def _with_seed(command: str, seed: int) -> str:
     return re.sub(r" --seed \d+", f" --seed {seed}", command, count=1)
 
 
+def _settings(scenario: Mapping[str, Any] | None, replay: str) -> str:
+    """Return a text that is the same for runs that differ only in their seed, as far as that is known."""
+    if scenario is None:
+        return _with_seed(replay, 0)
+    return json.dumps({key: value for key, value in scenario.items() if key != "seed"}, default=str)
+
+
+class Variants:
+    """Numbers the configurations that would otherwise look alike in a table, such as runs with `overrides`.
+
+    Those with the same scenario name, protocol and varied values are numbered from 1 as they are met.
+    """
+
+    SETTING = "variant"
+    COLUMN = f"vary.{SETTING}"
+
+    def __init__(self) -> None:
+        self._by_label: dict[Hashable, list[object]] = {}
+        self._seeds: dict[Hashable, list[set[int]]] = {}
+
+    @property
+    def are_needed(self) -> bool:
+        """Whether any two configurations so far look alike."""
+        return any(len(alike) > 1 for alike in self._by_label.values())
+
+    def of_run(self, result: Result) -> str:
+        """Return the number of a run's configuration. Call it once for each run."""
+        label = result.name, result.protocol
+        settings = _settings(result.scenario.as_dict() if result.scenario else None, result.replay)
+        batches = self._seeds.setdefault((label, settings), [set()])
+        if result.seed in batches[-1]:  # no new sample; the file may have been edited between saved runs
+            batches.append(set())
+        batches[-1].add(result.seed)
+        return self._number(label, (settings, len(batches)))
+
+    def of_summary(self, sweep: Sweep, summary: Summary) -> str:
+        """Return the number of one configuration of a sweep."""
+        varied = dict(summary.varied)
+        settings = varied.pop(self.SETTING, None), _settings(sweep.scenarios.get(summary), summary.replay(0))
+        return self._number((summary.scenario, summary.protocol, *sorted(varied.items())), settings)
+
+    def _number(self, label: Hashable, settings: object) -> str:
+        alike = self._by_label.setdefault(label, [])
+        if settings not in alike:
+            alike.append(settings)
+        return str(alike.index(settings) + 1)
+
+
 def gather(results: Sequence[Result]) -> Sweep:
     """Return the sweep that consists of one or more results.
 
     Runs are pooled only if they differ in nothing but the seed. Configurations that have the same scenario
     name and protocol are told apart by a setting called `variant`.
     """
-    groups: dict[tuple[str, str, str], list[dict[int, Result]]] = {}
+    variants = Variants()
+    groups: dict[tuple[str, str, str], list[Result]] = {}
     for result in results:
-        alike = groups.setdefault((result.name, result.protocol, _with_seed(result.replay, 0)), [{}])
-        if result.seed in alike[-1]:
-            alike.append({})
-        alike[-1][result.seed] = result
-    listed = [[by_seed[seed] for seed in sorted(by_seed)] for alike in groups.values() for by_seed in alike]
-    is_ambiguous = len({key[:2] for key in groups}) < len(listed)
+        groups.setdefault((result.name, result.protocol, variants.of_run(result)), []).append(result)
     by_summary = {}
-    for number, runs in enumerate(listed, 1):
-        first, varied = runs[0], {"variant": str(number)} if is_ambiguous else {}
+    for (_, _, number), runs in groups.items():
+        runs.sort(key=lambda run: run.seed)
+        first, varied = runs[0], {Variants.SETTING: number} if variants.are_needed else {}
         replay = partial(_with_seed, first.replay)
         words = {"title": first.summary.title, "description": first.description}
         summary = Summary(

@@ -12,6 +12,7 @@ from analysis.confidence import Estimate, difference, mean
 from analysis.measures.columns import AT_LEAST, with_columns
 from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import METRICS
+from analysis.sweep import Variants
 from analysis.tables.per_run import Source, require, run_columns, runs, sweeps, table
 from sim.errors import UserError
 from sim.trace.expectation import PERCENTILES
@@ -153,8 +154,12 @@ def distributions(source: Source) -> pd.DataFrame:
         3      1         1   NaN           5.0
     """
     rows, keys = [], dict.fromkeys(("scenario", "protocol"), "string")
-    for summary in (summary for sweep in sweeps(source) for summary in sweep.summaries):
+    variants = Variants()
+    numbers = {each: variants.of_summary(sweep, each) for sweep in sweeps(source) for each in sweep.summaries}
+    for summary, number in numbers.items():
         varied = {f"vary.{path}": value for path, value in summary.varied.items()}
+        if variants.are_needed:
+            varied[Variants.COLUMN] = number
         keys |= dict.fromkeys(varied, "string")
         for each in summary.distributions:
             row = {"scenario": summary.scenario, "protocol": summary.protocol, **varied, **each.as_dict()}

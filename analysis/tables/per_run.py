@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -12,7 +13,7 @@ import pandas as pd
 from analysis.measures.columns import KEY, TABLES, frame, rows_of, series, shown, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.result import Result, read_run, run_folders
-from analysis.sweep import STORED, Sweep, gather, is_sweep, read, read_sweep
+from analysis.sweep import STORED, Sweep, Variants, gather, is_sweep, read, read_sweep
 from sim.errors import UserError
 
 Source = Result | Sweep | str | Path | pd.DataFrame | Iterable[Any]
@@ -309,46 +310,68 @@ def collect(
     `of_run` builds the table from a single run. `of_table` builds it from the table `name`, which is either
     read from a sweep or given as the source.
     """
-    parts = [part for part in _parts(source, name, of_run, of_table) if len(part)]
+    variants = Variants()
+    parts, has_variants = [], False
+    for item in _loaded(source, name):
+        if isinstance(item, pd.DataFrame):
+            _require_table(item, name)
+            has_variants |= Variants.COLUMN in item
+            parts.append(of_table(item))
+        elif isinstance(item, Result):
+            parts.append(_with_key(of_run(item), item, variants))
+        else:
+            parts.append(of_table(_of_sweep(item, name, variants)))
+    parts = [part for part in parts if len(part)]
     if not parts:
         if isinstance(source, pd.DataFrame):
             return of_table(source)
         return of_table(
             pd.DataFrame({column: series([], kind) for column, kind in (KEY | TABLES[name]).items()})
         )
-    return parts[0] if len(parts) == 1 else pd.concat(parts, ignore_index=True)
+    rows = parts[0] if len(parts) == 1 else pd.concat(parts, ignore_index=True)
+    if has_variants or variants.are_needed:
+        return rows
+    return rows.drop(columns=Variants.COLUMN, errors="ignore")
 
 
-def _parts(
-    source: Source,
-    name: str,
-    of_run: Callable[[Result], pd.DataFrame],
-    of_table: Callable[[pd.DataFrame], pd.DataFrame],
-) -> Iterator[pd.DataFrame]:
+def _loaded(source: Source, name: str) -> Iterator[Result | Sweep | pd.DataFrame]:
+    """Yield the elements of a source, with as much read from its paths as the table `name` needs."""
     for item in items(source):
-        if isinstance(item, pd.DataFrame):
-            # A table of runs may be made by hand, with only the metrics that are of interest.
-            is_runs = name == "runs" and "seed" in item and any(column in METRICS for column in item)
-            require(
-                item, () if is_runs else TABLES[name], f"expected the table of {name}, or the result itself"
-            )
-            yield of_table(item)
-        elif isinstance(item, Result):
-            rows = of_run(item)
-            for place, (column, kind) in enumerate(KEY.items()):
-                value = item.name if column == "scenario" else getattr(item, column)
-                rows.insert(place, column, series([value] * len(rows), kind))
-            yield rows
-        elif isinstance(item, Sweep) and item.results:
-            for summary, results in item.results.items():
-                varied = {f"vary.{path}": value for path, value in summary.varied.items()}
-                yield from (rows.assign(**varied) for rows in _parts(results, name, of_run, of_table))
-        elif isinstance(item, Sweep):
-            yield of_table(item.table(name))
+        if isinstance(item, Sweep) and item.results:
+            yield from chain.from_iterable(item.results.values())
+        elif not isinstance(item, Path):
+            yield item
         elif is_sweep(item):
-            yield of_table(read_sweep(item, {name}.intersection(STORED)).table(name))
+            yield read_sweep(item, {name}.intersection(STORED))
         else:  # keeps one run in memory at a time
-            yield from _parts(map(read_run, run_folders(item) or [item]), name, of_run, of_table)
+            yield from map(read_run, run_folders(item) or [item])
+
+
+def _require_table(rows: pd.DataFrame, name: str) -> None:
+    # A table of runs may be made by hand, with only the metrics that are of interest.
+    is_runs = name == "runs" and "seed" in rows and any(column in METRICS for column in rows)
+    if not is_runs:
+        require(rows, TABLES[name], f"expected the table of {name}, or the result itself")
+
+
+def _with_key(rows: pd.DataFrame, run: Result, variants: Variants) -> pd.DataFrame:
+    key = {
+        "scenario": run.name,
+        "protocol": run.protocol,
+        Variants.COLUMN: variants.of_run(run),
+        "seed": run.seed,
+    }
+    for place, (column, value) in enumerate(key.items()):
+        rows.insert(place, column, series([value] * len(rows), KEY.get(column, "text")))
+    return rows
+
+
+def _of_sweep(sweep: Sweep, name: str, variants: Variants) -> pd.DataFrame:
+    rows, numbers = sweep.table(name), []
+    for summary in sweep.summaries:
+        numbers += [variants.of_summary(sweep, summary)] * len(summary.rows(name))
+    rows.insert(list(rows).index("seed"), Variants.COLUMN, series(numbers, "text"))
+    return rows
 
 
 def items(source: Any) -> Iterator[Result | Sweep | Path | pd.DataFrame]:

@@ -274,3 +274,39 @@ def test_tables_hold_seeds_of_64_bits() -> None:
     both = [run({"protocol": "raft", "duration": "1s"}, seed=seed) for seed in seeds]
 
     assert tables.runs(both)["seed"].tolist() == gather(both).runs["seed"].tolist() == seeds
+
+
+@pytest.mark.parametrize("kind", ["results", "folder", "sweeps", "edited file"])
+def test_configurations_of_the_same_name_are_not_pooled(kind: str, tmp_path: Path) -> None:
+    """A crash costs the rest of the lease, so the mean of a short and a long lease describes neither."""
+    path = tmp_path / "mine.yaml"
+    text = "schema: 2\nname: mine\nduration: 60s\nfaults: [{at: 10s, crash: leader}]\n"
+    text += "protocol: {name: lock-server, ttl: 3s}\n"
+    path.write_text(text)
+    source: list[Result | Sweep | Path] = []
+    for seeds, ttl in ((range(2), "3s"), (range(2, 4), "30s")):
+        overrides = [f"protocol.ttl={ttl}"]
+        if kind == "edited file":
+            path.write_text(text.replace("3s", ttl))
+            source.append(sweep(path, seeds=seeds, jobs=1))
+        elif kind == "sweeps":
+            source.append(sweep(path, seeds=seeds, overrides=overrides, jobs=1))
+        elif kind == "results":
+            source += [run(path, seed=seed, overrides=overrides) for seed in seeds]
+        else:
+            for seed in seeds:
+                run(path, seed=seed, overrides=overrides).write(tmp_path / "runs" / str(seed))
+            source = [tmp_path / "runs"]
+
+    table = tables.availability(source)
+
+    assert table["runs"].tolist() == [2, 2]
+    assert table["downtime_s"][0] < 5 < 20 <= table["downtime_s"][1]
+    for other in (tables.runs, tables.outages, tables.failover_phases, tables.distributions):
+        assert other(source)["vary.variant"].unique().tolist() == ["1", "2"]
+
+
+def test_sweeps_that_differ_only_in_their_seeds_are_pooled(swept: Path) -> None:
+    more = sweep("leader-crash", seeds=range(2, 3), overrides=SHORT, jobs=1)
+
+    assert tables.availability([swept, more])["runs"].tolist() == [3]
