@@ -60,7 +60,7 @@ notebook: .venv/.installed-dev ## open the notebooks in JupyterLab
 bench: .venv/.installed-dev ## measure the speed, as ratios within one process
 	$(BIN)/python -m tools.benchmarks
 
-soak: .venv/.installed-dev ## run the long random tests (minutes)
+soak: .venv/.installed-dev ## run the long random tests (hours)
 	$(PYTEST) --numprocesses $(WORKERS) --hypothesis-profile=explore -m soak
 
 corpus: .venv/.installed-dev ## fuzz the mutants, and renew tests/mutants/corpus.md (an hour)
@@ -83,7 +83,7 @@ bugs: .venv/.installed-dev ## reproduce known bugs of those libraries, as docs/u
 	@$(BIN)/python -m tools.bugs
 	@$(BIN)/python -m tools.bugs.page
 
-gallery: .venv/.installed-dev ## run libraries that elect leaders under faults, and write docs/gallery.md (minutes)
+gallery: .venv/.installed-dev ## run libraries that elect leaders under faults, and write docs/gallery.md (a quarter of an hour)
 	$(BIN)/python -m tools.gallery
 
 servers: .venv/.installed-dev ## record the answers of real PostgreSQL, etcd, Kubernetes and Redis servers for the tests
