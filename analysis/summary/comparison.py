@@ -49,7 +49,8 @@ class Comparison(Displayed):
     the difference is not significant. For a mean from 100 runs on, that is judged by the 95 % confidence
     interval of the paired difference, and with fewer by a one-sided sign test at the 5 % level. With under
     five runs, which no test can decide, a configuration wins if it is better in each. Percentiles differ if
-    their 95 % confidence intervals do not overlap.
+    their 95 % confidence intervals do not overlap. Maxima differ if the means do, or if significantly many
+    runs of one configuration exceed all runs of the other.
 
     Use the `summary` of what `leadersim.sweep`, `compare` or `tune` returns rather than creating one.
 

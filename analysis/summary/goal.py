@@ -5,8 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from analysis.answers import say
-from analysis.confidence import Estimate, is_mostly_positive, quantile
+from analysis.confidence import Estimate, is_mostly_positive, is_rarer, quantile
 from analysis.formatting import format_duration
+from analysis.measures.distribution import Distribution
 from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import METRICS, format_metric
 from analysis.summary.runs import Runs
@@ -56,6 +57,8 @@ class Goal:
             return False
         if our_value <= their_value or self.text(ours) == self.text(theirs):
             return False
+        if self.percentile == "max" and self._often_exceeds(ours, their_value):
+            return True
         if self.percentile in ("", "max"):
             return self._is_higher_by_seed(ours, theirs)
         low, high = self._interval(ours).low, self._interval(theirs).high
@@ -64,6 +67,19 @@ class Goal:
         if low is None:  # as does a median from under six
             return self._is_higher_by_seed(ours, theirs)
         return high is not None and low > high
+
+    def _often_exceeds(self, ours: Runs, their_maximum: float) -> bool:
+        """Return whether more of our runs exceed all of theirs than chance explains, whatever the means."""
+        seeds = {
+            seed
+            for row in self._distributions(ours)
+            for seed, of_run in row.by_seed.items()
+            if max(of_run).value > their_maximum
+        }
+        return is_rarer(0, len(seeds), ours.runs)
+
+    def _distributions(self, runs: Runs) -> list[Distribution]:
+        return runs.times(self.metric) if self.metric in TIMES else [runs.distribution(self.metric)]
 
     def _is_higher_by_seed(self, ours: Runs, theirs: Runs) -> bool:
         difference = ours.minus(theirs, self.metric)
@@ -79,10 +95,9 @@ class Goal:
 
     def _interval(self, runs: Runs) -> Estimate:
         """Return the percentile with its confidence interval, after the fault for which it is largest."""
-        rows = runs.times(self.metric) if self.metric in TIMES else [runs.distribution(self.metric)]
         probability, _ = PERCENTILES[self.percentile]
         estimates = [
             quantile([[value for value, _ in of_run] for of_run in row.by_seed.values()], probability)
-            for row in rows
+            for row in self._distributions(runs)
         ]
         return max(estimates, key=lambda estimate: estimate.value)

@@ -52,7 +52,14 @@ def test_the_maximum_ranks_otherwise_than_the_mean() -> None:
     """The one with the lower mean has the longer failovers in a quarter of the runs."""
     erratic, steady = taking("erratic", [100, 100, 100, 3000] * 5), taking("steady", [1500] * 20)
 
-    assert "steady" in best("failover_time.max", erratic, steady)
+    assert best("failover_time.max", erratic, steady) == ["steady"]
+
+
+def test_a_single_outlier_does_not_decide_the_maximum() -> None:
+    """Of two equal configurations, either is as likely to have the longest run."""
+    unlucky, lucky = taking("unlucky", [1500] * 19 + [3000]), taking("lucky", [1500] * 20)
+
+    assert best("failover_time.max", unlucky, lucky) == ["lucky", "unlucky"]
 
 
 def test_percentiles_tie_if_their_intervals_overlap() -> None:
