@@ -126,7 +126,7 @@ def _percentage(fraction: float) -> str:
     """Format a fraction as a percentage, with enough digits that it is not rounded to 0% or 100%."""
     for digits in range(2, 9):
         text = f"{fraction * 100:.{digits}f}"
-        if fraction in (0.0, 1.0) or text.strip("0.") not in ("", "1"):
+        if fraction in (0.0, 1.0) or float(text) not in (0, 100):
             break
     return text.rstrip("0").rstrip(".") + "%"
 

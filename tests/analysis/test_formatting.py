@@ -34,6 +34,7 @@ def test_duration_has_a_unit_and_three_digits(duration_ns: int, expected: str) -
     [
         (1.0, "100%"), (0.0, "0%"), (0.5, "50%"), (0.9953, "99.53%"), (0.99999, "99.999%"),
         (0.999996, "99.9996%"), (0.00001, "0.001%"), (1e-12, "0%"),
+        (0.100004, "10%"), (0.010004, "1%"), (0.001004, "0.1%"),
     ],
 )  # fmt: skip
 def test_fraction_is_rounded_to_no_extreme(value: float, expected: str) -> None:
