@@ -210,7 +210,7 @@ def _verdicts(requirements: Iterable[Requirement], measured: Measurement) -> dic
 def _measured(runner: Runner, found: Assessment, deployment: Deployment, has_screen: bool) -> Assessment:
     system, required = deployment.system, figures_of(found.pending)
     names, cases, limits = _plan(system, found.detail)
-    wanted = {name: 0 for name in names if not deployment.is_unknown(name)} | required
+    wanted = {name: () for name in names if not deployment.is_unknown(name)} | required
     limits = [limit for limit in limits if not deployment.is_unknown(f"survives.{limit[0]}")]
     measured = measure(runner, system, wanted, cases, limits)
     verdicts = _verdicts(found.pending, measured)
@@ -222,11 +222,11 @@ def _measured(runner: Runner, found: Assessment, deployment: Deployment, has_scr
         return replace(found, diagnostics=(*found.diagnostics, unstable))
     if not all(verdicts.values()) and (best := recommend(runner, system, found.pending)):
         # What a change costs is shown even if no requirement asks for it.
-        shown = dict.fromkeys(_trade_off(deployment, best) if has_screen else (), 0) | required
+        shown = dict.fromkeys(_trade_off(deployment, best) if has_screen else (), ()) | required
         found = replace(found, proposal=measure(runner, best, shown))
         measured = measure(runner, system, shown | wanted, cases, limits)
     alternatives = {
-        other.name: measure(runner, other.system, dict.fromkeys(other.figures, 0), like=system)
+        other.name: measure(runner, other.system, dict.fromkeys(other.figures, ()), like=system)
         for other in _alternatives(deployment, measured, found.detail)
     }
     unmet = [_unmet(found, deployment, each, measured) for each, ok in verdicts.items() if not ok]
@@ -306,8 +306,8 @@ def _compared(runner: Runner, found: Assessment, old: Deployment | None) -> Asse
     if old is None or not old.is_simulated:
         missing = Diagnostic("no-earlier-figures", found.election.location, {}, found.election.name)
         return replace(found, diagnostics=(*found.diagnostics, missing))
-    wanted = dict.fromkeys(found.measured.figures, 0) | figures_of(found.pending)
+    wanted = dict.fromkeys(found.measured.figures, ()) | figures_of(found.pending)
     known = {
-        n: size for n, size in wanted.items() if n in old.system.figure_names() and not old.is_unknown(n)
+        n: sizes for n, sizes in wanted.items() if n in old.system.figure_names() and not old.is_unknown(n)
     }
     return replace(found, before=measure(runner, old.system, known, like=found.measured.system))

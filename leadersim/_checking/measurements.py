@@ -96,7 +96,7 @@ class Measurement:
 def measure(
     runner: Runner,
     system: System,
-    figures: Mapping[str, int],
+    figures: Mapping[str, Sequence[int]],
     cases: Iterable[Case] = (),
     limits: Iterable[LimitKey] = (),
     like: System | None = None,
@@ -106,17 +106,17 @@ def measure(
     Args:
         runner: Runs the experiments.
         system: The configuration.
-        figures: The names of the figures, each with a size that its limit must be tried at, or 0.
+        figures: The names of the figures, each with the sizes that its limit must be tried at, if any.
         cases: Further cases to run.
         limits: Further limits to find.
         like: A configuration to compare with. Its faults of fixed size are used.
     """
     fixed = (like or system).cases()
-    sources = {name: _sources(system, fixed, name, reach_ns) for name, reach_ns in figures.items()}
+    sources = {name: _sources(system, fixed, name, sizes_ns) for name, sizes_ns in figures.items()}
     reaches: dict[LimitKey, int] = dict.fromkeys(limits, 0)
-    for name, reach_ns in figures.items():
+    for name, sizes_ns in figures.items():
         if name.startswith("survives."):
-            reaches[name.partition(".")[2], "survives"] = reach_ns
+            reaches[name.partition(".")[2], "survives"] = max(sizes_ns, default=0)
     searched = {key: reach for key, reach in reaches.items() if all(key[0] != case.fault for case in fixed)}
     first = system.cases()[:1] if searched else []
     samples = _samples(runner, system, [*first, *cases, *chain(*sources.values())])
@@ -129,7 +129,7 @@ def measure(
     return Measurement(system, values, samples, found)
 
 
-def _sources(system: System, fixed: Sequence[Case], figure: str, reach_ns: int) -> list[Case]:
+def _sources(system: System, fixed: Sequence[Case], figure: str, sizes_ns: Sequence[int]) -> list[Case]:
     """Return the cases that a figure comes from."""
     group, _, fault = figure.partition(".")
     if group == "failover_time":
@@ -139,8 +139,8 @@ def _sources(system: System, fixed: Sequence[Case], figure: str, reach_ns: int) 
     if group == "survives":  # its own sizes lie on both sides of its limit
         fixed = system.cases()
     cases = [case for case in fixed if fault in (case.fault, "any")]
-    if cases and reach_ns:
-        cases.append(Case(fault, reach_ns))
+    if cases and group in LIMITS:
+        cases += [Case(fault, size_ns) for size_ns in sizes_ns]
     return cases
 
 

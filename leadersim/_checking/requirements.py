@@ -94,9 +94,12 @@ def _bound(group: str, text: str) -> float:
     return positive_duration(text) / SECOND
 
 
-def figures_of(requirements: Iterable[Requirement]) -> dict[str, int]:
+def figures_of(requirements: Sequence[Requirement]) -> dict[str, tuple[int, ...]]:
     """Return the figures that decide some requirements, as `measure` takes them."""
-    return {each.figure: each.reach_ns for each in sorted(requirements, key=lambda each: each.reach_ns)}
+    return {
+        each.figure: tuple(other.reach_ns for other in requirements if other.figure == each.figure)
+        for each in requirements
+    }
 
 
 def recommend(runner: Runner, system: System, requirements: Sequence[Requirement]) -> System | None:

@@ -217,3 +217,18 @@ def test_earlier_files_are_compared_under_the_same_faults(sentinel: Run) -> None
 
     assert code == 0
     assert (verdicts["lost_writes.partition"], verdicts["outage.replicas_down"]) == ("better", "worse")
+
+
+@pytest.mark.slow
+def test_each_of_two_requirements_on_one_limit_is_tried(
+    sentinel: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The battery's own pauses last 1 s, 2 s and 5 s. The sentinels need time to notice a pause of 2 s."""
+    monkeypatch.setattr("leadersim._checking.assessment.recommend", lambda *_: None)
+
+    def verdicts(*sizes: str) -> list[bool]:
+        _, text, _ = sentinel(*(f"--require=survives.pause >= {size}" for size in sizes), "--json")
+        return [each["ok"] for each in json.loads(text)["elections"][0]["requirements"]]
+
+    assert verdicts("2.01s") == [True]
+    assert verdicts("2.01s", "5s") == [True, False]
