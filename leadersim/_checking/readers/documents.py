@@ -79,6 +79,7 @@ class Node:
     source: Sequence[str] = ()
     problem: str = ""
     is_expanded: bool = False  # whether it may have the value of a variable, which may be a secret
+    is_null: bool = False  # as opposed to an empty mapping or list
 
     def __bool__(self) -> bool:
         return bool(self.text or self.keys or self.items)
@@ -362,6 +363,7 @@ def _yaml(document: Document) -> Node:
             return node
         if isinstance(event, yaml.ScalarEvent):
             node.text = _scalar(event)
+            node.is_null = event.implicit[0] and not node.text
             node.source = document.lines[first : last + 1] if last > first and document.has_lines else ()
         else:
             while not isinstance(child := next(events), yaml.CollectionEndEvent):

@@ -242,7 +242,9 @@ def _apply(patch: Node, target: Document) -> None:
 def _merged(base: Node, patch: Node, key: str = "") -> Node:
     if patch["$patch"].text == "delete":
         return Node()
-    if base.keys and patch.keys and not patch["$patch"]:
+    if patch.is_null:
+        return patch
+    if base.keys and (patch.keys or not patch) and not patch["$patch"]:
         changed = {name: _merged(base[name], node, name) for name, node in patch.keys.items()}
         return replace(base, keys=base.keys | changed)
     if key not in _LISTS_BY_NAME or any(item["$patch"].text == "replace" for item in patch.items):

@@ -215,3 +215,24 @@ def test_the_kind_of_a_resource_cannot_control_the_terminal() -> None:
     (election,) = read(["a.yaml"]).elections
 
     assert election.diagnostics[0].fields["reason"].isprintable()
+
+
+@pytest.mark.parametrize(
+    ("pod", "lease"),
+    [
+        ("{containers: [{name: manager, env: null}]}", "15000?"),
+        ("{containers: [{name: manager, env: }]}", "15000?"),
+        ("{containers: [{name: manager, env: []}]}", "20000"),
+        ("{}", "20000"),
+    ],
+)
+def test_null_in_a_patch_deletes_and_an_empty_collection_changes_nothing(pod: str, lease: str) -> None:
+    """This is what Kustomize 5.5 does."""
+    write(
+        {
+            "a.yaml": deployment(more="env: [{name: LEADER_ELECTION_LEASE_DURATION, value: 20s}]"),
+            "patch.yaml": f"kind: Deployment\nmetadata: {{name: shop}}\nspec: {{template: {{spec: {pod}}}}}",
+            "kustomization.yaml": "resources: [a.yaml]\npatches: [{path: patch.yaml}]",
+        }
+    )
+    assert summary(read(["."])) == [f"kubernetes 2 {lease} 10000? 2000?"]
