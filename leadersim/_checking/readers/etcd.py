@@ -112,7 +112,7 @@ def _read(
     elsewhere: str = "",
 ) -> Draft:
     version = process.version if process and process.installer != "rke" else None
-    releases = [preset for preset in SPEC.presets if preset.name <= "etcd-{}.{}".format(*version or (3, 5))]
+    releases = [preset for preset in SPEC.presets if _release(preset.name) <= (version or (3, 5))]
     preset = (releases or SPEC.presets[:1])[-1]
     stock = ClusterParameters(**preset.values())
     timers = INSTALLERS.get(draft.program, (stock.heartbeat_interval, stock.election_timeout))
@@ -143,6 +143,11 @@ def _verify(draft: Draft) -> None:
     if draft.status == "ok":
         raft = ClusterParameters(**draft.values).raft
         draft.adjust("election_timeout", raft.election_ticks * raft.tick)
+
+
+def _release(preset: str) -> tuple[int, ...]:
+    """Return the version in the name of a preset, such as etcd-3.5."""
+    return tuple(map(int, preset.removeprefix("etcd-").split(".")))
 
 
 def _count_members(draft: Draft, entries: dict[str, Entry], process: Process | None) -> None:

@@ -427,3 +427,10 @@ def test_consul_passes_on_raft_prevote_disabled_and_notes_leave_on_terminate(tmp
     (election,) = found.elections
     assert election.settings["raft_prevote_disabled"].value
     assert [(each.code, each.location.line) for each in election.diagnostics] == [("leaves-on-terminate", 2)]
+
+
+def test_etcd_3_10_is_newer_than_3_6(tmp_path: Path) -> None:
+    file = tmp_path / "compose.yml"
+    file.write_text("services: {a: {image: 'quay.io/coreos/etcd:v3.10.0', command: etcd}}")
+
+    assert [each.variant for each in read([str(file)]).elections] == ["etcd-3.6"]
