@@ -212,7 +212,8 @@ class Check:
             sentences.append(say("check-verdicts", met=met, unmet=unmet, unknown=unknown))
         elif self._files.options.require:
             sentences.append(say("check-nothing-required"))
-        if ignored := sum(len(each.diagnostics) - len(each.reported) for each in self._assessments):
+        found = [*self._files.diagnostics, *(d for each in self._assessments for d in each.diagnostics)]
+        if ignored := len({*map(repr, found)}) - len(self._diagnostics):
             sentences.append(say("check-ignored", count=ignored))
         status = self.status if self.status in LABELS else "fail"
         return Answer(

@@ -13,6 +13,7 @@ import pytest
 import yaml
 
 import leadersim
+from analysis.answers import say
 from tests.leadersim.checking.test_check import CASES, Run, deployment
 from tests.leadersim.checking.test_check import run as run
 from tests.support.paths import ROOT
@@ -261,3 +262,10 @@ def test_an_election_that_is_named_after_its_file_shows_the_path_once(run: Run, 
     _, screen, _ = run(path.format(Path.cwd()), "--findings-only", "--members", "3")
 
     assert max(line.count("own.yaml") for line in screen.splitlines()) == 1
+
+
+def test_an_ignored_finding_that_belongs_to_no_election_is_counted(run: Run) -> None:
+    Path(".leadersim.yaml").write_text("ignore: [unused-entry]\nelections: {gone: {members: 3}}")
+    Path("a.yaml").write_text("election-timeout: 400")  # it would not start, so nothing is simulated
+
+    assert say("check-ignored", count=1) in " ".join(run(".")[1].split())
