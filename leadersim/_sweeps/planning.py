@@ -19,7 +19,7 @@ from leadersim._sweeps.dispatch import TARGET_S, Dispatch, Finished
 from leadersim._sweeps.grid import Configuration, Refused, Span, configurations, each_of
 from leadersim._sweeps.pools import pool_for
 from leadersim._sweeps.store import Rows, Store, gaps
-from leadersim._sweeps.user_code import UserCode
+from leadersim._sweeps.user_code import UserCode, file_digest
 from leadersim._sweeps.worker import ALL_METRICS, CODE, Done, Work, run_chunk
 from protocols.api import SECOND
 from sim.errors import UserError
@@ -146,7 +146,11 @@ class SweepPlan:
     def identity(self) -> dict[str, Any]:
         """What must be the same for a sweep to be resumed."""
         texts = {configuration.scenario: configuration.text for configuration in self.configurations}
-        files = UserCode.of(self.uses).fingerprints()
+        files = UserCode.of(self.uses).fingerprints() | {
+            f"{name} of the scenario {configuration.scenario}": file_digest(path)
+            for configuration in self.configurations
+            for name, path in configuration.load()._data_files
+        }
         identity = {"leadersim": CODE, "arguments": self.arguments, "scenarios": texts}
         return identity | ({"files": files} if files else {})
 

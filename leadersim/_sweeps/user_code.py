@@ -216,7 +216,12 @@ def _version(library: str) -> str:
 
 
 def _digests(paths: tuple[Path, ...]) -> dict[str, str]:
-    return {str(path): _digest(path.read_bytes()) if path.is_file() else "" for path in paths}
+    return {str(path): file_digest(path) for path in paths}
+
+
+def file_digest(path: Path) -> str:
+    """Return a hash of the contents of a file, or "" if there is no such file."""
+    return _digest(path.read_bytes()) if path.is_file() else ""
 
 
 def _digest(contents: bytes) -> str:

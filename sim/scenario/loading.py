@@ -74,6 +74,7 @@ def build(
     changed_blocks = {_path(argument.partition("=")[0].strip())[0] for argument in overrides}
     is_cluster_changed = protocol is not None or not changed_blocks.isdisjoint(("protocol", "workload"))
     context = Context(document, trust, metrics, is_cluster_changed=is_cluster_changed)
+    trust.files.clear()  # the scenario's own file is not a data file
     scenario = validated(cls, context, overrides)
     # An override may have set a dropped key again.
     scenario._dropped = tuple(key for key in dropped if key not in document.values["protocol"])
@@ -83,6 +84,7 @@ def build(
     scenario._notices = tuple(context.notices)
     scenario._source = document.name
     scenario._needs_trust = trust.used
+    scenario._data_files = tuple(trust.files.items())
     scenario._folder = (trust.folder or FilePath()).absolute()
     return scenario
 

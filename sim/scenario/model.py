@@ -211,6 +211,7 @@ class Scenario(Model):
     _source: str = PrivateAttr("")
     _needs_trust: bool = PrivateAttr(False)
     _folder: Path = PrivateAttr(Path())  # what the paths of data files are relative to
+    _data_files: tuple[tuple[str, Path], ...] = PrivateAttr(())  # each as it is written, and its path
     _file: File | None = PrivateAttr(None)
 
     @field_validator("schema_version")

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 Trusted = bool | Collection[str]
@@ -45,11 +45,13 @@ class Trust:
             may read no file unless it is trusted.
         trusted: True to allow every module and file, False to allow none, or the allowed ones.
         used: Whether the scenario needed a module or file that only `trusted=True` allows.
+        files: The paths that `file` has returned, by their names in the scenario.
     """
 
     folder: Path | None
     trusted: Trusted
     used: bool = False
+    files: dict[str, Path] = field(default_factory=dict)
 
     @property
     def _listed(self) -> Collection[str]:
@@ -70,6 +72,7 @@ class Trust:
             self._require_trust(
                 f"'{name}' is not in the folder of the scenario, which may read it only if you trust it"
             )
+        self.files[name] = path.absolute()
         return path
 
     def _is_inside(self, path: Path) -> bool:

@@ -272,3 +272,26 @@ def test_damaged_parts_are_named(tmp_path: Path) -> None:
             pq.write_table(damaged, file)
         with pytest.raises(TraceError, match=f"^{re.escape(str(file))}: damaged: [^\n]+$"):
             leadersim.runs(tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("keys", "text"),
+    [
+        ("protocol: raft, disk: {fsync: {empirical: {file: data, unit: ms}}}", "1\n2\n"),
+        ("protocol: {name: patroni, config: data}", "bootstrap:\n  dcs:\n    ttl: 32\n"),
+    ],
+)
+def test_a_sweep_is_not_resumed_with_other_data(tmp_path: Path, keys: str, text: str) -> None:
+    """The same data may be in another place, as in another job of a CI system."""
+    for name, contents in {"first": text, "moved": text, "changed": text.replace("2\n", "3\n")}.items():
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "a.yaml").write_text(f"{{duration: 1s, {keys}}}")
+        (tmp_path / name / "data").write_text(contents)
+
+    def resume(name: str) -> None:
+        plan(tmp_path / name / "a.yaml", seeds=2).store(tmp_path / "out", resume=True).close()
+
+    resume("first")
+    resume("moved")
+    with pytest.raises(UserError, match="data of the scenario a has changed"):
+        resume("changed")
