@@ -118,6 +118,8 @@ class Result(Run):
         summary = Summary(
             self.name,
             self.protocol,
+            # The verdict of a single run has judged the percentiles already.
+            expect=[each for each in self.expect or () if not each.percentile],
             replay=replay,
             title=start.title,
             description=start.description,

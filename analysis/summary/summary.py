@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Any
 
@@ -74,7 +74,7 @@ class Summary(Runs, Displayed):
         scenario: str,
         protocol: str,
         varied: Mapping[str, str] | None = None,
-        expect: Iterable[Condition] = (),
+        expect: Sequence[Condition] = (),
         replay: Callable[[int], str] | None = None,
         *,
         title: str = "",
@@ -85,6 +85,7 @@ class Summary(Runs, Displayed):
         self.scenario, self.protocol, self.varied = scenario, protocol, dict(varied or {})
         self.title, self.description = title or scenario, description
         self._expect = [condition for condition in expect if condition.percentile]
+        self._allowances = {condition.text for condition in expect if condition.allows_any}
         self._replay = replay
         self._notices = tuple(notices)
 
@@ -253,8 +254,10 @@ class Summary(Runs, Displayed):
         longest = max(self.values("longest_outage").values(), default=0)
         if self.runs == 1 and longest > self.setting("timeout_s"):
             sentences.append(say("passed-longest-outage", duration=longest))
+        # A condition that allows anything, as those of --safety do, has checked nothing.
         has_expectations = self._expect or any(
-            row["section"] == "expect" for row in self.rows("expectations")
+            row["section"] == "expect" and row["expected"] not in self._allowances
+            for row in self.rows("expectations")
         )
         if has_expectations and key != "passed-with-allowed-error":
             sentences.append(say("expectations-met"))

@@ -171,6 +171,8 @@ def configurations(
                 refused.append((protocol or "", varied, error.problems[0].message))
     if problems and (refused is None or not grid):
         raise ScenarioError([_naming(problem, having, protocols) for problem, having in problems.items()])
+    if skipped and not grid:
+        raise UserError(f"nothing to run: {'; '.join(dict.fromkeys(skipped))}")
     _check(grid)
     return tuple(grid)
 

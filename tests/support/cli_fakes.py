@@ -48,6 +48,7 @@ class FakeScenario:
     seed: int = 7
     protocol: FakeProtocol = field(default_factory=FakeProtocol)
     needs_trust: bool = False
+    written: dict[str, Any] = field(default_factory=dict)
     workload: None = None
     notices: tuple[str, ...] = ()
     dropped: tuple[str, ...] = ()

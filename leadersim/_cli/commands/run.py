@@ -293,7 +293,7 @@ def _load_all(
     if problems:
         raise ScenarioError(list(problems))
     if not loaded:
-        raise UserError(f"nothing to run: {skipped[0]}")
+        raise UserError(f"nothing to run: {'; '.join(skipped)}")
     return [*loaded], [*loaded.values()]
 
 
@@ -435,12 +435,14 @@ class Runs:
     def _verify(self, job: Job, progress: Progress) -> None:
         """Run the job twice more, and report whether the two traces are identical."""
         from analysis.answers import Answer, Step
+        from leadersim._sweeps.user_code import UserCode
 
         divergence = leadersim.verify_determinism(job.scenario, job.seed)
         runs = f"two runs of {job.scenario.name}, seed {job.seed}"
         with progress.hidden():
             if divergence is not None:
-                self._record_exit(Exit.OUR_BUG)
+                theirs = UserCode.of(job.scenario.written)
+                self._record_exit(Exit.FAIL if theirs.modules or theirs.registered else Exit.OUR_BUG)
                 say(f"NOT DETERMINISTIC: {runs} diverge at record {divergence.index}")
                 say(f"  first:  {divergence.first or 'had ended'}")
                 say(f"  second: {divergence.second or 'had ended'}")

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from analysis.answers import say
 from analysis.measures.metrics import METRICS
 from leadersim import Result, find
 from leadersim import _replay_command as replay_command
@@ -17,6 +18,7 @@ from leadersim._cli.commands.run import TRACE_LEVELS
 from leadersim._cli.output.console import json_of
 from sim.engine.recorder import LEVELS
 from tests.support.cli_fakes import FakeScenario, failing, inconclusive, install, passing, toys, words
+from tests.support.screens import command
 
 Capture = pytest.CaptureFixture[str]
 
@@ -231,3 +233,45 @@ def test_replay_names_a_shipped_scenario_by_its_name(tmp_path: Path, monkeypatch
 def test_trace_levels_are_those_of_the_engine() -> None:
     """They are written out in the command, which must not import the engine for its help."""
     assert TRACE_LEVELS == LEVELS
+
+
+def test_a_divergence_with_the_users_code_is_a_failure(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "counting_lock.py").write_text("""
+from dataclasses import replace
+from itertools import count
+from leadersim import protocol
+
+LOCK, STARTS = protocol.get("lock-server"), count(1)
+CLIENT, SERVER = LOCK.roles
+
+class Counting(CLIENT.create):
+    def start(self):
+        self.host.timer("late", super().start).set(next(STARTS))
+
+SPEC = replace(LOCK, name="counting", roles=(replace(CLIENT, create=Counting), SERVER))
+""")
+    monkeypatch.syspath_prepend(tmp_path)
+    (tmp_path / "a.yaml").write_text("{duration: 5s, protocol: 'counting_lock:SPEC'}")
+    screen = command("run", tmp_path / "a.yaml", "--trust", "--verify-determinism")
+
+    assert (screen.code, "not deterministic" in screen.text) == (1, True)
+
+
+@pytest.mark.parametrize(
+    ("options", "is_said"),
+    [
+        ("", True),
+        ("--seeds 2", True),
+        ("--safety", False),
+        ("--safety --seeds 2", False),
+    ],
+)
+def test_only_expectations_that_were_checked_are_said_to_be_met(
+    tmp_path: Path, options: str, is_said: bool
+) -> None:
+    (tmp_path / "a.yaml").write_text("{duration: 2s, protocol: raft, expect: {leader_changes: 0}}")
+    screen = command("run", tmp_path / "a.yaml", *options.split())
+
+    assert (screen.code, say("expectations-met").lower() in screen.text) == (0, is_said)

@@ -135,3 +135,15 @@ def test_seeds_are_some_and_each_once(seeds: tuple[int, ...]) -> None:
     """A seed twice would be counted twice."""
     with pytest.raises(UserError, match="expected seeds, each once"):
         plan(TOY, seeds=seeds)
+
+
+def test_if_all_is_skipped_the_error_has_each_reason() -> None:
+    scenarios = [
+        TOY | {"protocol": "kubernetes", "faults": [{"at": "0.5s", kind: "s1"}]}
+        for kind in ("crash", "isolate")
+    ]
+    skipped: list[str] = []
+    with pytest.raises(UserError) as raised:
+        configurations(scenarios, ["raft"], skipped=skipped)
+
+    assert [reason in str(raised.value) for reason in skipped] == [True, True]
