@@ -129,6 +129,8 @@ class Branches:
         owners = {owner(self.all[index]) for index in reached}
         called = {(self.all[index].file, self.all[index].function) for index in reached}
         ran = {self._classes[each] for each in owners if each in self._classes}
+        # A class that is defined in a function or a notebook is not measured, but still overrides methods.
+        ran |= {part for role in self.spec.roles for part in _parts(role.create) if isinstance(part, type)}
         concrete = {cls for cls in ran if not any(cls in other.__mro__[1:] for other in ran)}
         concrete |= {role.create for role in self.spec.roles if isinstance(role.create, type)}
 
@@ -210,17 +212,22 @@ def _project(module: str) -> Path | None:
     return Path(places[0]) if top else None
 
 
-def _defined_in(value: Any, depth: int = 2) -> list[str]:
-    """Return the modules that define a class and its bases, or a function and what it was given."""
+def _defined_in(value: Any) -> list[str]:
+    """Return the modules that define the `_parts` of a value."""
+    return [part.__module__ for part in _parts(value)]
+
+
+def _parts(value: Any, depth: int = 2) -> list[type | FunctionType]:
+    """Return a class and its bases, or a function and what it was given."""
     if isinstance(value, type):
-        return [base.__module__ for base in value.__mro__]
+        return [*value.__mro__]
     if isinstance(value, partial):
         own, given = [], [value.func, *value.args, *value.keywords.values()]
     elif isinstance(value, FunctionType):
-        own, given = [value.__module__], gc.get_referents(*value.__closure__ or ())
+        own, given = [value], gc.get_referents(*value.__closure__ or ())
     else:
         return []
-    return [name for each in given if depth for name in _defined_in(each, depth - 1)] + own
+    return [*(part for each in given if depth for part in _parts(each, depth - 1)), *own]
 
 
 class _Instrumenter(ast.NodeTransformer):

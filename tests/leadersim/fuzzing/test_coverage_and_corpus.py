@@ -82,6 +82,18 @@ INTERRUPTED = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Interrupt
 IDLE = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Idle), SERVER))
 CHANGING = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Changing), SERVER))
 BROKEN = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Broken), SERVER))
+
+
+def variant(wrap):
+    class Local(Mine):
+        def forgotten(self):
+            pass
+
+    return replace(LOCK, name="mine", roles=(replace(CLIENT, create=wrap(Local)), SERVER))
+
+
+LOCAL = variant(lambda cls: cls)
+WRAPPED = variant(lambda cls: lambda *arguments: cls(*arguments))
 '''
 CUT_OFF = "{duration: 60s, protocol: lock-server, faults: [{at: 20s, isolate: leader}]}"
 
@@ -350,3 +362,10 @@ def test_a_counterexample_is_replayed_as_it_is_and_tests_a_fix(mine: str, tmp_pa
     assert (bool(fixed), fixed.skipped, "this" in sys.modules) == (False, (), False)
     assert "1 test case with 2 elections" in str(fixed)
     assert str(search.FuzzStats(1, 1)) == "1 test case with 1 election"
+
+
+@pytest.mark.parametrize("spec", ["LOCAL", "WRAPPED"])
+def test_a_method_that_a_local_class_overrides_is_not_called_unreached(mine: str, spec: str) -> None:
+    functions = set(leadersim.fuzz(f"{mine}:{spec}", cases=1).coverage["function"])
+
+    assert functions & {"Mine.start", "Mine.forgotten"} == {"Mine.start"}
