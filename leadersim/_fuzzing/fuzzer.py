@@ -28,6 +28,7 @@ from leadersim._fuzzing.corpus import Seeds
 from leadersim._fuzzing.generate import CaseGenerator, case_name
 from leadersim._fuzzing.result import FuzzResult
 from leadersim._fuzzing.search import (
+    FIRST_MAX,
     Counterexample,
     FuzzStats,
     FuzzTarget,
@@ -153,6 +154,10 @@ class Campaign:
     on_found: Callable[[Counterexample], None] = lambda found: None
     report_s: float = inf
     _loops: dict[tuple[str, str], int] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        if self.first > FIRST_MAX:
+            raise UserError(f"found {self.first} as the first test case, expected at most {FIRST_MAX}")
 
     def run(self, limits: SearchLimits, jobs: int | None, scheduler: str | None) -> None:
         """Search for a counterexample and shrink it."""

@@ -54,6 +54,8 @@ SHIPPED = 0.15
 """The fraction of families after the first batch that are shipped scenarios, while any are left."""
 OVERTIME, OVERTIME_MIN_S = 0.4, 5.0
 """The fraction of its time limit, and the least CPU seconds, by which a search may finish what it began."""
+FIRST_MAX = 10**19
+"""The highest number of a first test case. The following numbers are used as seeds, which have 64 bits."""
 
 
 def first_case(seed: int) -> int:

@@ -534,3 +534,8 @@ def test_the_cheap_check_ignores_a_case_that_fails_without_faults() -> None:
 
     assert check_case(case) is not None
     assert judge(case, confirm=False) is None
+
+
+def test_a_first_case_that_leaves_no_seeds_for_the_next_is_refused() -> None:
+    with pytest.raises(UserError, match="the first test case"):
+        leadersim.fuzz("raft", first=2**64 - 1, cases=3)
