@@ -63,6 +63,8 @@ class Metric(MetricInfo):
     censored: bool = False  # whether the function may return `AtLeast`
 
 
+UNFINISHED = {"split_brain_time": "detail.at_end.split_brain"}
+"""The metrics that keep their value when it is only a lower bound, each with the metric that says so."""
 METRICS: dict[str, Metric] = {}
 """All metrics by name, as registered by `metric`."""
 

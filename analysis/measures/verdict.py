@@ -13,7 +13,7 @@ from typing import Any, Literal
 from analysis import linearizability
 from analysis.measures.distribution import Distribution, Observed, largest
 from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import LIVENESS, Metrics
+from analysis.measures.metrics import LIVENESS, UNFINISHED, Metrics
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX, Condition
 from sim.trace.records import LOST_STATE, BoundMeasured, Record, Violated
 from sim.trace.run_data import Run
@@ -267,7 +267,7 @@ def _outcome_in(values: Metrics, condition: Condition) -> Outcome:
         return outcome_of_percentile(
             condition, largest(_by_fault(values, condition.metric), condition.percentile)
         )
-    if condition.metric == "split_brain_time" and values["detail.at_end.split_brain"]:
+    if condition.metric in UNFINISHED and values[UNFINISHED[condition.metric]]:
         return outcome_of(condition, None, values[condition.metric])
     outcome = outcome_of(condition, values[condition.metric], values.at_least(condition.metric))
     if outcome.ok is None and condition.metric == linearizability.METRIC:

@@ -28,7 +28,7 @@ from analysis.plots.style import (
     rows_of,
     styled,
 )
-from analysis.tables.across_runs import compared_column, configuration_columns, grouped
+from analysis.tables.across_runs import compared_column, configuration_columns, grouped, is_censored
 from analysis.tables.per_run import Source, require
 
 LINEAR_PERCENT = 10
@@ -175,8 +175,7 @@ def heat_map(
     y = free.pop(0) if y is None else y
     require(table, (x, y, metric))
     require(table.select_dtypes("number"), [metric])
-    censored = table.filter([metric + AT_LEAST]).notna().any(axis=1)
-    values = table[metric].astype("float64").mask(censored, np.inf)
+    values = table[metric].astype("float64").mask(is_censored(table, metric), np.inf)
     cells = pd.crosstab(
         table[y], table[x], values, aggfunc=lambda cell: cell.dropna().sum() / (cell.count() or np.nan)
     )

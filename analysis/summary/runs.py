@@ -13,7 +13,7 @@ from analysis.confidence import Estimate, difference, mean
 from analysis.measures.columns import AT_LEAST, Row, Rows, observed_in
 from analysis.measures.distribution import Distribution, Observed, largest
 from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import METRICS, anomaly_metric
+from analysis.measures.metrics import METRICS, UNFINISHED, anomaly_metric
 
 TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions", "expectations")
 """The tables that a summary needs in addition to `runs`."""
@@ -72,7 +72,9 @@ class Runs:
         return self._runs if table == "runs" else self._rows.get(table, ())
 
     def values(self, metric: str) -> dict[int, Any]:
-        """Return the value of a metric in each run that measured it, by seed. Censored values are left out.
+        """Return the value of a metric in each run that measured it, by seed.
+
+        Censored values are left out, except those of `split_brain_time`. See `lower_bounds`.
 
         Args:
             metric: The name of a metric, or of another column of the table of runs.
@@ -80,6 +82,16 @@ class Runs:
         if metric not in self._values:
             self._values[metric] = {r["seed"]: r[metric] for r in self._measured if r.get(metric) is not None}
         return self._values[metric]
+
+    def lower_bounds(self, metric: str) -> dict[int, float]:
+        """Return the lower bound of a duration in seconds, by seed, for each run that ended before it did.
+
+        Args:
+            metric: The name of a metric.
+        """
+        if metric in UNFINISHED:
+            return {seed: self.values(metric)[seed] for seed in self.above_zero(UNFINISHED[metric])}
+        return self.values(metric + AT_LEAST)
 
     def above_zero(self, metric: str) -> dict[int, Any]:
         """Return those of `values` that are neither zero nor empty.
@@ -120,7 +132,7 @@ class Runs:
             metric: The name of a metric.
         """
         values = self.values(metric)
-        return mean([*values.values()]) if values and not self.values(metric + AT_LEAST) else None
+        return mean([*values.values()]) if values and not self.lower_bounds(metric) else None
 
     def minus(self, other: Runs, metric: str) -> Estimate | None:
         """Return the mean difference of a metric from another summary's, paired by seed, or None as `mean`.
@@ -154,10 +166,7 @@ class Runs:
                 return Distribution(label or metric, "seconds", metric=metric, name=metric)
             return replace(slowest, label=label or slowest.label)
         by_seed = {seed: [Observed(v)] for seed, v in self.values(metric).items() if v or not affected}
-        by_seed |= {seed: [Observed(v, True)] for seed, v in self.values(metric + AT_LEAST).items()}
-        if metric == "split_brain_time":
-            ongoing = (seed for seed, value in self.values("detail.at_end.split_brain").items() if value)
-            by_seed |= {seed: [Observed(self.values(metric)[seed], censored=True)] for seed in ongoing}
+        by_seed |= {seed: [Observed(v, True)] for seed, v in self.lower_bounds(metric).items()}
         return Distribution(label or metric, METRICS[metric].unit, by_seed, name=metric)
 
     def percentile(self, metric: str, name: str) -> Observed | None:

@@ -11,7 +11,7 @@ import pandas as pd
 from analysis.confidence import Estimate, difference, mean
 from analysis.measures.columns import AT_LEAST, with_columns
 from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import METRICS
+from analysis.measures.metrics import METRICS, UNFINISHED
 from analysis.sweep import Variants
 from analysis.tables.per_run import Source, require, run_columns, runs, sweeps, table
 from sim.errors import UserError
@@ -373,10 +373,16 @@ def _side(rows: pd.DataFrame, by: str, value: str, shared: list[str]) -> pd.Data
     return side
 
 
+def is_censored(rows: pd.DataFrame, metric: str) -> pd.Series[bool]:
+    """Return for each run whether it has only a lower bound of a metric."""
+    if metric in UNFINISHED:
+        return rows.filter([UNFINISHED[metric]]).gt(0).any(axis=1)
+    return rows.filter([metric + AT_LEAST]).notna().any(axis=1)
+
+
 def _difference(first: pd.DataFrame, other: pd.DataFrame, metric: str) -> dict[str, Any]:
     both = pd.DataFrame({"first": first[metric].astype("float64"), "other": other[metric].astype("float64")})
-    bounds = pd.concat([side.filter([metric + AT_LEAST]) for side in (first, other)], axis=1)
-    censored = int(bounds.notna().any(axis=1).sum())
+    censored = len({run for side in (first, other) for run in side.index[is_censored(side, metric)]})
     pairs = both.iloc[:0] if censored else both.dropna()
     estimate = difference(pairs["other"].tolist(), pairs["first"].tolist()) if len(pairs) else None
     low, high = _limits(estimate)

@@ -22,7 +22,6 @@ import yaml
 from analysis.answers import Answer, Table, say
 from analysis.answers.lanes import drawing
 from analysis.formatting import format_duration, format_value
-from analysis.result import Result
 from analysis.summary.summary import Summary
 from leadersim._loading import load
 from leadersim._play.close_up import close_up
@@ -32,7 +31,6 @@ from protocols.api import MS, SECOND
 from sim.cluster.topology import Topology
 from sim.errors import BusyLoop, ScenarioError, UserError
 from sim.faults import FAULTS
-from sim.run import simulate
 from sim.scenario import Fault, Scenario
 from sim.scenario.loading import library
 from sim.schema.quantities import written_duration
@@ -229,9 +227,7 @@ class Playground:
 
     def glance(self, setup: Setup) -> dict[str, Any]:
         """Run a setup, and return only the `outcome` of `draw`."""
-        return _outcome(
-            Result(**vars(simulate(self.scenario(setup), int(setup["seed"]), digest=False))).summary
-        )
+        return _outcome(run(self.scenario(setup), seed=int(setup["seed"])).summary)
 
     def look(self, setup: Setup, from_us: int, to_us: int) -> dict[str, Any]:
         """Return the messages, terms and timers between two times."""
@@ -303,17 +299,22 @@ def _shown(answer: Answer) -> dict[str, Any]:
 
 def _outcome(summary: Summary) -> dict[str, Any]:
     """Return a run's serious findings, and its stale writes, split brain and downtime."""
-    stale, *times = (
+    stale, split, downtime = (
         sum(summary.values(name).values()) for name in ("stale_writes", "split_brain_time", "downtime")
     )
+    sign = "> " if summary.lower_bounds("split_brain_time") else ""
     serious = {finding.code: finding for finding in summary.findings if finding.is_serious}
     return {
         "findings": [
             {"code": code, "severity": finding.severity, "title": finding.title}
             for code, finding in serious.items()
         ],
-        "values": [stale, *times],
-        "texts": [format_value(stale, "count"), *(format_duration(time * SECOND) for time in times)],
+        "values": [stale, split, downtime],
+        "texts": [
+            format_value(stale, "count"),
+            sign + format_duration(split * SECOND),
+            format_duration(downtime * SECOND),
+        ],
     }
 
 

@@ -38,7 +38,6 @@ from analysis.answers import (
     say,
 )
 from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
-from analysis.measures.columns import AT_LEAST
 from analysis.measures.metrics import METRICS, format_metric
 from analysis.measures.verdict import ACCEPTED
 from analysis.summary.findings import UNTESTED
@@ -125,7 +124,7 @@ class Recorded:
             tuple(sorted({finding.code for finding in summary.findings})),
             _digests(summary),
             {name: (mean.value, mean.low, mean.high) for name, mean in means.items() if mean},
-            tuple(name for name in COMPARED if summary.values(name + AT_LEAST)),
+            tuple(name for name in COMPARED if summary.lower_bounds(name)),
         )
 
 

@@ -334,3 +334,12 @@ def test_no_page_needs_what_a_mapping_cannot_say() -> None:
     own = load(find(["leader-crash"])[0], ["duration=3s", "faults=[]"])
 
     assert simulate(from_dict(own.written), 1).digest == simulate(own, 1).digest
+
+
+@pytest.mark.parametrize("line", ["expect: {leader_changes: 99}", "preconditions: [leader_changes >= 99]"])
+def test_a_glance_judges_the_conditions_of_the_file(tmp_path: Path, line: str) -> None:
+    (tmp_path / "unmet.yaml").write_text(FILE + line)
+    ground = Playground(tmp_path / "unmet.yaml")
+    setup = ground.start()["setup"]
+
+    assert ground.glance(setup) == ground.draw(setup)["outcome"]

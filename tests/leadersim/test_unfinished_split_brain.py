@@ -1,0 +1,53 @@
+"""A split brain that outlasts its run is a lower bound in every output."""
+
+from __future__ import annotations
+
+import math
+from pathlib import Path
+
+import pytest
+
+import leadersim
+from analysis import tables
+from leadersim._play.playground import Playground
+from leadersim._sweeps import baseline
+from tests.support.screens import command
+
+
+@pytest.fixture
+def file(tmp_path: Path) -> Path:
+    """Return a scenario with a partition that never heals, and a protocol without a quorum."""
+    path = tmp_path / "split.yaml"
+    path.write_text("{duration: 10s, protocol: {name: bully, nodes: 3}, faults: [{at: 3s, isolate: leader}]}")
+    return path
+
+
+def test_it_has_no_mean(file: Path) -> None:
+    assert leadersim.run(file).summary.mean("split_brain_time") is None
+
+
+def test_it_has_no_mean_difference(file: Path) -> None:
+    sweep = leadersim.sweep(file, seeds=2, vary={"protocol.nodes": [3, 4]}, jobs=1)
+    (row,) = tables.differences(sweep, metrics=["split_brain_time"]).to_dict("records")
+
+    assert row["censored"] == 2
+    assert math.isnan(row["difference"])
+
+
+@pytest.mark.slow
+def test_a_baseline_leaves_it_out(file: Path) -> None:
+    saved = file.with_suffix(".json")
+    command("run", file, "--safety", "--seeds", 100, "--save-baseline", saved)
+    (recorded,) = baseline.read(saved)
+
+    assert "split_brain_time" in {*recorded.censored} - {*recorded.metrics}
+
+
+def test_the_list_of_metrics_has_a_lower_bound(file: Path) -> None:
+    assert "split_brain_time > " in command("run", file, "--verbose").text
+
+
+def test_the_playground_has_a_lower_bound(file: Path) -> None:
+    ground = Playground(file)
+
+    assert ground.glance(ground.start()["setup"])["texts"][1].startswith("> ")
