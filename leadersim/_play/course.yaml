@@ -130,10 +130,9 @@
   action: Pause the holder
   harm: critical-sections-overlap
   notice: >-
-    The lock expires while its holder is in the critical section, and a second node enters, once for each edit.
-    The first one then saves
-    its old copy over the edits of the second. With fencing tokens both are still inside, but the first can no longer
-    write, so the overlap is not counted.
+    The lock expires while its holder is in the critical section, and a second node enters, once for each edit. The
+    first one then saves its old copy over the edits of the second. With fencing tokens both are still inside, but the
+    first can no longer write, so the overlap is not counted.
 
 14-configuration:
   part: What it costs

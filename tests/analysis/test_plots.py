@@ -330,9 +330,11 @@ def test_distribution_names_the_changes_that_it_cannot_show() -> None:
     faults = [{"at": "1s", "isolate": "a follower", "for": "1s"}, {"at": "4s", "crash": "leader"}]
     scenario = leadersim.from_dict({"schema": 2, "duration": "5s", "protocol": "raft", "faults": faults})
 
-    legend = texts(plots.failover_cdf(leadersim.run(scenario), "election_time"))
+    result = leadersim.run(scenario)
+    legend = texts(plots.failover_cdf(result, "election_time"))
 
     assert "raft: 1 leader change without an onset, not timed" in legend
+    assert "1 leader change without an onset" in words(plots.failover_phases(result))
 
 
 # Names of settings, and what is left out ---------------------------------------------------------
@@ -363,6 +365,21 @@ def test_plots_of_a_sweep_name_its_setting_and_count_what_they_leave_out(kind: s
     assert "1 of 5 runs, which ended with an error" in shown
     assert "5 of 8 planned runs" in shown
     assert ("2 of 5 runs, which had no such leader change" in shown) == has_failovers
+
+
+def test_a_comparison_counts_the_runs_without_a_partner(pauses: Any) -> None:
+    """The two seeds have a failover after the long pause only."""
+    assert "2 runs without a value of the same seed" in words(plots.comparison_forest(pauses))
+
+
+def test_phases_do_not_leave_out_a_handover() -> None:
+    protocol = {"name": "raft", "leadership_transfer": True}
+    result = leadersim.run(
+        {"duration": "2s", "protocol": protocol, "faults": [{"at": "1s", "stop": "leader"}]}
+    )
+
+    assert result.metrics["handover_time"] > 0
+    assert "Left out" not in words(plots.failover_phases(result))
 
 
 def test_a_run_with_an_error_is_not_counted_in_a_mean(pauses: Any) -> None:

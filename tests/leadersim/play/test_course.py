@@ -179,6 +179,15 @@ def test_each_use_has_its_own_harm(student: Student, name: str, cured: str) -> N
     assert cured not in student.harms(name, fenced=True)
 
 
+def test_the_second_rate_limiter_admits_the_limit_again(student: Student) -> None:
+    """The limit is five a second, and the first and last second of the split brain may be incomplete."""
+    after = student.metrics("15-rate-limiter")
+
+    assert after["detail.anomalies.admitted_over_limit"] / 5 == pytest.approx(
+        after["split_brain_time"], abs=2
+    )
+
+
 @pytest.mark.parametrize("protocol", ["raft", "etcd", "zookeeper", "row", "own"])
 def test_a_row_of_the_comparison(student: Student, protocol: str) -> None:
     (row,) = (row for row in start("16-comparison")["lesson"]["rows"] if row["protocol"] == protocol)
@@ -193,6 +202,15 @@ def test_a_row_of_the_comparison(student: Student, protocol: str) -> None:
     assert harms[2].isdisjoint({"stale-write", "lost-write"})
     if protocol != "raft":  # a single server is down for 10 s, of which the lease bridges at most 4 s
         assert (downtimes[3] >= 6) == (protocol in ("row", "own"))
+
+
+def test_the_last_column_crashes_a_server_and_no_contender() -> None:
+    for row in start("16-comparison")["lesson"]["rows"][1:]:  # Raft has no such server
+        drawn = shipped("16-comparison").draw(row["cells"]["Election server crashes"])
+        ((_, _, _, (lane,), _, _),) = drawn["faults"]
+
+        assert lane >= drawn["contenders"]
+        assert len(drawn["nodes"]) - drawn["contenders"] == {"one": 1, "three": 3}[row["needs"].split()[0]]
 
 
 def test_a_pause_harms_zookeeper_in_some_runs() -> None:
