@@ -211,7 +211,7 @@ findings:
       A trace does not contain the scenario's `expect:`. Read the whole directory that `--out` wrote.
   fault-missed:
     severity: inconclusive
-    title: faults that hit nothing
+    title: a fault with no node to hit
     one: "This fault found no node to hit, and so tested nothing: {fault}."
     many: "This fault found no node to hit in {runs:,} of {total:,} runs, and so tested nothing there: {fault}."
     about: >-
@@ -327,7 +327,7 @@ findings:
     about: A subscriber kept an old configuration for notably longer than the outages explain.
   safety-not-guaranteed:
     severity: warning
-    title: a risk without fencing
+    title: safety not guaranteed
     one: >-
       Without fencing, a {bound} can make {protocol} unsafe. The largest here was {measured} ({where}). It
       led to nothing unsafe, but a larger one or other timing may.

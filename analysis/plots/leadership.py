@@ -30,7 +30,7 @@ from analysis.plots.style import (
 from analysis.tables.per_run import Source, sweeps
 from sim.errors import UserError
 
-CONDITIONS: dict[str, str] = {"partitioned": "////", "paused": "||||", "crashed": "xxx"}
+CONDITIONS: dict[str, str] = {"partitioned": "////", "paused": "||||", "down": "xxx"}
 """The hatch pattern for each node condition."""
 _ROLES = {
     # The name in the legend, and the height of the bar.
@@ -54,7 +54,7 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     If the scenario has a `start`, the axis is labelled with times of day.
 
     Each leadership has its own colour: the leader's bar is thick, and its followers' bars are thin. Hatching
-    marks a node that is partitioned, paused or crashed, and faults are grey bands. The top row shows the
+    marks a node that is partitioned, paused or down, and faults are grey bands. The top row shows the
     outages, split brain and stale writes, and the first lost write, other anomaly or violation of each kind.
 
     Args:

@@ -1,9 +1,9 @@
 // Faults, drawn as frames around the lanes that they affect.
 import type { Drawing } from './drawing';
 import { formatDuration, formatPeriod } from './drawing';
-import { type Layout, textWidth } from './layout';
+import { type Layout, fitting } from './layout';
 
-export interface FaultSpan { lanes: number[]; from: number; to: number; what: string }
+export interface FaultSpan { lanes: number[]; from: number; to: number; what: string; missed?: boolean }
 
 /** Group adjacent lanes, so that they share one frame. */
 export function groups(lanes: number[]): [first: number, last: number][] {
@@ -33,12 +33,12 @@ export interface Frame { x: number; w: number; y: number; h: number; label: stri
 export function frames(g: Layout, all: FaultSpan[], span: FaultSpan, taken = 0): Frame[] {
   const { depth, room } = nesting(all, span, g), x = g.x(span.from), w = Math.max(3, g.x(span.to) - x);
   // The end of the run is not the end of a fault, so one that lasts until then shows no duration.
-  const texts = [...(span.to < g.end ? [`${span.what} ${formatDuration(span.to - span.from)}`] : []), span.what];
+  const texts = [...(span.to < g.end ? [`${span.what} ${formatDuration(span.to - span.from)}`] : []), span.what, ...(span.missed ? ['missed'] : [])];
   return groups(span.lanes).map(([first, last]) => {
     const top = g.rows[first], low = g.rows[last], tall = top.height > 30;
     return {
       x, w, y: top.y + 2 + 3 * depth, h: low.y + low.height - top.y - 4 - 6 * depth, labelY: top.y + 15,
-      label: (tall && texts.find((text) => textWidth(text) + 18 + taken < room)) || '',
+      label: (tall && fitting(texts, room - 18 - taken)) || '',
     };
   });
 }

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { type Drawing, type Excerpt, type Part, counted, excerptHue, formatInstant, formatPeriod, hue, onHue } from './drawing';
-import { type Layout, type Row, clockTicks, layout, textWidth, ticks, useWidth } from './layout';
+import { type Layout, type Row, clockTicks, fitting, layout, textWidth, ticks, useWidth } from './layout';
 
 interface Props {
   drawing: Drawing;
@@ -172,16 +172,27 @@ function Lane({ g, row, drawing, parts }: { g: Layout; row: Row; drawing: Drawin
         <title>{`${row.name}: ${describe(drawing, part)}`}</title>
         <Segment x={g.x(part[4])} to={g.x(Math.min(part[5], drawing.end))} y={row.mid} part={part} thick={row.height > 30 ? 17 : 12} />
       </g>)}
+      {parts.filter((part) => exitReason(drawing, part)).map((part) => {
+        // A process often restarts at once, so its label may cover the thin line that follows.
+        const next = parts.find(([, role, , , from]) => from > part[4] && (role === 'leads' || role === 'none')), x = g.x(part[4]) + 16;
+        const label = fitting(['exited by itself', 'exited'], g.x(next?.[4] ?? drawing.end) - x, 12);
+        return label && <text class="exit" x={x} y={row.mid + 4}>{label}</text>;
+      })}
     </g>
   );
+}
+
+/** Return why the process ended by itself, if a segment began with that. */
+function exitReason({ exits }: Drawing, [lane, , , , from]: Part): string | undefined {
+  return exits.find(([exited, at]) => exited === lane && at === from)?.[2];
 }
 
 /** A segment of a lane: thick for a leader, thin for a follower. */
 export function Segment({ x, to, y, part, thick }: { x: number; to: number; y: number; part: Part; thick: number }) {
   const [, role, condition, leadership] = part;
   if (condition === 'not started') return null;
-  if (condition === 'crashed') {
-    return <g class="crashed"><path d={`M${x + 4} ${y - 3.5}l7 7m0 -7l-7 7`} />{to - x > 22 && <line x1={x + 18} x2={to - 3} y1={y} y2={y} />}</g>;
+  if (condition === 'down') {
+    return <g class="down"><path d={`M${x + 4} ${y - 3.5}l7 7m0 -7l-7 7`} />{to - x > 22 && <line x1={x + 18} x2={to - 3} y1={y} y2={y} />}</g>;
   }
   const height = role === 'leads' ? thick : role === 'serves' ? 6 : 3.5, width = Math.max(role === 'leads' ? 2 : 0.5, to - x);
   const box = { x, y: y - height / 2, width, height };
@@ -216,7 +227,11 @@ function Store({ g, row, drawing, fenced }: { g: Layout; row: Row; drawing: Draw
       <Name g={g} row={row} />
       {drawing.owners.map(([leadership, from], i) => {
         const x = g.x(from), to = g.x(drawing.owners[i + 1]?.[1] ?? drawing.end);
-        return <rect key={from} x={x} width={Math.max(0, to - x)} y={top} height="14" fill={hue(leadership)} />;
+        const token = drawing.tokens[leadership], label = token && fitting([`has seen token ${token}`, `token ${token}`], to - x - 8);
+        return <g key={from}>
+          <rect x={x} width={Math.max(0, to - x)} y={top} height="14" fill={hue(leadership)} />
+          {label && <text class="token" x={x + 6} y={row.mid + 4} style={{ fill: onHue(leadership) }}>{label}</text>}
+        </g>;
       })}
       <path class="stale-write" d={staleMarks} />
       {fenced && <path class="fence" d={`M${g.left} ${top - 4}H${g.x(drawing.end)}`} />}
@@ -240,8 +255,10 @@ function nonOverlapping(g: Layout, excerpts: Excerpt[]): Excerpt[] {
 /** The magnifying glass that opens an excerpt. */
 function ZoomButton({ g, excerpt, drawing, onOpen }: { g: Layout; excerpt: Excerpt; drawing: Drawing; onOpen: (excerpt: Excerpt) => void }) {
   const [row, at, , , title, leadership] = excerpt, y = g.rows[row].mid, x = Math.min(g.x(at), g.width - 2 * ZOOM_RADIUS) + ZOOM_RADIUS;
-  // Add the label "leads" if a leadership starts here and its first segment is wide enough.
+  // Add a label if a leadership starts here and its first segment is wide enough.
   const led = drawing.leaderships[leadership]?.[1] === at, free = drawing.parts.find(([lane, , , , from, to]) => lane === row && from <= at && to > at);
+  const token = drawing.tokens[leadership], labels = token ? [`leads with token ${token}`, `token ${token}`, 'leads'] : ['leads'];
+  const label = led && free && fitting(labels, g.x(free[5]) - x - 14, 12);
   const activate = () => onOpen(excerpt);
   return (
     <g class="zoom" role="button" tabindex={0} aria-label={title} style={{ '--hue': excerptHue(excerpt), '--on': onHue(leadership) }}
@@ -250,7 +267,7 @@ function ZoomButton({ g, excerpt, drawing, onOpen }: { g: Layout; excerpt: Excer
       <circle class="hit-area" cx={x} cy={y} r="15" />
       <circle class="lens" cx={x} cy={y} r="8.5" />
       <path d={`M${x + 1.6} ${y + 1.6}l3 3M${x + 2.2} ${y - 0.8}a3 3 0 1 1 -6 0a3 3 0 1 1 6 0`} />
-      {led && free && g.x(free[5]) - x > 50 && <text x={x + 13} y={y + 4}>leads</text>}
+      {label && <text x={x + 13} y={y + 4}>{label}</text>}
     </g>
   );
 }
@@ -263,10 +280,12 @@ export const onActivate = (activate: (e: KeyboardEvent) => void) => (e: Keyboard
 };
 
 /** Say what a node did in a segment of its lane, and when. */
-function describe({ nodes, leaderships, time_of_day }: Drawing, [, role, condition, leadership, from, to]: Part): string {
+function describe(drawing: Drawing, part: Part): string {
+  const { nodes, leaderships, tokens, time_of_day } = drawing, [, role, condition, leadership, from, to] = part;
+  const token = role === 'leads' && tokens[leadership] && `token ${tokens[leadership]}`, reason = exitReason(drawing, part);
   const name = leaderships[leadership] && nodes[leaderships[leadership][0]];
   const what = { leads: 'leads', follows: name ? `follows ${name}` : 'does not lead', campaigns: 'campaigns', serves: 'leads the servers', none: '' }[role];
-  return `${[what, condition].filter(Boolean).join(', ')} ${formatPeriod(from, to, time_of_day)}`;
+  return `${[what, token, reason && `exited (${reason})`, condition].filter(Boolean).join(', ')} ${formatPeriod(from, to, time_of_day)}`;
 }
 
 /** The same information as a table, for screen readers. */

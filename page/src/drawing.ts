@@ -27,6 +27,10 @@ export interface Drawing {
   contenders: number;
   resources: string[];
   leaderships: Leadership[];
+  /** The fencing token of each leadership. It is empty unless the store checks them. */
+  tokens: string[];
+  /** The processes that ended by themselves. */
+  exits: [lane: number, at: number, reason: string][];
   parts: Part[];
   owners: [leadership: number, from: number][];
   faults: Fault[];

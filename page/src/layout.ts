@@ -27,6 +27,9 @@ export function textWidth(text: string, size = 11): number {
   return ruler.measureText(text).width;
 }
 
+/** Return the first of the labels that fits into `room` pixels, if any. */
+export const fitting = (labels: string[], room: number, size?: number) => labels.find((label) => textWidth(label, size) < room);
+
 /** Return the margin to the left of the lanes. Names that would take a quarter of the width go above their lanes. */
 export function margin(names: string[], width: number): { left: number; namesAbove: boolean } {
   const needed = 12 + Math.max(...names.map((name) => textWidth(name, 12)));
@@ -36,7 +39,8 @@ export function margin(names: string[], width: number): { left: number; namesAbo
 
 export function layout(drawing: Drawing, width: number): Layout {
   const narrow = width < 560, right = narrow ? 4 : 12, top = 32;
-  const names = [...drawing.nodes, ...drawing.resources.slice(0, 1)];
+  // Unlike a name that the user chose, the default one does not say what the lane is.
+  const names = [...drawing.nodes, ...drawing.resources.slice(0, 1).map((name) => (name === 'r1' ? 'store r1' : name))];
   const { left, namesAbove } = margin(names, width);
   const rows: Row[] = [];
   let y = top;

@@ -7,7 +7,7 @@ description: >-
   so it stops by itself just before the server gives the lease away. That works only if both clocks agree on how long
   3 s are.
 duration: 16s
-names: {s1: lock-server, r1: store}
+names: {s1: lock-server}
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 10/s}

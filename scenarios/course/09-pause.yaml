@@ -7,7 +7,6 @@ description: >-
   between any two steps, for a garbage collection or while its virtual machine is moved. It does not notice that time
   has passed.
 duration: 16s
-names: {r1: store}
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 2/s, work: 499ms}

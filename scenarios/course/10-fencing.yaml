@@ -7,7 +7,7 @@ description: >-
   fencing, each new leader gets a higher number, its token, and the store rejects any token below the highest that it
   has seen.
 duration: 16s
-names: {s1: lock-server, r1: store}
+names: {s1: lock-server}
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 2/s, work: 499ms, fenced: true}

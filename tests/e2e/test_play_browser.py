@@ -152,11 +152,38 @@ def test_two_clicks_make_overlapping_faults(browser: Any, server: Server) -> Non
 def test_a_fault_that_hit_no_node_is_not_drawn_as_if_it_had(browser: Any, server: Server) -> None:
     """Nobody leads one second after the holder of a lease has crashed."""
     opened = Play(
-        browser, server, "scenario=free-play&protocol=lease&seed=1&crash=leader@10:20&pause=leader@11:15"
+        browser, server, "scenario=free-play&protocol=lease&seed=1&crash=leader@10:20&pause=leader@11:6"
     )
     opened.headline("INCONCLUSIVE")
 
     assert opened.page.get_by_role("slider", name="no leader: not paused").count() == 1
+    assert opened.page.locator(".missed text").all_text_contents() == ["missed"]  # the frame is short
+    downtime, finding = opened.page.locator(".protocols :checked + span small").all_inner_texts()
+    assert downtime.startswith("downtime ")
+    assert "no node" in finding
+
+
+def test_a_process_that_exits_is_not_said_to_have_crashed(browser: Any, server: Server) -> None:
+    """A Kubernetes controller exits when it cannot renew its Lease."""
+    opened = Play(browser, server, "scenario=free-play&protocol=kubernetes&seed=1&partition=leader@10:20")
+    lanes = opened.page.locator(".lanes")
+
+    assert lanes.locator(".store .name").text_content() == "store r1"
+    assert lanes.locator(".exit").all_text_contents() == ["exited by itself"]
+    assert "leader election lost" in lanes.text_content()
+    assert "crashed" not in lanes.text_content()
+
+
+def test_the_lanes_show_the_tokens_that_the_lesson_on_fencing_names(browser: Any, server: Server) -> None:
+    opened = Play(browser, server, "scenario=10-fencing")
+    labels, digest = opened.page.locator(".zoom text, .token"), opened.shown()
+    opened.until(lambda: labels.all_text_contents() == ["leads", "leads"])
+    opened.page.get_by_role("button", name="Switch on fencing tokens").click()
+    opened.shown(digest)
+
+    assert labels.all_text_contents() == [
+        f"{words} token {token}" for words in ("has seen", "leads with") for token in (1, 2)
+    ]
 
 
 def test_a_partition_causes_stale_writes_and_fencing_prevents_them(browser: Any, server: Server) -> None:

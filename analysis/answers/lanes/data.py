@@ -24,6 +24,7 @@ from sim.trace.records import (
     AnomalyDetected,
     Campaigned,
     Crashed,
+    Exited,
     LeaderKnown,
     Led,
     LinksCut,
@@ -34,7 +35,7 @@ from sim.trace.records import (
 )
 
 Role = Literal["leads", "follows", "campaigns", "serves", "none"]
-Condition = Literal["", "partitioned", "paused", "crashed", "not started"]
+Condition = Literal["", "partitioned", "paused", "down", "not started"]
 NOBODY = -1
 
 
@@ -93,7 +94,7 @@ def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) ->
 
 _ROLES: dict[str, tuple[Role, Condition]] = {
     # The role and condition for each of `analysis.measures.state_history.STATES`.
-    "crashed": ("none", "crashed"),
+    "crashed": ("none", "down"),  # also after a stop or an exit
     "not started": ("none", "not started"),
     "paused": ("follows", "paused"),
     "partitioned": ("follows", "partitioned"),
@@ -245,6 +246,10 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
         "leaderships": [
             [lane[node], *_span([item for item in led if (item.node, item.term) == (node, term)])]
             for node, term in places
+        ],
+        "tokens": [str(term) for _, term in places] if start.fenced and start.resources else [],
+        "exits": [
+            [lane[r.node], _us(r.at_ns), r.reason] for r in records if type(r) is Exited and r.node in lane
         ],
         "parts": [
             [lane[part.node], part.role, part.condition, part.leadership, *_times(part)]

@@ -96,7 +96,7 @@ def lanes(records: Sequence[Record], scale: Scale) -> dict[str, list[Cell]]:
 def _rank(part: Part) -> int:
     if part.role == "leads":
         return _RANK[f"leader, {part.condition}" if part.condition else "leader"]
-    names = {"serves": "service leader", "campaigns": "candidate", "follows": "follower", "crashed": "down"}
+    names = {"serves": "service leader", "campaigns": "candidate", "follows": "follower"}
     state = part.condition or part.role
     return _RANK[names.get(state, state)]
 

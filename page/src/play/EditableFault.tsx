@@ -22,8 +22,9 @@ export function spansOf(view: RunView, of: Setup, setup: Setup, fault: FaultSetu
   const lanes = named.length && named.every((lane) => lane >= 0) ? named : hits[0]?.lanes ?? [0];
   let what = TOOLS[fault.kind]?.past ?? hits[0]?.what ?? fault.kind;
   // A fault that hit no node still needs a frame by which to move it, but must not claim an effect.
-  if (index >= 0 && !hits.length && named.includes(-1)) what = `${fault.who?.includes('leader') ? 'no leader' : 'no target'}: not ${what}`;
-  return [{ what, lanes, from, to: Math.min(to, view.end) }];
+  const missed = index >= 0 && !hits.length && named.includes(-1);
+  if (missed) what = `${fault.who?.includes('leader') ? 'no leader' : 'no target'}: not ${what}`;
+  return [{ what, missed, lanes, from, to: Math.min(to, view.end) }];
 }
 
 export function EditableFault({ g, all, span, fault, view, selected }: { g: Layout; all: FaultSpan[]; span: FaultSpan; fault: FaultSetup; view: RunView; selected: boolean }) {
@@ -69,7 +70,7 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
   const without = (lane: number) => change(fault, { who: names.filter((name) => name !== view.nodes[lane]) });
 
   return (
-    <g class={`fault ${selected ? 'selected' : ''}`}>
+    <g class={`fault ${selected ? 'selected' : ''} ${span.missed ? 'missed' : ''}`}>
       <g role="slider" tabindex={0} aria-label={description} aria-valuetext={description} aria-valuenow={start} aria-valuemin={0} aria-valuemax={end}
         onKeyDown={key} onFocus={() => now().selected !== fault && set({ selected: fault })}>
         <title>{description}</title>

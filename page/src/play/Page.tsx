@@ -93,11 +93,14 @@ function Protocols({ state: { start, setup, view, outcomes } }: { state: State }
   );
 }
 
+/** The second line is there even if it is empty, so that the lanes do not shift when a finding appears. */
 function OutcomeLabel({ of }: { of?: Outcome | string }) {
-  if (!of || typeof of === 'string') return <small title={of}>{of ? 'cannot run this' : '…'}</small>;
+  if (!of || typeof of === 'string') return <><small title={of}>{of ? 'cannot run this' : '…'}</small><small /></>;
   const titles = of.findings.map(({ title }) => title);
-  if (titles.length) return <small class={tone(of.findings)} title={titles.join(', ')}>{titles[0]}{titles.length > 1 && ' …'}</small>;
-  return <small>downtime {of.texts[2]}</small>;
+  return <>
+    <small>downtime {of.texts[2]}</small>
+    <small class={tone(of.findings)} title={titles.join(', ')}>{titles[0]}{titles.length > 1 && ' …'}</small>
+  </>;
 }
 
 /** The conclusion and the main results of `leadersim run`, and a suggestion for what to try next. */

@@ -53,9 +53,9 @@ def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:
         "The first stale write",
     ]
     crashes = drawing(three_elections().metrics)
-    assert [part for part in crashes["parts"] if part[2] == "crashed"] == [
-        [0, "none", "crashed", -1, 10_000_000, 30_000_000],
-        [1, "none", "crashed", -1, 25_000_000, 30_000_000],
+    assert [part for part in crashes["parts"] if part[2] == "down"] == [
+        [0, "none", "down", -1, 10_000_000, 30_000_000],
+        [1, "none", "down", -1, 25_000_000, 30_000_000],
     ]
     assert len(crashes["outages"]) == 2
 
