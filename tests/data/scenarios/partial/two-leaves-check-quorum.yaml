@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: two-leaves-check-quorum
-description: Two servers each reach a different member of a clique of three, and one of them cannot reach the leader. With CheckQuorum the leader is deposed at most once, after the heal.
+description: Two servers each reach a different member of a clique of three, and one of them cannot reach the leader. With CheckQuorum the leader is deposed only after the heal.
 duration: 27s
 # etcd's CheckQuorum combines two settings: a leader without a quorum steps down, and followers with a live leader
 # ignore vote requests.
@@ -19,6 +19,7 @@ preconditions: [detail.leaderships >= 1]
 expect:
   # Howard and Abraham, 2020, first example. n4's term keeps rising during the partition.
   detail.highest_term: ">= 15"
-  # When the links heal, the higher term of n4 may depose the leader.
-  leader_changes: 0..1
+  # When the links heal, the higher term of n4 may depose the leader. The other three ignore n4 at first, and can
+  # elect a successor in a low term, which is deposed too (seed 57). Then a majority knows the higher term.
+  leader_changes: 0..2
 liveness: {heal_at: 23s, within: 4s}
