@@ -203,7 +203,8 @@ def availability(source: Source, by: By = None) -> pd.DataFrame:
         - `nines`, `nines_low`, `nines_high` (float): the three previous columns as numbers of nines.
         - `downtime_s` (seconds): mean downtime per run.
         - `split_brain_runs` (integer), `split_brain_s` (seconds): the runs with split brain, and its mean
-          time per run. A client that reaches either leader is served, so split brain can raise availability.
+          time per run. Like downtime, it counts only until the run ends. A client that reaches either leader
+          is served, so split brain can raise availability.
         - `lost_writes_runs` (integer): the runs in which acknowledged writes were lost.
 
     Raises:

@@ -252,6 +252,7 @@ def runs(source: Source, *, details: bool = False) -> pd.DataFrame:
     """Return the verdict and the main metrics of each run.
 
     A metric is NaN or <NA> if the run had nothing to measure, or ended before the measured interval did.
+    `downtime` and `split_brain_time` are totals within the run, and so include an unfinished incident.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `runs`.
