@@ -1279,6 +1279,7 @@ phrases:
   event-stepped-down: "{old} stopped leading after {duration:seconds}"
   event-elected-untimed: "{new} elected"
   event-downtime: downtime {duration:seconds}
+  event-shared-downtime: downtime {duration:seconds}, in the same outage
   event-blocked: no election was possible for {duration:seconds} of that
   event-no-successor: no new leader until the run ended
   event-outage-began: an outage began

@@ -63,11 +63,15 @@ def events(facts: Facts) -> list[Event]:
     outages = [outage for outage in facts.outages if not outage.leader_change]
     by_fault: dict[int, list[Event]] = {id(span.start): [] for span in facts.faults}
     listed = []
+    previous_end_ns = 0
     for change in facts.leader_changes:
+        # If a successor is replaced before it has served, the downtime belongs to both changes.
+        is_shared = change.downtime_ns > 0 and change.from_ns < previous_end_ns
+        event, previous_end_ns = _leader_change(change, facts, is_shared), change.to_ns
         if change.onset and change.onset.at_ns == change.onset.fault.at_ns:
-            by_fault[id(change.onset.fault)].append(_leader_change(change, facts))
+            by_fault[id(change.onset.fault)].append(event)
         else:
-            listed.append(_leader_change(change, facts))
+            listed.append(event)
     for outage in outages:
         # An effect is shown at the time of its fault, so an outage that began much later is its own event.
         if outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:
@@ -104,9 +108,10 @@ def _step_down(change: LeaderChange, facts: Facts) -> list[str]:
     return [say("event-stepped-down", old=old.node, duration=went_on_ns / SECOND)]
 
 
-def _leader_change(change: LeaderChange, facts: Facts) -> Event:
+def _leader_change(change: LeaderChange, facts: Facts, is_shared: bool) -> Event:
     old, new, onset = change.old.node, change.new, change.onset
-    downtime = say("event-downtime", duration=change.downtime_ns / SECOND)
+    key = "event-shared-downtime" if is_shared else "event-downtime"
+    downtime = say(key, duration=change.downtime_ns / SECOND)
     if new is None:
         effects = [say("event-no-successor")]
     elif onset is None:

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+import leadersim
 from analysis.answers import say
 from analysis.measures.distribution import Distribution, Observed
 from analysis.summary.comparison import Comparison
@@ -284,3 +285,12 @@ def test_a_tie_goes_to_the_configuration_without_anomalies() -> None:
 
     assert comparison.best == [complete]
     assert finding_of(missing, "missed-job").title in conclusion(comparison)
+
+
+def test_downtime_that_two_changes_share_is_marked() -> None:
+    """The successor is deposed before it serves, so the two downtimes must not be added."""
+    result = leadersim.run("repeated-crashes", seed=83)
+    second = result.leader_changes["downtime_s"][1]
+
+    assert result.leader_changes["downtime_s"].sum() == pytest.approx(result.metrics["downtime"] + second)
+    assert " ".join(str(result).split()).count("in the same outage") == 1
