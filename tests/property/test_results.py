@@ -124,19 +124,17 @@ def is_acceptable(result: Result, written: Written) -> bool:
     return result.verdict.status == "pass" and not is_bad
 
 
-def other_size(written: Written) -> int:
-    """Return a second number of nodes for `tune` to try."""
-    return 3 if written["protocol"]["nodes"] != 3 else 2
+def sizes(written: Written) -> tuple[str, int, int]:
+    """Return the setting for the size of the cluster, its value, and a second one for `tune` to try."""
+    key = "nodes" if "nodes" in written["protocol"] else "replicas"  # Sentinel counts these
+    size = written["protocol"][key]
+    return f"protocol.{key}", size, 3 if size != 3 else 2
 
 
 def tune(path: Path, written: Written, seeds: int, *more: str) -> screens.Screen:
     """Run `tune` over the scenario's number of nodes and another."""
-    if "replicas" in written["protocol"] and "nodes" not in written["protocol"]:  # Sentinel counts these
-        count = written["protocol"]["replicas"]
-        sizes = f"protocol.replicas={count},{count + 1}"
-    else:
-        sizes = f"protocol.nodes={written['protocol']['nodes']},{other_size(written)}"
-    return command("tune", path, "--vary", sizes, "--seeds", seeds, *more)
+    setting, size, other = sizes(written)
+    return command("tune", path, "--vary", f"{setting}={size},{other}", "--seeds", seeds, *more)
 
 
 def compare(path: Path, protocols: Sequence[str], seeds: int, *more: str) -> screens.Screen:
@@ -369,7 +367,7 @@ def test_4_extension_changes_no_recommendation(number: int, save: Save) -> None:
         with extended(lambda cluster, name=protocol: cluster.protocol.name == name) as postponed:  # type: ignore[misc]
             ranks.append(best(compare(path, protocols, 2, "--json")))
         assert postponed
-    for size in (written["protocol"]["nodes"], other_size(written)):
+    for size in sizes(written)[1:]:
         with extended(lambda cluster, size=size: len(cluster.contenders) == size) as postponed:  # type: ignore[misc]
             advice.append(best(tune(path, written, ENOUGH_TO_RECOMMEND, "--json")))
         assert postponed
@@ -432,7 +430,8 @@ def test_5_tune(number: int, save: Save) -> None:
     """The findings of either setting are reported."""
     written = generated.mixed(number)
     path = save(written)
-    results = [*runs(path, 2), *runs(path, 2, overrides=[f"protocol.nodes={other_size(written)}"])]
+    setting, _, other = sizes(written)
+    results = [*runs(path, 2), *runs(path, 2, overrides=[f"{setting}={other}"])]
 
     assert_reports(tune(path, written, 2), results)
 

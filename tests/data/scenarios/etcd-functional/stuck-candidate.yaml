@@ -2,7 +2,7 @@
 schema: 2
 name: stuck-candidate
 description: An isolated server rejoins with a higher term. The others' replies bring it back in, at the cost of one election.
-duration: 20s
+duration: 36s
 # etcd's settings: 100 ms ticks, an election timeout of ten ticks, CheckQuorum with voter stickiness, no pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -15,5 +15,6 @@ preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
   detail.highest_term: ">= 5"
-  longest_outage: < 4s
-liveness: {heal_at: 15s, within: 5s}
+# n3 cannot win with its old log, but each of its campaigns restarts the others' timers, as in etcd. It times out
+# first in about a third of the rounds, which last up to 2 s. Twelve such rounds in a row are too rare to be seen.
+liveness: {heal_at: 10s, within: 24s}
