@@ -163,6 +163,12 @@ def test_a_fault_that_hit_no_node_is_not_drawn_as_if_it_had(browser: Any, server
     assert "no node" in finding
 
 
+def test_an_address_without_the_token_says_what_to_open(browser: Any, server: Server) -> None:
+    opened = Page(browser, f"{server.address}#scenario=09-pause", (server.address,))
+
+    opened.page.get_by_text("Open the address that leadersim play printed").wait_for()
+
+
 def test_a_process_that_exits_is_not_said_to_have_crashed(browser: Any, server: Server) -> None:
     """A Kubernetes controller exits when it cannot renew its Lease."""
     opened = Play(browser, server, "scenario=free-play&protocol=kubernetes&seed=1&partition=leader@10:20")

@@ -69,15 +69,15 @@ def leadership_numbers(led: Sequence[Leadership]) -> dict[tuple[str, int], int]:
 def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) -> list[Part]:
     """Return the segments of all contenders and servers, node by node and in time order.
 
-    A follower belongs to the last leader that it heard of, until it campaigns or crashes.
+    A follower belongs to the last leader that it heard of, until it campaigns, leads or crashes.
     """
     places = leadership_numbers(leaderships(records) if led is None else led)
     heard: dict[str, list[tuple[int, int]]] = {}
     for record in records:
-        if type(record) is LeaderKnown:
+        if type(record) is LeaderKnown and record.leader != record.node:
             place = places.get((record.leader, record.term), NOBODY)
             heard.setdefault(record.node, []).append((record.at_ns, place))
-        elif type(record) in (Campaigned, Crashed):
+        elif type(record) in (LeaderKnown, Campaigned, Crashed):
             heard.setdefault(record.node, []).append((record.at_ns, NOBODY))
     segments: list[Part] = []
     for span in state_spans(records):

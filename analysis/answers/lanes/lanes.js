@@ -1,4 +1,4 @@
-/* built by `make page` from sources with a hash of e63898800b838282f82b2a7506a3c5c1fe92030c08c80bef00e45d4ef6163723
+/* built by `make page` from sources with a hash of a6a8fa5a3a3c97fd42e34fe6b472dfe7f565d3a020efe2c7c388f4f1d87eeaa4
   With Preact:
   The MIT License (MIT)
   

@@ -23,6 +23,7 @@ function inProcess(): Ask {
   }
   return async (call, body) => {
     const answer = await fetch(call, { method: 'POST', headers: { 'X-Token': localStorage.getItem('token') ?? '' }, body }).catch(() => null);
+    if (answer?.status === 403) throw Error('The server refused this page. Open the address that leadersim play printed, with its token.');
     if (!answer?.ok) throw Error('The server has stopped. Restart it with: leadersim play');
     return answer.text();
   };

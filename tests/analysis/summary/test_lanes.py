@@ -132,3 +132,11 @@ def test_only_serious_anomalies_are_marked_in_red() -> None:
     detected = [AnomalyDetected(MS, name, "r1", "n1", 1, 1, "") for name in anomalies]
 
     assert [mark.code for mark in first_anomalies([start, *detected])] == ["duplicate-job"]
+
+
+def test_a_deposed_leader_does_not_follow_itself() -> None:
+    drawn = drawing(run("08-clock-drift").metrics)
+    followed = [(lane, number) for lane, role, _, number, *_ in drawn["parts"] if role == "follows"]
+
+    assert followed
+    assert all(drawn["leaderships"][number][0] != lane for lane, number in followed if number >= 0)
