@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
@@ -223,42 +224,44 @@ def _settings(scenario: Mapping[str, Any] | None, replay: str) -> str:
 class Variants:
     """Numbers the configurations that would otherwise look alike in a table, such as runs with `overrides`.
 
-    Those with the same scenario name, protocol and varied values are numbered from 1 as they are met.
+    Those with the same scenario name, protocol and varied values are numbered from 1 as they are met. A
+    seed that is repeated also begins a new variant: either the user's files have changed, or its run would
+    be counted twice. Each run or summary must therefore be passed only once.
     """
 
     SETTING = "variant"
     COLUMN = f"vary.{SETTING}"
 
     def __init__(self) -> None:
-        self._by_label: dict[Hashable, list[object]] = {}
-        self._seeds: dict[Hashable, list[set[int]]] = {}
+        self._counts: Counter[Hashable] = Counter()
+        self._latest: dict[tuple[Hashable, str], tuple[int, set[int]]] = {}
 
     @property
     def are_needed(self) -> bool:
         """Whether any two configurations so far look alike."""
-        return any(len(alike) > 1 for alike in self._by_label.values())
+        return any(count > 1 for count in self._counts.values())
 
     def of_run(self, result: Result) -> str:
-        """Return the number of a run's configuration. Call it once for each run."""
-        label = result.name, result.protocol
+        """Return the number of a run's configuration."""
         settings = _settings(result.scenario.as_dict() if result.scenario else None, result.replay)
-        batches = self._seeds.setdefault((label, settings), [set()])
-        if result.seed in batches[-1]:  # no new sample; the file may have been edited between saved runs
-            batches.append(set())
-        batches[-1].add(result.seed)
-        return self._number(label, (settings, len(batches)))
+        return self._number((result.name, result.protocol), settings, {result.seed})
 
     def of_summary(self, sweep: Sweep, summary: Summary) -> str:
         """Return the number of one configuration of a sweep."""
-        varied = dict(summary.varied)
-        settings = varied.pop(self.SETTING, None), _settings(sweep.scenarios.get(summary), summary.replay(0))
-        return self._number((summary.scenario, summary.protocol, *sorted(varied.items())), settings)
+        varied = sorted((path, value) for path, value in summary.varied.items() if path != self.SETTING)
+        settings = _settings(sweep.scenarios.get(summary), summary.replay(0))
+        return self._number(
+            (summary.scenario, summary.protocol, *varied), settings, set(summary.values("seed"))
+        )
 
-    def _number(self, label: Hashable, settings: object) -> str:
-        alike = self._by_label.setdefault(label, [])
-        if settings not in alike:
-            alike.append(settings)
-        return str(alike.index(settings) + 1)
+    def _number(self, label: Hashable, settings: str, seeds: set[int]) -> str:
+        key = label, settings
+        if key not in self._latest or self._latest[key][1] & seeds:
+            self._counts[label] += 1
+            self._latest[key] = self._counts[label], set()
+        number, seen = self._latest[key]
+        seen.update(seeds)
+        return str(number)
 
 
 def gather(results: Sequence[Result]) -> Sweep:

@@ -93,6 +93,7 @@ class SplitBrain:
 
     from_ns: int
     to_ns: int
+    recovered: bool
     nodes: tuple[str, ...]
     terms: tuple[int, ...]
     fault: FaultStarted | None
@@ -128,7 +129,10 @@ def split_brain(
         terms, nodes = zip(*sorted(line.rivals[since]), strict=True)
         fault = _fault_of(nodes, since, line, changes) or history.only(since, since)
         cause = history.cause(fault, since)
-        yield SplitBrain(since, to, nodes, terms, fault, cause, counts[index, True], counts[index, False])
+        recovered = to < line.to_ns or not line.ends_split
+        yield SplitBrain(
+            since, to, recovered, nodes, terms, fault, cause, counts[index, True], counts[index, False]
+        )
 
 
 def _fault_of(

@@ -81,7 +81,7 @@ def comparison_forest(source: Source, by: str | None = None, ax: Axes | None = N
         if is_from_zero:
             text += " from 0"
         text += f" (n = {row['pairs']:,})"
-        annotate_row(ax, y, f"not recovered in {row['censored']:,} pairs" if row["censored"] else text)
+        annotate_row(ax, y, f"unfinished in {row['censored']:,} pairs" if row["censored"] else text)
         if not is_from_zero:
             number, percent = others.index(row["other"]), row["baseline_mean"] and 100 / row["baseline_mean"]
             color = line_style(number)["color"]
@@ -139,7 +139,7 @@ def heat_map(
 ) -> Axes:
     """Plot the mean of a metric over two settings of a sweep, such as a timeout and a latency.
 
-    A cell shows "-" if none of its runs has a value for the metric, and "not recovered" if any run ended
+    A cell shows "-" if none of its runs has a value for the metric, and "unfinished" if any run ended
     before the measured duration did. For `availability` and `downtime`, it also says if any run had split
     brain or lost writes. If only some of its runs have a value, it says how many.
 

@@ -25,7 +25,7 @@ from analysis.plots.style import (
 )
 from analysis.result import Result
 from analysis.sweep import Sweep
-from analysis.tables.across_runs import By, group_columns, grouped
+from analysis.tables.across_runs import By, group_columns, grouped, is_censored
 from analysis.tables.per_run import Source, run_columns, sweeps
 
 
@@ -59,7 +59,7 @@ def availability_over_time(source: Source, by: By = None, ax: Axes | None = None
     ended = down[down["recovered"]]
     up = pd.concat([led.assign(at_s=led["startup_time"]), ended.assign(at_s=ended["to_s"])])
     changes = pd.concat([up.assign(step=1), down.assign(at_s=down["from_s"], step=-1)])
-    end_s = max([*runs["period_s"], *(led["startup_time"] + led["period_s"])], default=0)
+    runs = runs.assign(end_s=runs["period_s"].add(led["startup_time"], fill_value=0))
 
     def remark(rows: pd.DataFrame) -> str:
         harms = [
@@ -68,13 +68,15 @@ def availability_over_time(source: Source, by: By = None, ax: Axes | None = None
         downtime = format_duration(rows["downtime"].mean() * 1e9)
         return f"downtime {downtime} per run, {', '.join(harms) or 'no split brain'} (n = {len(rows):,})"
 
-    ax = _over_time(source, loaded, runs, changes, by, remark, end_s, "runs that serve all clients", ax)
+    ax = _over_time(source, loaded, runs, changes, by, remark, "runs that serve all clients", ax)
     return footnote(ax, Captions(loaded).left_out(tables.runs(loaded), "availability"))
 
 
 @styled
 def split_brain(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the percentage of runs that had split brain at each time. The legend also counts stale writes.
+
+    A curve ends with the longest of its runs. A shorter run stays in the state in which it ended.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
@@ -95,16 +97,20 @@ def split_brain(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
         'raft: split brain in 1 of 1 runs, stale writes in 1'
     """
     loaded = sweeps(source)
-    runs, rows = tables.runs(loaded).dropna(subset="split_brain_time"), tables.split_brain(loaded)
-    changes = pd.concat([rows.assign(at_s=rows["from_s"], step=1), rows.assign(at_s=rows["to_s"], step=-1)])
+    runs = tables.runs(loaded, details=True).dropna(subset="split_brain_time")
+    runs, rows = runs.assign(end_s=runs["duration_s"]), tables.split_brain(loaded)
+    ended = rows[rows["recovered"]]
+    changes = pd.concat([rows.assign(at_s=rows["from_s"], step=1), ended.assign(at_s=ended["to_s"], step=-1)])
 
     def remark(rows: pd.DataFrame) -> str:
         split, stale = ((rows[name] > 0).sum() for name in ("split_brain_time", "stale_writes"))
         writes = f"in {stale:,}" if rows["stale_writes"].notna().any() else "not measured"
-        return f"split brain in {split:,} of {len(rows):,} runs, stale writes {writes}"
+        text = f"split brain in {split:,} of {len(rows):,} runs"
+        if unfinished := is_censored(rows, "split_brain_time").sum():
+            text += f" (still going on at the end in {unfinished:,})"
+        return f"{text}, stale writes {writes}"
 
-    end_s = runs["duration_s"].max()
-    ax = _over_time(source, loaded, runs, changes, by, remark, end_s, "runs in split brain", ax)
+    ax = _over_time(source, loaded, runs, changes, by, remark, "runs in split brain", ax)
     return footnote(ax, Captions(loaded).left_out(tables.runs(loaded), "split_brain_time"))
 
 
@@ -115,7 +121,6 @@ def _over_time(
     changes: pd.DataFrame,
     by: By,
     remark: Callable[[pd.DataFrame], str],
-    end_s: float,
     quantity: str,
     ax: Axes | None,
 ) -> Axes:
@@ -129,6 +134,7 @@ def _over_time(
         steps = (
             changes[[*of_run, "at_s", "step"]].merge(rows[run_columns(rows)]).groupby("at_s")["step"].sum()
         )
+        end_s = rows["end_s"].max()
         steps = steps[steps.index < end_s]
         fractions = [0, *(steps.cumsum() / len(rows))]
         name = f"{Captions(loaded).label(keys, key)}: {remark(rows)}"
@@ -144,5 +150,5 @@ def _over_time(
         draw_faults(ax, source.records)
     ax.yaxis.set_major_formatter(PercentFormatter(1))
     ax.set(ylim=(-0.03, 1.03), ylabel=quantity)
-    time_axis(ax, end_s, start_of(loaded))
+    time_axis(ax, runs["end_s"].max(), start_of(loaded))
     return ax

@@ -306,7 +306,7 @@ def draw_heat_map(
         if np.isnan(value):
             text, color = "-", "black"
         elif np.isinf(value):
-            text, color = "not recovered", ANOMALY
+            text, color = "unfinished", ANOMALY
         else:
             text, color = format_value(value, unit), "white" if value <= middle else "black"
         if remark := (remarks or {}).get((cells.index[row], cells.columns[column])):

@@ -383,7 +383,8 @@ def is_censored(rows: pd.DataFrame, metric: str) -> pd.Series[bool]:
 
 def _difference(first: pd.DataFrame, other: pd.DataFrame, metric: str) -> dict[str, Any]:
     both = pd.DataFrame({"first": first[metric].astype("float64"), "other": other[metric].astype("float64")})
-    censored = len({run for side in (first, other) for run in side.index[is_censored(side, metric)]})
+    unfinished = {run for side in (first, other) for run in side.index[is_censored(side, metric)]}
+    censored = len(unfinished.intersection(first.index, other.index))
     pairs = both.iloc[:0] if censored else both.dropna()
     estimate = difference(pairs["other"].tolist(), pairs["first"].tolist()) if len(pairs) else None
     low, high = _limits(estimate)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
-from itertools import chain
+from itertools import chain, groupby
 from pathlib import Path
 from typing import Any
 
@@ -322,7 +322,9 @@ def collect(
             parts.append(_with_key(of_run(item), item, variants))
         else:
             parts.append(of_table(_of_sweep(item, name, variants)))
-    parts = [part for part in parts if len(part)]
+    varied = dict.fromkeys(column for part in parts for column in run_columns(part) if column not in KEY)
+    # A part without rows adds its settings too, so that all tables of a source have the same key.
+    parts = [_with_settings(part, varied) for part in parts if len(part)]
     if not parts:
         if isinstance(source, pd.DataFrame):
             return of_table(source)
@@ -337,15 +339,25 @@ def collect(
 
 def _loaded(source: Source, name: str) -> Iterator[Result | Sweep | pd.DataFrame]:
     """Yield the elements of a source, with as much read from its paths as the table `name` needs."""
+    # Comparing a sweep with other elements takes its seeds, which only the large table of runs has.
+    needed = {name} if isinstance(source, str | Path) else {name, "runs"}
     for item in items(source):
         if isinstance(item, Sweep) and item.results:
             yield from chain.from_iterable(item.results.values())
         elif not isinstance(item, Path):
             yield item
         elif is_sweep(item):
-            yield read_sweep(item, {name}.intersection(STORED))
+            yield read_sweep(item, needed.intersection(STORED))
         else:  # keeps one run in memory at a time
             yield from map(read_run, run_folders(item) or [item])
+
+
+def _with_settings(rows: pd.DataFrame, columns: Iterable[str]) -> pd.DataFrame:
+    """Add the settings that only other sweeps vary. With missing values, pandas would drop these rows."""
+    missing = [column for column in columns if column not in rows]
+    if not missing:
+        return rows
+    return rows.assign(**dict.fromkeys(missing, "not varied")).astype(dict.fromkeys(missing, "string"))
 
 
 def _require_table(rows: pd.DataFrame, name: str) -> None:
@@ -391,12 +403,15 @@ def items(source: Any) -> Iterator[Result | Sweep | Path | pd.DataFrame]:
 
 
 def sweeps(source: Source) -> list[Sweep]:
-    """Return the sweeps in a source, after one that is gathered from all its single results."""
+    """Return the sweeps in a source, in its order. Consecutive single results are gathered into one."""
     loaded = [read(item) if isinstance(item, Path) else item for item in items(source)]
     if any(isinstance(item, pd.DataFrame) for item in loaded):
         raise UserError("expected a Result, a Sweep or a path, found a DataFrame; pass what it came from")
-    results = [item for item in loaded if isinstance(item, Result)]
-    return [*([gather(results)] if results else []), *(item for item in loaded if isinstance(item, Sweep))]
+    found: list[Sweep] = []
+    for are_results, group in groupby(loaded, lambda item: isinstance(item, Result)):
+        elements: list[Any] = list(group)
+        found += [gather(elements)] if are_results else elements
+    return found
 
 
 def require(rows: pd.DataFrame, columns: Iterable[Any], advice: str = "") -> None:

@@ -193,7 +193,7 @@ def test_heat_map_does_not_average_around_a_censored_run() -> None:
     """One of the first cell's two runs did not recover, so the other's 7 s are not its mean."""
     runs = table(failover_time=[None, 7, *[1] * 6], **{"failover_time.at_least": [5, *[None] * 7]})
 
-    assert [text.get_text() for text in plots.heat_map(runs).texts] == ["not recovered", "1s", "1s", "1s"]
+    assert [text.get_text() for text in plots.heat_map(runs).texts] == ["unfinished", "1s", "1s", "1s"]
 
 
 def test_forest_has_no_percentage_of_zero() -> None:

@@ -89,7 +89,7 @@ def test_an_incident_has_its_cause_and_its_writes() -> None:
         WriteJudged(36, "r", "c", 0, True, 2),
     ]  # fmt: skip
 
-    assert incidents(*events) == [SplitBrain(20, 33, ("a", "b"), (1, 2), partition, "partition", 1, 1)]
+    assert incidents(*events) == [SplitBrain(20, 33, True, ("a", "b"), (1, 2), partition, "partition", 1, 1)]
 
 
 UNRELATED = fault(2, 9, "disk", "c")

@@ -41,7 +41,8 @@ COLUMNS = {
         "ended_by": "string",
     },
     "split_brain": {
-        "from_s": "float64", "to_s": "float64", "duration_s": "float64", "nodes": "object", "terms": "object",
+        "from_s": "float64", "to_s": "float64", "duration_s": "float64", "recovered": "bool",
+        "nodes": "object", "terms": "object",
         "fault": "Int64", "cause": "string", "stale_writes": "Int64", "rejected_writes": "Int64",
     },
     "outages": {
