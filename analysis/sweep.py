@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
@@ -214,54 +213,56 @@ def _with_seed(command: str, seed: int) -> str:
     return re.sub(r" --seed \d+", f" --seed {seed}", command, count=1)
 
 
-def _settings(scenario: Mapping[str, Any] | None, replay: str) -> str:
+def _settings(result: Result) -> str:
     """Return a text that is the same for runs that differ only in their seed, as far as that is known."""
-    if scenario is None:
-        return _with_seed(replay, 0)
-    return json.dumps({key: value for key, value in scenario.items() if key != "seed"}, default=str)
+    if result.scenario is None:
+        return _with_seed(result.replay, 0)
+    return json.dumps(result.scenario.as_dict() | {"seed": 0}, default=str)
 
 
 class Variants:
-    """Numbers the configurations that would otherwise look alike in a table, such as runs with `overrides`.
+    """Numbers the parts of a source, in their order, so that different configurations are never pooled.
 
-    Those with the same scenario name, protocol and varied values are numbered from 1 as they are met. A
-    seed that is repeated also begins a new variant: either the user's files have changed, or its run would
-    be counted twice. Each run or summary must therefore be passed only once.
+    Single runs share a number if they differ only in their seed. Each sweep has a number of its own. The
+    numbers are shown only if the names of the scenarios and protocols do not tell the parts apart.
+
+    Attributes:
+        are_needed: Whether two parts so far have a scenario name and protocol in common.
     """
 
     SETTING = "variant"
     COLUMN = f"vary.{SETTING}"
 
     def __init__(self) -> None:
-        self._counts: Counter[Hashable] = Counter()
-        self._latest: dict[tuple[Hashable, str], tuple[int, set[int]]] = {}
+        self.are_needed = False
+        self._count = 0
+        self._names: set[Hashable] = set()
+        self._pools: dict[Hashable, tuple[str, set[int]]] = {}
 
-    @property
-    def are_needed(self) -> bool:
-        """Whether any two configurations so far look alike."""
-        return any(count > 1 for count in self._counts.values())
+    def new(self, names: Collection[Hashable]) -> str:
+        """Return the number of a new part, which has these pairs of scenario name and protocol."""
+        self.are_needed |= not self._names.isdisjoint(names)
+        self._names.update(names)
+        self._count += 1
+        return str(self._count)
 
-    def of_run(self, result: Result) -> str:
-        """Return the number of a run's configuration."""
-        settings = _settings(result.scenario.as_dict() if result.scenario else None, result.replay)
-        return self._number((result.name, result.protocol), settings, {result.seed})
+    def of_run(self, result: Result, folder: Path | None = None) -> str:
+        """Return the number of the next run. The runs in a `folder` are pooled only with each other."""
+        name = result.name, result.protocol
+        key = folder, name, _settings(result)
+        # If a seed is repeated, the user's files have changed, or its run would be counted twice.
+        if key not in self._pools or result.seed in self._pools[key][1]:
+            self._pools[key] = self.new([name]), set()
+        number, seeds = self._pools[key]
+        seeds.add(result.seed)
+        return number
 
-    def of_summary(self, sweep: Sweep, summary: Summary) -> str:
-        """Return the number of one configuration of a sweep."""
-        varied = sorted((path, value) for path, value in summary.varied.items() if path != self.SETTING)
-        settings = _settings(sweep.scenarios.get(summary), summary.replay(0))
-        return self._number(
-            (summary.scenario, summary.protocol, *varied), settings, set(summary.values("seed"))
-        )
-
-    def _number(self, label: Hashable, settings: str, seeds: set[int]) -> str:
-        key = label, settings
-        if key not in self._latest or self._latest[key][1] & seeds:
-            self._counts[label] += 1
-            self._latest[key] = self._counts[label], set()
-        number, seen = self._latest[key]
-        seen.update(seeds)
-        return str(number)
+    def of_sweep(self, sweep: Sweep) -> dict[Summary, str]:
+        """Return the number of each configuration of the next sweep."""
+        names = {summary: (summary.scenario, summary.protocol) for summary in sweep.summaries}
+        if sweep.results:  # it was gathered, so its configurations have nothing in common
+            return {summary: self.new([name]) for summary, name in names.items()}
+        return dict.fromkeys(names, self.new(names.values()))
 
 
 def gather(results: Sequence[Result]) -> Sweep:
@@ -271,11 +272,11 @@ def gather(results: Sequence[Result]) -> Sweep:
     name and protocol are told apart by a setting called `variant`.
     """
     variants = Variants()
-    groups: dict[tuple[str, str, str], list[Result]] = {}
+    groups: dict[str, list[Result]] = {}
     for result in results:
-        groups.setdefault((result.name, result.protocol, variants.of_run(result)), []).append(result)
+        groups.setdefault(variants.of_run(result), []).append(result)
     by_summary = {}
-    for (_, _, number), runs in groups.items():
+    for number, runs in groups.items():
         runs.sort(key=lambda run: run.seed)
         first, varied = runs[0], {Variants.SETTING: number} if variants.are_needed else {}
         replay = partial(_with_seed, first.replay)

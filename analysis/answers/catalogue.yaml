@@ -1761,6 +1761,7 @@ phrases:
   left-out-unpaired: "Left out of the row \"{row}\": {count:run|runs} without a value of the same seed to compare with."
   left-out-of-curve: "{curve}: {count:,} of {total:run|runs} left out, which did not measure this"
   left-out-untimed: "Left out: {count:leader change|leader changes} without an onset."
+  cells-average: Each cell also averages over {setting}. To separate its values, filter the table of runs.
   left-out-later: Only the first {count:,} of {total:,} timed leader changes are shown.
   left-out-better: Only the worst of {total:run|runs} is shown.
   lanes-outage: outage

@@ -181,6 +181,9 @@ def heat_map(
     )
     cells = cells.reindex(index=table[y].dropna().unique(), columns=table[x].dropna().unique())
     notes = list(captions.left_out(table, metric))
+    for column in varied:
+        if table[column].groupby([table[y], table[x]]).nunique().max() > 1:
+            notes.append(say("cells-average", setting=captions.name(column)))
     ax = axes_or_new(ax, 1.6 + 0.42 * len(cells) + 0.2 * len(notes))
     remarks = {(cell[0], cell[1]): _cell_remark(rows, metric) for cell, rows in grouped(table, [y, x])}
     draw_heat_map(

@@ -97,7 +97,7 @@ def split_brain(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
         'raft: split brain in 1 of 1 runs, stale writes in 1'
     """
     loaded = sweeps(source)
-    runs = tables.runs(loaded, details=True).dropna(subset="split_brain_time")
+    runs = tables.runs(loaded).dropna(subset="split_brain_time")
     runs, rows = runs.assign(end_s=runs["duration_s"]), tables.split_brain(loaded)
     ended = rows[rows["recovered"]]
     changes = pd.concat([rows.assign(at_s=rows["from_s"], step=1), ended.assign(at_s=ended["to_s"], step=-1)])

@@ -11,7 +11,7 @@ import pandas as pd
 from analysis.confidence import Estimate, difference, mean
 from analysis.measures.columns import AT_LEAST, with_columns
 from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import METRICS, UNFINISHED
+from analysis.measures.metrics import METRICS
 from analysis.sweep import Variants
 from analysis.tables.per_run import Source, require, run_columns, runs, sweeps, table
 from sim.errors import UserError
@@ -155,8 +155,8 @@ def distributions(source: Source) -> pd.DataFrame:
     """
     rows, keys = [], dict.fromkeys(("scenario", "protocol"), "string")
     variants = Variants()
-    numbers = {each: variants.of_summary(sweep, each) for sweep in sweeps(source) for each in sweep.summaries}
-    for summary, number in numbers.items():
+    numbered = [each for sweep in sweeps(source) for each in variants.of_sweep(sweep).items()]
+    for summary, number in numbered:
         varied = {f"vary.{path}": value for path, value in summary.varied.items()}
         if variants.are_needed:
             varied[Variants.COLUMN] = number
@@ -376,8 +376,6 @@ def _side(rows: pd.DataFrame, by: str, value: str, shared: list[str]) -> pd.Data
 
 def is_censored(rows: pd.DataFrame, metric: str) -> pd.Series[bool]:
     """Return for each run whether it has only a lower bound of a metric."""
-    if metric in UNFINISHED:
-        return rows.filter([UNFINISHED[metric]]).gt(0).any(axis=1)
     return rows.filter([metric + AT_LEAST]).notna().any(axis=1)
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
-from itertools import chain, groupby
 from pathlib import Path
 from typing import Any
 
@@ -253,6 +252,7 @@ def runs(source: Source, *, details: bool = False) -> pd.DataFrame:
 
     A metric is NaN or <NA> if the run had nothing to measure, or ended before the measured interval did.
     `downtime` and `split_brain_time` are totals within the run, and so include an unfinished incident.
+    For split brain, `split_brain_time.at_least` then has a value too.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `runs`.
@@ -311,45 +311,58 @@ def collect(
     `of_run` builds the table from a single run. `of_table` builds it from the table `name`, which is either
     read from a sweep or given as the source.
     """
+    if isinstance(source, list) and len(source) == 1:
+        source = source[0]
+    if isinstance(source, pd.DataFrame):  # on its own, it keeps the variants that it has
+        _require_table(source, name)
+        return of_table(source)
     variants = Variants()
-    parts, has_variants = [], False
-    for item in _loaded(source, name):
-        if isinstance(item, pd.DataFrame):
-            _require_table(item, name)
-            has_variants |= Variants.COLUMN in item
-            parts.append(of_table(item))
-        elif isinstance(item, Result):
-            parts.append(_with_key(of_run(item), item, variants))
-        else:
-            parts.append(of_table(_of_sweep(item, name, variants)))
-    varied = dict.fromkeys(column for part in parts for column in run_columns(part) if column not in KEY)
-    # A part without rows adds its settings too, so that all tables of a source have the same key.
-    parts = [_with_settings(part, varied) for part in parts if len(part)]
+    parts = list(_parts(source, name, of_run, of_table, variants))
     if not parts:
-        if isinstance(source, pd.DataFrame):
-            return of_table(source)
         return of_table(
             pd.DataFrame({column: series([], kind) for column, kind in (KEY | TABLES[name]).items()})
         )
-    rows = parts[0] if len(parts) == 1 else pd.concat(parts, ignore_index=True)
-    if has_variants or variants.are_needed:
-        return rows
-    return rows.drop(columns=Variants.COLUMN, errors="ignore")
+    # A part without rows adds its settings too, so that all tables of a source have the same key.
+    varied = dict.fromkeys(column for part in parts for column in run_columns(part) if column not in KEY)
+    with_rows = [part for part in parts if len(part)] or parts[:1]
+    rows = pd.concat([_with_settings(part, varied) for part in with_rows], ignore_index=True)
+    return rows if variants.are_needed else rows.drop(columns=Variants.COLUMN, errors="ignore")
 
 
-def _loaded(source: Source, name: str) -> Iterator[Result | Sweep | pd.DataFrame]:
-    """Yield the elements of a source, with as much read from its paths as the table `name` needs."""
-    # Comparing a sweep with other elements takes its seeds, which only the large table of runs has.
-    needed = {name} if isinstance(source, str | Path) else {name, "runs"}
+def _parts(
+    source: Source,
+    name: str,
+    of_run: Callable[[Result], pd.DataFrame],
+    of_table: Callable[[pd.DataFrame], pd.DataFrame],
+    variants: Variants,
+) -> Iterator[pd.DataFrame]:
     for item in items(source):
-        if isinstance(item, Sweep) and item.results:
-            yield from chain.from_iterable(item.results.values())
-        elif not isinstance(item, Path):
-            yield item
+        if isinstance(item, pd.DataFrame):
+            _require_table(item, name)
+            yield of_table(_renumbered(item, variants))
+        elif isinstance(item, Result):
+            yield _with_key(of_run(item), item, variants.of_run(item))
+        elif isinstance(item, Sweep) and item.results:
+            for summary, number in variants.of_sweep(item).items():
+                yield from (_with_key(of_run(run), run, number) for run in item.results[summary])
+        elif isinstance(item, Sweep):
+            yield of_table(_of_sweep(item, name, variants))
         elif is_sweep(item):
-            yield read_sweep(item, needed.intersection(STORED))
+            yield of_table(_of_sweep(read_sweep(item, {name}.intersection(STORED)), name, variants))
         else:  # keeps one run in memory at a time
-            yield from map(read_run, run_folders(item) or [item])
+            folders = run_folders(item)
+            for run in map(read_run, folders or [item]):
+                yield _with_key(of_run(run), run, variants.of_run(run, item if folders else None))
+
+
+def _renumbered(rows: pd.DataFrame, variants: Variants) -> pd.DataFrame:
+    """Return a table with a new number for each of its variants, or with one number if it has none."""
+    rows = _with_settings(rows, [Variants.COLUMN])
+    numbers = {
+        old: variants.new(set(part.filter(["scenario", "protocol"]).itertuples(index=False, name=None)))
+        for old, part in rows.groupby(Variants.COLUMN, sort=False)
+    }
+    return rows.assign(**{Variants.COLUMN: rows[Variants.COLUMN].map(numbers).astype("string")})
 
 
 def _with_settings(rows: pd.DataFrame, columns: Iterable[str]) -> pd.DataFrame:
@@ -367,11 +380,11 @@ def _require_table(rows: pd.DataFrame, name: str) -> None:
         require(rows, TABLES[name], f"expected the table of {name}, or the result itself")
 
 
-def _with_key(rows: pd.DataFrame, run: Result, variants: Variants) -> pd.DataFrame:
+def _with_key(rows: pd.DataFrame, run: Result, variant: str) -> pd.DataFrame:
     key = {
         "scenario": run.name,
         "protocol": run.protocol,
-        Variants.COLUMN: variants.of_run(run),
+        Variants.COLUMN: variant,
         "seed": run.seed,
     }
     for place, (column, value) in enumerate(key.items()):
@@ -380,9 +393,8 @@ def _with_key(rows: pd.DataFrame, run: Result, variants: Variants) -> pd.DataFra
 
 
 def _of_sweep(sweep: Sweep, name: str, variants: Variants) -> pd.DataFrame:
-    rows, numbers = sweep.table(name), []
-    for summary in sweep.summaries:
-        numbers += [variants.of_summary(sweep, summary)] * len(summary.rows(name))
+    rows = sweep.table(name)
+    numbers = [number for summary, number in variants.of_sweep(sweep).items() for _ in summary.rows(name)]
     rows.insert(list(rows).index("seed"), Variants.COLUMN, series(numbers, "text"))
     return rows
 
@@ -403,15 +415,19 @@ def items(source: Any) -> Iterator[Result | Sweep | Path | pd.DataFrame]:
 
 
 def sweeps(source: Source) -> list[Sweep]:
-    """Return the sweeps in a source, in its order. Consecutive single results are gathered into one."""
+    """Return the sweeps in a source, in the order of their `Variants`. Single results are gathered."""
     loaded = [read(item) if isinstance(item, Path) else item for item in items(source)]
     if any(isinstance(item, pd.DataFrame) for item in loaded):
         raise UserError("expected a Result, a Sweep or a path, found a DataFrame; pass what it came from")
-    found: list[Sweep] = []
-    for are_results, group in groupby(loaded, lambda item: isinstance(item, Result)):
-        elements: list[Any] = list(group)
-        found += [gather(elements)] if are_results else elements
-    return found
+    results = [item for item in loaded if isinstance(item, Result)]
+    if results and len(results) == len(loaded):
+        return [gather(results)]
+    variants = Variants()
+    parts: dict[str, list[Any]] = {}
+    for item in loaded:
+        number = variants.of_run(item) if isinstance(item, Result) else variants.new([])
+        parts.setdefault(number, []).append(item)
+    return [gather(part) if isinstance(part[0], Result) else part[0] for part in parts.values()]
 
 
 def require(rows: pd.DataFrame, columns: Iterable[Any], advice: str = "") -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import numpy as np
+from matplotlib.text import Text
 
 import leadersim
 from analysis import plots, tables
@@ -42,8 +43,43 @@ def test_a_seed_is_not_counted_twice_in_one_configuration() -> None:
     assert [np.max(line.get_ydata()) for line in plots.availability_over_time(source).get_lines()] == [1, 1]
 
 
-def test_a_run_with_a_new_seed_joins_its_sweep() -> None:
-    assert tables.availability([sweep(CRASH), leadersim.run(scenario(CRASH), seed=9)])["runs"].tolist() == [3]
+def test_single_runs_are_pooled_with_each_other_but_not_with_a_sweep() -> None:
+    first, last = (leadersim.run(scenario(CRASH), seed=seed) for seed in (9, 0))
+    source = [first, sweep(CRASH, 3), last]
+    elections = tables.distributions(source).query("metric == 'election_time'")
+
+    for table in (tables.availability(source), elections):
+        assert table[["vary.variant", "runs"]].values.tolist() == [["1", 2], ["2", 3]]
+    assert "n = 2" in str(plots.availability_over_time(source).get_lines()[0].get_label())
+
+
+def test_all_configurations_of_a_sweep_are_one_variant() -> None:
+    """Otherwise, runs of different durations would be compared as if only the size differed."""
+    short = sweep(CRASH, vary={"protocol.nodes": [3, 4]})
+    long = sweep(CRASH, duration="6s", vary={"protocol.nodes": [4, 5]})
+
+    assert tables.availability([short, long])["vary.variant"].tolist() == ["1", "1", "2", "2"]
+
+
+def test_tables_in_a_list_are_kept_apart_too() -> None:
+    one, other = sweep(CRASH), sweep(ENDLESS_SPLIT)
+    both = tables.runs([one, other])
+
+    assert tables.availability([both, one.runs, other])["split_brain_runs"].tolist() == [0, 2, 0, 2]
+    assert tables.availability(both.tail(2))["vary.variant"].tolist() == ["2"]
+
+
+def test_the_table_of_runs_knows_that_split_brain_is_unfinished() -> None:
+    runs = sweep(ENDLESS_SPLIT, vary={"duration": ["4s", "5s"]}).runs
+
+    assert tables.differences(runs, metrics=["split_brain_time"])["censored"].tolist() == [2]
+
+
+def test_a_heat_map_names_the_setting_that_it_averages_over() -> None:
+    vary = {"protocol.nodes": [3, 4], "duration": ["3s", "4s"], "network.loss": ["0%", "1%"]}
+    ax = plots.heat_map(sweep(CRASH, 1, vary=vary))
+
+    assert any("also averages over loss" in text.get_text() for text in ax.figure.findobj(Text))
 
 
 def test_a_curve_ends_with_its_own_runs() -> None:

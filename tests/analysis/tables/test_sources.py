@@ -306,7 +306,7 @@ def test_configurations_of_the_same_name_are_not_pooled(kind: str, tmp_path: Pat
         assert other(source)["vary.variant"].unique().tolist() == ["1", "2"]
 
 
-def test_sweeps_that_differ_only_in_their_seeds_are_pooled(swept: Path) -> None:
+def test_sweeps_are_pooled_on_request(swept: Path) -> None:
     more = sweep("leader-crash", seeds=range(2, 3), overrides=SHORT, jobs=1)
 
-    assert tables.availability([swept, more])["runs"].tolist() == [3]
+    assert tables.availability([swept, more], by="protocol")["runs"].tolist() == [3]
