@@ -13,3 +13,6 @@ preconditions: [leader_changes >= 2]
 expect:
   # The holder spends 80 ms of every 100 ms between check and write, so some of the four pauses begin there.
   stale_writes: ">= 1"
+  # If the reply to a keep-alive arrives during a pause, the client takes it for fresh when it resumes (seed 21).
+  # It then leads until its next keep-alive fails. Three of the pauses end within the run.
+  split_brain_incidents: 0..3
