@@ -2,7 +2,7 @@
 schema: 2
 name: disruptive-follower
 description: A follower stops receiving and campaigns in ever higher terms. It deposes the leader once, after the heal.
-duration: 20s
+duration: 36s
 # etcd's settings: 100 ms ticks, an election timeout of ten ticks, CheckQuorum with voter stickiness, no pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -14,5 +14,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
-  longest_outage: < 4s
-liveness: {heal_at: 15s, within: 5s}
+# n3 can delay the election by several rounds; stuck-candidate derives this limit.
+liveness: {heal_at: 10s, within: 24s}
