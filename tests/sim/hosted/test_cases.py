@@ -116,7 +116,8 @@ def test_monkey_patching_is_refused_in_one_line() -> None:
     ("case", "buggy", "faults"),
     [
         ("kazoo_649", "kazoo==2.8.0", []),
-        ("redis_3847", "redis==7.1.0", [{"at": "4s", "isolate": "leader", "for": "5s"}]),
+        # The store stays reachable, since a delayed write would fail either version.
+        ("redis_3847", "redis==7.1.0", [{"at": "4s", "partition": ["leader", "others"], "for": "5s"}]),
     ],
 )
 def test_a_known_bug_fails_only_the_version_that_has_it(
