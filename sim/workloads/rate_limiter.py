@@ -68,6 +68,7 @@ class Limiter(Application):
         self._parameters = parameters
         self._checker = checker
         self._admitted: Counter[int] = Counter()
+        self._counted_term: int | None = None  # the term to which `_admitted` belongs
         self._ready_term: int | None = None  # the term for which the counts have been loaded
         self.handlers[Request] = self.on_request
 
@@ -81,9 +82,14 @@ class Limiter(Application):
         super().stop()
 
     def _on_counts(self, term: int, reply: StoreReply) -> None:
-        if reply.accepted:
-            self._admitted = Counter(dict(reply.result))
-            self._ready_term = term
+        if not reply.accepted:
+            return
+        # A leader that resumes its term, as after a ZooKeeper reconnection, keeps its own counts: the
+        # requests that are still on their way have a valid token, and the backend has yet to count them.
+        if term != self._counted_term:
+            self._admitted.clear()
+        self._admitted |= Counter(dict(reply.result))
+        self._ready_term = self._counted_term = term
 
     def _window(self) -> int:
         return self.host.wall() // self._parameters.window

@@ -105,6 +105,14 @@ def test_fenced_resources_have_no_anomalies_in_two_thousand_seeds() -> None:
     assert seeds_with_anomalies(range(1, 2001)) == []
 
 
+def test_a_limiter_that_resumes_its_term_counts_the_requests_on_their_way() -> None:
+    """Its ZooKeeper session survives an isolation, which delays what it had admitted."""
+    anomalies, result = count_anomalies(793, True)
+
+    assert result.leaderships.duplicated(["node", "term"]).any()
+    assert anomalies == 0
+
+
 def test_swarm_draws_every_protocol_and_workload() -> None:
     """All of them are known, and come up."""
     drawn = Counter((swarm(seed, True)["protocol"]["name"]) for seed in range(200))
