@@ -19,8 +19,10 @@ runs:
       shell: bash
       env:
         PYTHON: ${{ steps.python.outputs.python-path }}
+      # Python, pip and the programs that pip starts all read files in the working directory.
       run: |
-        "$PYTHON" -m venv "$RUNNER_TEMP/leadersim"
+        cd "$RUNNER_TEMP"
+        "$PYTHON" -I -m venv "$RUNNER_TEMP/leadersim"
         "$RUNNER_TEMP/leadersim/bin/pip" install --quiet "${GITHUB_ACTION_PATH}[patroni]"
     - name: Check the elections
       shell: bash
