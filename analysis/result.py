@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass, replace
@@ -25,7 +26,7 @@ from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
 from sim.errors import TraceError
 from sim.file_kinds import FileKind, mismatch
-from sim.files import write_text
+from sim.files import open_file, write_text
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Condition
 from sim.trace.records import TRACE_EVENTS, Operation, Record, RunStarted, Served, Violated, WriteJudged
@@ -110,6 +111,10 @@ class Result(Run):
     def verdict(self) -> Verdict:
         """Whether the run passed, failed or was inconclusive, and why."""
         return judge(self, self.preconditions, self.expect, self.metrics)
+
+    def __bool__(self) -> bool:
+        """Return `verdict.ok`, so that an `assert` cannot pass by mistake."""
+        return self.verdict.ok
 
     @cached_property
     def summary(self) -> Summary:
@@ -390,13 +395,6 @@ def _version() -> str:
 # Reading -----------------------------------------------------------------------------------------
 
 
-def run_folders(path: Path) -> list[Path] | None:
-    """Return the sorted run directories inside `path`, or None if it is not a directory of several runs."""
-    if not path.is_dir() or any(path.glob("trace.*")):
-        return None
-    return sorted(result.parent for result in path.glob("*/result.json")) or None
-
-
 def read_run(path: Path, leave_out: Collection[str] = ()) -> Result:
     """Load a single run from a trace file or a directory.
 
@@ -407,7 +405,8 @@ def read_run(path: Path, leave_out: Collection[str] = ()) -> Result:
 
     if wrong := mismatch(path, FileKind.RESULT):
         raise TraceError(f"{path}: {wrong}")
-    traces = [path] if path.is_file() else [path / name for name in TRACES if (path / name).is_file()]
+    traces = [path / name for name in TRACES] if path.is_dir() else [path]
+    traces = [trace for trace in traces if os.path.lexists(trace)]
     if not traces:
         raise TraceError(f"{path}: neither a trace file nor a directory with {' or '.join(TRACES)}")
     trace = read_records(traces[0], leave_out)
@@ -463,10 +462,11 @@ def _saved_result(path: Path, records: Sequence[Record]) -> dict[str, Any]:
 def _read_json(path: Path) -> Any:
     """Return the contents of a JSON file, or {} if it is missing."""
     try:
-        return json.loads(path.read_text("utf-8"))
+        with open_file(path) as file:
+            return json.load(file)
     except FileNotFoundError:
         return {}
-    except (OSError, ValueError) as error:
+    except (OSError, ValueError, RecursionError) as error:
         raise TraceError(f"{path}: not the result of a run: {error}") from error
 
 

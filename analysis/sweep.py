@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -11,14 +12,15 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
 from analysis import sweep_files
-from analysis.answers import Answer, Conclusion, Displayed, Finding, say
+from analysis.answers import Answer, Conclusion, Displayed, Finding
 from analysis.measures.columns import KEY, TABLES, rows_of, series, shown, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.measures.verdict import judge
-from analysis.result import Result, read_run, run_folders
+from analysis.result import Result, read_run
 from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.summary import Summary
 from sim.errors import TraceError, UserError
+from sim.file_kinds import run_folders
 from sim.trace.expectation import PERCENTILES, Condition, split_percentile
 
 if TYPE_CHECKING:
@@ -76,9 +78,18 @@ class Sweep(Displayed):
         """What the command prints: a `Summary` for one configuration, and otherwise a `Comparison`."""
         # The configurations of an unfinished sweep have different seeds, so they are not ranked.
         purpose = "sweep" if self.unfinished else self.purpose
+        notices = [self._missing_runs, *self.notices] if self.unfinished else self.notices
         if len(self.summaries) == 1 and purpose == "sweep":
-            return self.summaries[0]
-        return Comparison(self.summaries, purpose, self.goal, self.notices)
+            return self.summaries[0]._with_notices(notices) if notices else self.summaries[0]
+        return Comparison(self.summaries, purpose, self.goal, notices)
+
+    def __bool__(self) -> bool:
+        """Return `summary.ok`, so that an `assert` cannot pass by mistake."""
+        return self.summary.ok
+
+    @property
+    def _missing_runs(self) -> Finding:
+        return missing_runs(sum(summary.runs for summary in self.summaries), self.planned)
 
     @property
     def unfinished(self) -> bool:
@@ -197,12 +208,17 @@ class Sweep(Displayed):
         answer = self.summary._answer(verbose)
         if not self.unfinished:
             return answer
-        return replace(answer, conclusion=not_finished(self.summary.runs, self.planned))
+        return replace(answer, conclusion=not_finished(self._missing_runs))
 
 
-def not_finished(runs: int, planned: int) -> Conclusion:
-    """Return the conclusion of a command that was interrupted."""
-    return Conclusion("inconclusive", "NOT FINISHED", say("not-finished", count=runs, planned=planned))
+def missing_runs(finished: int, planned: int) -> Finding:
+    """Return the finding that fewer runs have finished than were planned."""
+    return Finding("not-finished", {"count": finished, "planned": planned})
+
+
+def not_finished(finding: Finding) -> Conclusion:
+    """Return the conclusion of a command that was interrupted, from its `missing_runs`."""
+    return Conclusion("inconclusive", "NOT FINISHED", finding=finding)
 
 
 # Reading -----------------------------------------------------------------------------------------
@@ -294,7 +310,7 @@ def gather(results: Sequence[Result]) -> Sweep:
 
 def is_sweep(path: Path) -> bool:
     """Return whether a directory was written by `leadersim run --seeds N --out`."""
-    return (path / sweep_files.DESCRIPTION).is_file()
+    return os.path.lexists(path / sweep_files.DESCRIPTION)
 
 
 def read(path: Path, leave_out: Collection[str] = ()) -> Result | Sweep:

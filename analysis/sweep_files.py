@@ -13,13 +13,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from sim.errors import TraceError, one_line
-from sim.files import read_file
+from sim.files import entries, open_file, read_file
 
 if TYPE_CHECKING:
     import pyarrow as pa
 
 FORMAT = "leadersim-sweep"
-VERSION = 6
+VERSION = 7
 DESCRIPTION = "sweep.json"
 DESCRIPTION_MAX = 1 << 28
 ROWS_MAX = 10_000_000
@@ -42,7 +42,7 @@ class Part(NamedTuple):
 
 def parts(folder: Path) -> list[Part]:
     """Return the finished parts, ordered by configuration and first run, and then longest first."""
-    matches = (_NAME.fullmatch(path.name) for path in (folder / "runs").glob("*.parquet"))
+    matches = (_NAME.fullmatch(path.name) for path in entries(folder / "runs"))
     finished = (Part(int(m[1]), int(m[2]), int(m[3]) + 1) for m in matches if m)
     return sorted(finished, key=lambda part: (part.configuration, part.start, -part.stop))
 
@@ -95,7 +95,7 @@ def read(folder: Path, table: str, part: Part, kinds: Mapping[str, str]) -> list
 
     path, types = folder / table / part.name, arrow_types()
     try:
-        with path.open("rb") as file, pq.ParquetFile(file) as stored:
+        with open_file(path) as file, pq.ParquetFile(file) as stored:
             rows, runs = stored.metadata.num_rows, part.stop - part.start
             if rows > ROWS_MAX or (table == "runs" and rows != runs):
                 raise TraceError(f"{path}: damaged: found {rows} rows of {runs} runs")

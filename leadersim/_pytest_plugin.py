@@ -16,6 +16,7 @@ import sys
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from difflib import get_close_matches
+from fnmatch import fnmatch
 from glob import glob
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -89,10 +90,12 @@ def _listed_files(config: pytest.Config) -> set[Path]:
     for pattern in config.getini("leadersim_scenarios"):
         matches = [config.rootpath / name for name in glob(pattern, root_dir=config.rootpath, recursive=True)]
         files = (file for match in matches for file in (match.rglob("*") if match.is_dir() else [match]))
-        scenarios = {file.resolve() for file in files if file.suffix in _SUFFIXES}
+        scenarios = {file.resolve() for file in files if file.suffix in _SUFFIXES and not file.is_dir()}
         if not scenarios:
             message = f"leadersim_scenarios: {pattern!r} matches no YAML file in {config.rootpath}"
             raise pytest.UsageError(message)
+        if missing := sorted(file for file in scenarios if not file.is_file()):  # pytest would pass it over
+            raise pytest.UsageError(f"leadersim_scenarios: {str(missing[0])!r} is not a file")
         listed |= scenarios
     return listed
 
@@ -123,6 +126,14 @@ class _Collector:
         self._listed = listed
         self._found_any = False
         self._doubtful: list[Path] = []  # not collected, although they have keys of a scenario
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_ignore_collect(self, collection_path: Path, config: pytest.Config) -> bool | None:
+        """Enter a folder with listed scenarios even if pytest passes over its name, as it does `build`."""
+        name = collection_path.name
+        if name.startswith(".") or not any(fnmatch(name, each) for each in config.getini("norecursedirs")):
+            return None
+        return False if any(file.is_relative_to(collection_path.resolve()) for file in self._listed) else None
 
     def pytest_collect_file(self, file_path: Path, parent: pytest.Collector) -> ScenarioFile | None:
         """Collect the files that `leadersim_scenarios` names, or without it those that are recognised."""
@@ -199,7 +210,7 @@ class ScenarioFile(pytest.File):
         from sim.file_kinds import FileKind, kind_of
         from sim.trace.expectation import default_runs
 
-        if kind_of(self.path) is FileKind.STEPS:
+        if kind_of(self.path.resolve()) is FileKind.STEPS:
             yield StepsItem.from_parent(self, name="steps")
             return
         try:
@@ -220,11 +231,11 @@ class ScenarioFile(pytest.File):
 
 def _failure(item: pytest.Item, excinfo: pytest.ExceptionInfo[BaseException]) -> Any:
     """Return the message of a mistake such as a missing extra, or else the traceback."""
-    from leadersim._cli.output.console import harmless
     from sim.errors import UserError
+    from sim.escaping import without_ci_commands
 
     if isinstance(excinfo.value, UserError):
-        return harmless(str(excinfo.value))
+        return without_ci_commands(str(excinfo.value))
     return pytest.Item.repr_failure(item, excinfo)
 
 
@@ -322,11 +333,12 @@ class _Reporter:
     def failure(self, result: leadersim.Result) -> str:
         """Return what `leadersim run` would print, or after the first time only its verdict."""
         from analysis.answers import LABELS, say
-        from leadersim._cli.output.console import harmless
+        from sim.escaping import escape, without_ci_commands
 
         if self._has_reported:
             label, finding = LABELS[result.verdict.status], result.summary.deciding
-            return harmless(say("further-failure", label=label, seed=result.seed, finding=finding))
+            line = say("further-failure", label=label, seed=result.seed, finding=finding)
+            return without_ci_commands(escape(line))
         self._has_reported = True
         return _rendered(result._answer())
 
@@ -340,14 +352,12 @@ def _record_findings(item: pytest.Item, answer: Answer, passes: bool) -> None:
 
 def _rendered(answer: Answer) -> str:
     from analysis.answers.terminal import Look, render
-    from leadersim._cli.output.console import harmless
 
     # pytest escapes a whole report, line ends too, if its output cannot encode one character of it.
     # `sys.stdout` is pytest's capture here, which takes everything.
     unicode = (getattr(sys.__stdout__, "encoding", None) or "").lower().startswith("utf")
-    return harmless(
-        render(answer, Look(width=shutil.get_terminal_size().columns, unicode=unicode, watched=True))
-    ).rstrip("\n")
+    look = Look(width=shutil.get_terminal_size().columns, unicode=unicode, watched=True)
+    return render(answer, look).rstrip("\n")
 
 
 # The fixture ----------------------------------------------------------------------------------------
@@ -385,7 +395,7 @@ def simulate(
     """Return `simulate(scenario, seed=..., protocol=..., trace=..., check=True, overrides=...) -> Result`.
 
     The test fails unless the run passes, or is unsafe as its scenario expects. With `check=False` the result
-    is returned whatever its verdict. `trace="off"` checks no invariants, so it requires `check=False`.
+    is returned whatever its verdict. `trace="off"` checks no invariants, so it never passes.
 
     `scenario` is a file in the test's directory, or anything that `leadersim.run` accepts. `seed` defaults to
     that of the `seeds` marker, or else to the scenario's own. The other arguments are those of
@@ -402,8 +412,6 @@ def simulate(
         **arguments: Any,
     ) -> leadersim.Result:
         __tracebackhide__ = True
-        if check and trace == "off":
-            pytest.fail('simulate(trace="off") checks no invariants; say check=False if that is intended')
         local_file = request.path.parent / scenario if isinstance(scenario, str | Path) else None
         source = local_file if local_file is not None and local_file.is_file() else scenario
         result = leadersim.run(source, seed=seed, protocol=protocol, trace=trace, **arguments)

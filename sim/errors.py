@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from types import FrameType
 
+from sim.escaping import escape
+
 OUT_OF_MEMORY = "out of memory; use a shorter duration, fewer nodes or lower event rates"
 """The message that the user sees for a MemoryError."""
 _IS_WHEEL = __name__.startswith("leadersim.")
@@ -23,6 +25,10 @@ class UserError(LeadersimError):
 
     The command line prints the message without a traceback, and exits with code 2.
     """
+
+    def __str__(self) -> str:
+        """Return the message as one line. It may quote untrusted files, so control characters are escaped."""
+        return escape(super().__str__())
 
 
 class TraceError(UserError):
@@ -75,7 +81,7 @@ class Problem:
     def __str__(self) -> str:
         has_no_lines = self.file.startswith(("--", "<mapping>")) or self.file.endswith("()")
         where = self.file if has_no_lines else f"{self.file}:{self.line}:{self.column}"
-        return f"{where}: {self.path}: {self.message}" if self.path else f"{where}: {self.message}"
+        return escape(f"{where}: {self.path}: {self.message}" if self.path else f"{where}: {self.message}")
 
 
 class ScenarioError(UserError):
@@ -86,8 +92,11 @@ class ScenarioError(UserError):
     """
 
     def __init__(self, problems: list[Problem]) -> None:
-        super().__init__("\n".join(map(str, sorted(problems))))
         self.problems = sorted(problems)
+        super().__init__(str(self))
+
+    def __str__(self) -> str:
+        return "\n".join(map(str, self.problems))
 
     def __reduce__(self) -> tuple[type, tuple[list[Problem]]]:
         """Keep `problems` when the error is pickled, for example by a worker process."""

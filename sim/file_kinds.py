@@ -11,7 +11,7 @@ import re
 from enum import Enum
 from pathlib import Path
 
-from sim.files import read_file
+from sim.files import entries, is_folder, read_file
 
 
 class FileKind(Enum):
@@ -106,17 +106,22 @@ def kind_of(path: Path) -> FileKind | None:
     """Return the kind of a file or directory, or None if it is unknown or cannot be read."""
     if os.path.isfile(path if path.name == "year.json" else path / "year.json"):
         return FileKind.YEAR
-    if os.path.isdir(path):
+    if is_folder(path):
         is_saved = any(os.path.isfile(path / name) for name in (*_TRACES, *_PARTS))
-        return FileKind.RESULT if is_saved or any(path.glob("*/result.json")) else None
-    if not os.path.isfile(path):  # opening a pipe could end the program that writes to it
-        return None
+        return FileKind.RESULT if is_saved or run_folders(path) else None
     try:
         data = read_file(path, _SIZE_MAX)
     except OSError:
         return None
     text = data.decode("utf-16" if data.startswith(codecs.BOM_UTF16_LE) else "utf-8-sig", "replace")
     return _of_output(path, text) or _of_input(path, text.replace("\r\n", "\n"))
+
+
+def run_folders(folder: Path) -> list[Path]:
+    """Return the sorted folders of the saved runs in a folder. One that is itself a run has none."""
+    if entries(folder, "trace.*"):
+        return []
+    return [each for each in entries(folder) if os.path.lexists(each / "result.json")]
 
 
 def _of_output(path: Path, text: str) -> FileKind | None:

@@ -1,33 +1,258 @@
-"""Bounded reads of untrusted files, atomic writes, and file locks."""
+"""The boundary to untrusted files. Only this module opens, lists, writes and deletes them.
+
+Any folder may be a stranger's checkout, so every function applies the same rules to every part of a path:
+
+- A symbolic link is followed only if it leads to something below its root, and not into `.git`, where CI
+  systems keep their credentials. The root is the folder that holds the link, unless the caller names a folder
+  above it. We therefore need not know where the stranger's files begin: no link leads out of them.
+- Only regular files are opened or replaced. Opening a pipe or a device could block, or have effects.
+
+The files are assumed not to change between a check and their use.
+"""
 
 from __future__ import annotations
 
 import errno
 import os
 import platform
+import re
 import stat
+import sys
 import tempfile
-from collections.abc import Callable
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from fnmatch import fnmatchcase
 from pathlib import Path
+from typing import BinaryIO
 
 from sim.errors import UserError
 
+GIT = ".git"
 
-def read_file(path: Path, limit: int) -> bytes:
-    """Return up to `limit` + 1 bytes of a file. The extra byte shows that it exceeds the limit.
+
+# Paths ----------------------------------------------------------------------------------------------
+
+
+def resolve(path: Path, root: Path | None = None) -> Path:
+    """Return the absolute path without symbolic links. It need not exist.
+
+    Args:
+        path: A path, which may be relative to the working directory.
+        root: A folder whose links may lead anywhere below it, and not only below the folders that hold them.
 
     Raises:
-        OSError: The path is not a regular file. Reading a pipe or a device could block forever.
+        OSError: A link on the way leads elsewhere, or to nothing.
     """
-    descriptor = os.open(path, os.O_RDONLY | getattr(os, "O_NONBLOCK", 0) | getattr(os, "O_BINARY", 0))
-    with open(descriptor, "rb") as file:
-        mode = os.fstat(descriptor).st_mode
-        if stat.S_ISDIR(mode):
-            raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR))
-        if not stat.S_ISREG(mode):
-            raise OSError(errno.EINVAL, "it is not a regular file")
+    if "\0" in str(path):
+        raise OSError(errno.EINVAL, "its name has a null character")
+    real_root = None if root is None else resolve(root)
+    real = Path(path.anchor) if path.is_absolute() else Path.cwd()
+    for count, part in enumerate(path.parts, 1):
+        if part == "..":
+            real = real.parent
+        elif os.path.islink(real / part):
+            limit = real_root if real_root and real.is_relative_to(real_root) else real
+            real = _follow(real / part, limit, shown=Path(*path.parts[:count]))
+        else:
+            real /= part
+    return real
+
+
+def _follow(link: Path, root: Path, shown: Path) -> Path:
+    # The refusal is the same whether or not the target exists, and quotes only the text of the link.
+    with suppress(OSError, RecursionError):
+        target = Path(os.path.realpath(link, strict=True))  # otherwise it stops resolving at a loop
+        if is_below(target, root) or _is_users_own(link):
+            return target
+    written = os.path.normpath(shown.parent / os.readlink(link))
+    raise PermissionError(
+        errno.EACCES,
+        f"the symbolic link {shown} leads out of its folder, into .git or to nothing; "
+        f"remove it, or name its target {written} if you trust that",
+    )
+
+
+def _is_users_own(link: Path) -> bool:
+    """Return whether a link leads to the home directory, or is directly in it, like ~/scratch."""
+    home = Path(os.path.expanduser("~"))
+    is_checkout = home.resolve() == Path.cwd()  # as in some CI jobs
+    return home.is_relative_to(link) or (link.parent == home.resolve() and not is_checkout)
+
+
+def is_below(path: Path, root: Path) -> bool:
+    """Return whether a resolved path is a resolved `root` or lies below it, and not in a `.git` there."""
+    return path.is_relative_to(root) and GIT not in map(str.lower, path.relative_to(root).parts)
+
+
+def is_folder(path: Path) -> bool:
+    """Return whether a path names a folder that may be entered."""
+    try:
+        return resolve(path).is_dir()
+    except OSError:
+        return False
+
+
+def _check_regular(real: Path) -> None:
+    mode = os.stat(real).st_mode
+    if stat.S_ISDIR(mode):
+        raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR))
+    if not stat.S_ISREG(mode):
+        raise OSError(errno.EINVAL, "it is not a regular file")
+
+
+# Reading --------------------------------------------------------------------------------------------
+
+
+def open_file(path: Path, root: Path | None = None) -> BinaryIO:
+    """Open a regular file for reading, or raise OSError. The arguments are those of `resolve`."""
+    real = resolve(path, root)
+    _check_regular(real)
+    return open(real, "rb")
+
+
+def read_file(path: Path, limit: int, root: Path | None = None) -> bytes:
+    """Return up to `limit` + 1 bytes of a file, or raise OSError. The extra byte shows that it is larger."""
+    with open_file(path, root) as file:
         return file.read(limit + 1)
+
+
+def read_argument(name: str, limit: int) -> bytes:
+    """Read a file that the user has named, as `read_file` does. It may be a pipe, as from `<(command)`."""
+    if not re.fullmatch(r"/dev/stdin|/(dev|proc/self)/fd/\d+", name):
+        return read_file(Path(name), limit)
+    with open(name, "rb") as pipe:
+        return pipe.read(limit + 1)
+
+
+def entries(folder: Path, pattern: str = "*") -> list[Path]:
+    """Return the sorted paths in a folder whose names match a pattern. A missing folder has none.
+
+    Raises:
+        UserError: The folder cannot be listed.
+    """
+    try:
+        names = os.listdir(resolve(folder))
+    except (FileNotFoundError, NotADirectoryError):
+        return []
+    except OSError as error:
+        raise UserError(f"cannot read {folder}: {error.strerror}") from None
+    return [folder / name for name in sorted(names) if fnmatchcase(name, pattern)]
+
+
+def walk(root: Path, is_wanted: Callable[[Path, bool], bool]) -> Iterator[Path]:
+    """Yield the files below a folder in order of their names, those of a folder before its subfolders.
+
+    What cannot be read or entered is yielded too, so that the attempt to read it says why. Each folder is
+    entered once, and through a link only if it is not reached otherwise.
+
+    Args:
+        root: The folder.
+        is_wanted: Given a path and whether it is a folder, returns whether to yield or to enter it.
+    """
+    waiting, links, entered = [root], list[Path](), set[Path]()
+    while waiting or links:
+        folder = waiting.pop() if waiting else links.pop(0)
+        try:
+            real = resolve(folder, root)
+            names = [] if real in entered else sorted(os.listdir(real))
+        except OSError:
+            yield folder
+            continue
+        entered.add(real)
+        subfolders = {name for name in names if os.path.isdir(real / name)}
+        wanted = [name for name in names if is_wanted(folder / name, name in subfolders)]
+        yield from (folder / name for name in wanted if name not in subfolders)
+        below = [folder / name for name in wanted if name in subfolders]
+        links += (path for path in below if os.path.islink(real / path.name))
+        waiting += (path for path in reversed(below) if not os.path.islink(real / path.name))
+
+
+# Writing --------------------------------------------------------------------------------------------
+
+
+@contextmanager
+def _changing(path: Path) -> Iterator[Path]:
+    """Yield the place of a file that is to be created or replaced, and turn an OSError into a UserError.
+
+    If the file is itself a link, that place is the link and not its target.
+    """
+    try:
+        with suppress(FileNotFoundError):
+            _check_regular(resolve(path))
+        yield resolve(path.parent) / path.name
+    except OSError as error:
+        raise UserError(f"cannot write {path}: {error.strerror or error}") from error
+
+
+def check_writable(path: Path) -> None:
+    """Raise UserError if a file cannot be written. Commands call this before work whose result goes there."""
+    with _changing(path) as real:
+        nearest = next((folder for folder in real.parents if folder.exists()), real.parent)
+        with tempfile.TemporaryFile(dir=nearest):
+            pass
+
+
+def write_atomically(path: Path, write: Callable[[BinaryIO], object]) -> None:
+    """Replace a file by what `write` writes. Even after a loss of power, it is the old or the new file.
+
+    Missing folders are created. When this returns, the file and its name are on the disk.
+
+    Raises:
+        UserError: The folder cannot be written, or the disk is full.
+    """
+    with _changing(path) as real:
+        _make_folder(real.parent)
+        temporary = real.with_name(f".{real.name}.{os.getpid()}.part")
+        try:
+            temporary.unlink(missing_ok=True)  # its name can be guessed, so it may be a stranger's link
+            with open(temporary, "xb") as file:
+                write(file)
+                file.flush()
+                os.fsync(file.fileno())
+            os.replace(temporary, real)
+        finally:
+            with suppress(OSError):
+                temporary.unlink()
+        _sync_folder(real.parent)
+
+
+def write_text(path: Path, text: str) -> None:
+    """Write text in UTF-8, as `write_atomically` does. The bytes are the same on every system."""
+    write_atomically(path, lambda file: file.write(text.encode(errors="backslashreplace")))
+
+
+def delete(path: Path) -> None:
+    """Delete a file for good, if it exists. Raise UserError if that fails."""
+    with _changing(path) as real:
+        real.unlink(missing_ok=True)
+        _sync_folder(real.parent)
+
+
+def _make_folder(real: Path) -> None:
+    for folder in reversed([each for each in (real, *real.parents) if not each.exists()]):
+        folder.mkdir(exist_ok=True)
+        _sync_folder(folder.parent)
+
+
+def _sync_folder(real: Path) -> None:
+    """Make the names in a folder durable, where that is possible.
+
+    Windows cannot open a folder, and some network file systems cannot sync one.
+    """
+    if sys.platform == "win32":
+        return
+    try:
+        descriptor = os.open(real, os.O_RDONLY)
+        try:
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
+    except OSError as error:
+        if error.errno not in (errno.EINVAL, errno.ENOTSUP, errno.EACCES):
+            raise
+
+
+# Locks ----------------------------------------------------------------------------------------------
 
 
 def lock(path: Path) -> ExitStack:
@@ -39,19 +264,17 @@ def lock(path: Path) -> ExitStack:
     from filelock import FileLock, Timeout  # imported late: it loads asyncio, which a plain run does not need
 
     owner = path.with_name(f"{path.name}.owner")  # a second file, because Windows cannot read a locked one
-    with ExitStack() as held:
+    with ExitStack() as held, _changing(path) as real:
+        _make_folder(real.parent)
         try:
-            path.parent.mkdir(parents=True, exist_ok=True)
-            held.enter_context(FileLock(path, timeout=0, thread_local=False))
+            held.enter_context(FileLock(real, timeout=0, thread_local=False))
         except Timeout:
             message = f"{path.parent} is being written by {_owner(owner)}; wait, or use another directory"
             raise UserError(message) from None
         except NotImplementedError as error:
             raise UserError(f"cannot lock {path}: its file system has no locks") from error
-        except OSError as error:
-            raise UserError(f"cannot write {path.parent}: {error.strerror or error}") from error
         write_text(owner, f"process {os.getpid()} on {platform.node()}\n")
-        held.callback(owner.unlink, missing_ok=True)
+        held.callback(real.with_name(owner.name).unlink, missing_ok=True)
         return held.pop_all()
 
 
@@ -60,44 +283,3 @@ def _owner(path: Path) -> str:
         return read_file(path, 200).decode("utf-8", "replace").strip()
     except OSError:
         return "another process"
-
-
-def check_writable(path: Path) -> None:
-    """Raise UserError if `path` cannot be written. Commands call this before work whose result goes there."""
-    try:
-        if path.is_dir():
-            raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR))
-        nearest = next(parent for parent in path.absolute().parents if parent.exists())
-        with tempfile.TemporaryFile(dir=nearest):
-            pass
-    except StopIteration:
-        raise UserError(f"cannot write {path}: there is no such drive") from None
-    except OSError as error:
-        raise UserError(f"cannot write {path}: {error.strerror or error}") from None
-
-
-def write_atomically(path: Path, write: Callable[[Path], None]) -> None:
-    """Call `write` with a temporary path, then rename that file to `path`.
-
-    Raises:
-        UserError: The directory cannot be written, or the disk is full.
-    """
-    temporary = path.parent / f".{path.name}.{os.getpid()}.part"
-    try:
-        path.parent.mkdir(parents=True, exist_ok=True)
-        write(temporary)
-        os.replace(temporary, path)
-    except OSError as error:
-        raise UserError(f"cannot write {path}: {error.strerror or error}") from error
-    finally:
-        with suppress(OSError):  # the file may never have been created
-            temporary.unlink(missing_ok=True)
-
-
-def write_text(path: Path, text: str) -> None:
-    """Write `text` to `path` atomically."""
-    write_atomically(path, lambda temporary: _write(temporary, text))
-
-
-def _write(path: Path, text: str) -> None:
-    path.write_text(text, encoding="utf-8", newline="\n")  # the same bytes on Windows

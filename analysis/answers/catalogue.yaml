@@ -189,6 +189,14 @@ findings:
       Election time and failover time run from a fault of the leader, and handover time from a graceful stop or
       a transfer. If the leader did not change, or changed for no known reason, there is no such time. To bound
       every interruption, expect `longest_outage` instead.
+  change-not-timed:
+    severity: inconclusive
+    title: leader changes without a time
+    one: Whether {name} is {expected} cannot be decided, because a change of leader has no known cause, and so no time.
+    many: Whether {name} is {expected} cannot be decided in {runs:,} of {total:,} runs, because a change of leader has no known cause, and so no time.
+    about: >-
+      A limit covers every change of leader, and one without a time may have taken any time. A limit on the maximum still
+      fails if another change, or the downtime of this one, exceeds it. To bound every interruption, expect `longest_outage` instead.
   too-few-runs:
     severity: inconclusive
     title: too few runs
@@ -211,12 +219,68 @@ findings:
       A trace does not contain the scenario's `expect:`. Read the whole directory that `--out` wrote.
   fault-missed:
     severity: inconclusive
-    title: a fault with no node to hit
-    one: "This fault found no node to hit, and so tested nothing: {fault}."
-    many: "This fault found no node to hit in {runs:,} of {total:,} runs, and so tested nothing there: {fault}."
+    title: a fault that hit no node
+    one: "This fault hit no node, and so tested nothing: {fault}."
+    many: "This fault hit no node in {runs:,} of {total:,} runs, and so tested nothing there: {fault}."
     about: >-
-      The selector of a fault matched no node when it struck, as `leader` does while there is none. Let it
-      strike later.
+      The selector of a fault matched no node when it struck, as `leader` does while there is none; let it strike
+      later. Or it never struck, because the event for which it waits did not come, or the run had ended. For a fault that
+      is too rare to strike in any run, use `leadersim year`.
+  invariants-not-checked:
+    severity: inconclusive
+    title: unchecked invariants
+    one: No invariant was checked, because the trace level is off.
+    about: Split brain and stale writes are still measured. Use any other trace level to check the invariants.
+  liveness-not-checked:
+    severity: inconclusive
+    title: unchecked liveness
+    one: "The scenario has `liveness`, but the run did not check {properties}."
+    many: "The scenario has `liveness`, but {runs:,} of {total:,} runs did not check {properties}."
+    about: >-
+      Convergence is checked at the end of `within`, if the run lasts that long and a quorum is available. Stability is
+      checked for `steady` after that, if there is then exactly one leader.
+  scenario-skipped:
+    severity: inconclusive
+    title: skipped scenarios
+    one: "This scenario was skipped, because {protocol} cannot run it: {reason}."
+    about: >-
+      The scenario is valid only with its own protocol, for example because it names a node that the other lacks. Name
+      only the scenarios that the protocol can run.
+  not-finished:
+    severity: inconclusive
+    title: missing runs
+    one: Only {count:,} of {planned:,} planned runs have finished.
+    about: The work was interrupted, or files of its directory are missing. If it was saved with --out, continue it with --resume.
+  too-few-cases:
+    severity: inconclusive
+    title: too few test cases
+    one: The search found no counterexample, but ran only {cases:test case|test cases}, and needs {needed} to pass. Raise --for or --cases.
+    about: >-
+      A bug that one test case in thirty shows can escape a search of fewer than 100. Most bugs are much rarer, so
+      search for as long as you can afford.
+  search-interrupted:
+    severity: inconclusive
+    title: an interrupted search
+    one: The search was stopped after {cases:test case|test cases}, before it reached its limit.
+    about: It was interrupted, or lost its workers. The command below the verdict continues it.
+  deadline-unconfirmed:
+    severity: inconclusive
+    title: an unconfirmed liveness violation
+    one: A test case missed its recovery deadline, and the time ran out before that was confirmed. Raise --for.
+    about: A missed deadline counts as a bug only if the test case also misses a much longer one, which takes time to simulate.
+  no-election-in-search:
+    severity: inconclusive
+    title: a search without an election
+    one: No test case elected a leader, so nothing was checked.
+    about: A protocol that never leads violates no safety property. Check that it calls `host.lead`, and do not ignore `convergence`.
+  files-not-run:
+    severity: inconclusive
+    title: files that the search did not run
+    one: The search did not run {count:file|files} in full, beginning with {first}.
+    about: >-
+      A search must run the counterexamples in its corpus, and the scenarios and step files that it is given, to their end.
+      It may leave out your files for other protocols, those that change a kept setting, and those beyond the protocol's
+      assumptions. The list of what was skipped gives the reasons.
   no-runs:
     severity: inconclusive
     title: no runs
@@ -340,8 +404,7 @@ findings:
     title: no fault struck
     one: None of the scenario's faults struck, so they tested nothing.
     about: >-
-      Faults with a low rate rarely strike in a short run, and a trigger may wait for an event that never
-      comes. `leadersim year` estimates what rare faults cost.
+      Faults with a low rate rarely strike in a short run. `leadersim year` estimates what rare faults cost.
   first-leader-late:
     severity: warning
     title: a late first leader
@@ -384,11 +447,6 @@ findings:
       given up or its process has ended. It can arrive as long after the partition as that had lasted. A run
       that ends before then does not show that the store is safe, so its settings are never recommended. A store
       that checks fencing tokens rejects the write.
-  invariants-not-checked:
-    severity: warning
-    title: unchecked invariants
-    one: No invariant was checked, because the trace level is off.
-    about: Split brain and stale writes are still measured. Use any other trace level to check the invariants.
   unsafe-settings:
     severity: warning
     title: unsafe settings
@@ -522,7 +580,7 @@ findings:
     severity: note
     title: faults that never struck
     one: "This fault never struck: {fault}."
-    about: Its rate is too low for these runs, or the event for which it waits never came.
+    about: Its rate is too low for this run.
   first-leader-disturbed:
     severity: note
     title: a disturbed first election
@@ -617,6 +675,23 @@ findings:
       No election is named {name}, so its requirements were not checked. Correct the name, or remove the
       entry.
     about: An entry of the project file has requirements, but its election is misspelled, renamed or gone.
+  required-path-empty:
+    severity: inconclusive
+    title: directories without an election
+    one: No election was found here, so the requirements were not checked for this directory.
+    about: With --require, each directory that you name must have an election. Its files may have moved, or be excluded.
+  required-path-excluded:
+    severity: inconclusive
+    title: excluded paths
+    one: This is excluded or skipped in {project}, so the requirements were not checked for it.
+    about: With --require, each path that you name must be checked. Leave it out of the command, or change the project file.
+  requirement-without-election:
+    severity: inconclusive
+    title: requirements that apply to nothing
+    one: No election was found to which the requirement {requirement} applies.
+    about: >-
+      The files have moved, are excluded or skipped, or configure only systems without that figure. A requirement for
+      one election belongs under its name in the project file.
   requirement-not-read:
     severity: inconclusive
     title: requirements in another project file
@@ -754,14 +829,19 @@ findings:
       A missing time is no improvement, because the cluster may never have recovered. If the change is
       intended, save the baseline again.
   not-compared:
-    severity: note
+    severity: inconclusive
     title: metrics that are not compared
-    one: The baseline leaves out {metrics:and}, because some of its runs ended before the measured interval did.
-    about: The mean of the other runs would be too low. Lengthen the scenario's duration.
+    one: The runs have changed, but the baseline has no {metrics:or} to compare with, because some of its runs ended before the measured interval did.
+    about: The mean of the other runs would be too low. Review the change and save the baseline again, with a longer duration if that helps.
+  baseline-did-not-pass:
+    severity: inconclusive
+    title: failing runs that were left out
+    one: The {total_seeds:,} runs of the baseline did not pass, and only {count:,} of them were repeated. Leave out --seeds.
+    about: The runs that failed then may be among the others, so these cannot show that the scenario is fixed.
   scenario-changed:
     severity: note
     title: a changed scenario
-    one: The scenario has changed since the baseline was saved. If that is intended, save it again.
+    one: The scenario, its data or its code has changed since the baseline was saved. If that is intended, save it again.
     about: The check compares the scenario as it is now with the results of the scenario as it was.
   fixed-fault-times:
     severity: note
@@ -1086,14 +1166,18 @@ findings:
     about: >-
       Real faults often have a common cause, and then coincide more often than by chance. Describe such a
       failure as a fault of its own that hits several nodes.
+  year-interrupted:
+    severity: inconclusive
+    title: an interrupted year
+    one: The simulation was stopped after {count:incident|incidents}, before its estimates were precise enough.
+    about: It was interrupted, or lost its workers. If it was saved with --out, continue it with --resume.
   expectations-not-applied:
-    severity: note
-    title: expectations that a year leaves out
-    one: The scenario's expectations apply to an ordinary run, and were not applied to the incidents.
+    severity: inconclusive
+    title: expectations that a year cannot check
+    one: The scenario's {keys:and} cannot be checked in a year, but only in an ordinary run. Remove {keys:and} from a copy of the file.
     about: >-
-      `expect:` describes one run of the scenario's duration. An incident has another duration and always has a
-      fault, so a year is judged as if the scenario expected nothing.
-
+      `expect:` and `liveness:` describe one run of the scenario's duration. An incident has another duration and always has a fault,
+      so a year judges it as if the scenario expected nothing.
   # Explanations and the fuzzer --------------------------------------------------------------------------
 
   longest-outage:
@@ -1255,7 +1339,6 @@ phrases:
   passed-with-warning: "Nothing unsafe happened, but there is a warning: {title}."
   passed-but-untested: Nothing unsafe happened, but the scenario may not have tested what it was meant to.
   passed-with-allowed-error: Nothing unsafe happened, and the error is allowed by `expect:` or --safety.
-  not-finished: Only {count:,} of {planned:,} planned runs have finished.
   more-seeds: This is one run, and others may differ. To see them, add --seeds 100.
   fence-it: "Let the store check fencing tokens: --set workload.fenced=true"
   without-expectations: '{fix} --set "expect={{}}"'
@@ -1508,8 +1591,6 @@ phrases:
   fuzz-ignored: "Ignored: {properties:and}."
   fuzz-exception-ignored: An exception still ends its test case.
   fuzz-no-log: This guarantee is about a replicated log, but the storage of no role has a `log`.
-  fuzz-no-cases: No test case was finished.
-  fuzz-unconfirmed: A test case missed its recovery deadline, and the time ran out before that was confirmed. Raise --for.
   fuzz-cut-short: The time ran out before it ended, so it is not counted.
   fuzz-cut-short-confirming: It failed ({evidence}), but the time ran out before a longer deadline was tried in full.
   fuzz-cut-short-shrinking: >-
@@ -1734,6 +1815,7 @@ phrases:
   check-counts: Found {elections:election|elections}, {errors:error|errors} and {warnings:warning|warnings}.
   check-skipped: Skipped {count:workload|workloads}.
   check-verdicts: "Requirements: {met} met, {unmet} not met, {unknown} unknown."
+  check-undecided-because: See the findings on {titles:and}.
   check-nothing-required: No requirement was checked.
   check-ignored: The project file ignores {count:finding|findings}.
 

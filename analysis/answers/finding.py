@@ -76,6 +76,13 @@ class Finding:
         """Whether it is at least a warning."""
         return self.severity.rank <= Severity.WARNING.rank
 
+    @property
+    def verdict(self) -> str:
+        """What it makes of a result that does not expect it: "fail", "inconclusive" or "pass"."""
+        if self.severity in (Severity.UNSAFE, Severity.ERROR):
+            return "fail"
+        return "inconclusive" if self.severity is Severity.INCONCLUSIVE else "pass"
+
     def __str__(self) -> str:
         return f"{self.short_place or self.place}: {self.text}" if self.place else self.text
 

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from analysis.answers.blocks import Block, Code, Paragraph, Section, Table
 from analysis.answers.finding import Finding
 from analysis.answers.model import Answer
+from sim.escaping import escape, escape_lines, without_ci_commands
 
 _MARKUP = re.compile(r"[\\`*\[\]<>|@#&~]|(?<!\w)_|:(?=//)")
 _LIST_MARKER = re.compile(r"^(\d+(?=[.)] )|(?=[-+]))")
@@ -26,19 +27,19 @@ def render(answer: Answer) -> str:
         parts.append(f"{step.label}: {_escaped(step.text)}".rstrip())
         if step.command:
             parts.append(_fenced(step.command))
-    return "\n\n".join(filter(None, parts)) + "\n"
+    return without_ci_commands("\n\n".join(filter(None, parts)) + "\n")
 
 
 def _escaped(text: str) -> str:
     """Return text on one line, so that the words of a scenario cannot become links or mentions."""
-    return _MARKUP.sub(r"\\\g<0>", " ".join(text.split()))
+    return _MARKUP.sub(r"\\\g<0>", escape(" ".join(text.split())))
 
 
 def _fenced(text: str) -> str:
     fence = "```"
     while fence in text:
         fence += "`"
-    return f"{fence}\n{text}\n{fence}"
+    return f"{fence}\n{escape_lines(text)}\n{fence}"
 
 
 def _finding(finding: Finding) -> str:

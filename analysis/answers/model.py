@@ -9,6 +9,7 @@ from typing import Any
 from analysis.answers.blocks import Block, Code, Paragraph, Section, Table
 from analysis.answers.catalogue import Severity
 from analysis.answers.finding import Finding
+from analysis.measures.verdict import VERDICTS
 
 LABELS = {
     "crashed": "CRASHED",
@@ -21,8 +22,8 @@ LABELS = {
 
 
 def rank_of(status: str) -> int:
-    """Return the position of a verdict in `LABELS`, so that the worst verdict is the minimum."""
-    return list(LABELS).index(status)
+    """Return the position of a verdict among all, so that the worst verdict is the minimum."""
+    return VERDICTS.index(status)
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,6 +13,7 @@ from analysis.answers.catalogue import Severity
 from analysis.answers.finding import Finding
 from analysis.answers.lanes.text import picture
 from analysis.answers.model import Answer, Conclusion, Step
+from sim.escaping import escape, escape_lines, without_ci_commands
 
 if TYPE_CHECKING:
     from rich.console import RenderableType
@@ -61,7 +62,11 @@ class Look:
 
 
 def render(answer: Answer, look: Look | None = None) -> str:
-    """Return an answer as lines of text. The default is plain text of 80 columns."""
+    """Return an answer as lines of text. The default is plain text of 80 columns.
+
+    Any text of the answer may come from an untrusted file, so the only control characters in the result are
+    line breaks and the colours that are added here.
+    """
     writer = _Writer(look or Look())
     paragraphs = [
         writer.subject(answer.title, answer.subject),
@@ -70,7 +75,7 @@ def render(answer: Answer, look: Look | None = None) -> str:
         *writer.blocks(answer.details),
         writer.conclusion(answer.conclusion) + writer.steps(answer.steps),
     ]
-    return "\n".join(filter(None, paragraphs))
+    return without_ci_commands("\n".join(filter(None, paragraphs)))
 
 
 class _Writer:
@@ -94,10 +99,11 @@ class _Writer:
     def _line(self, *stretches: tuple[str, str]) -> str:
         from rich.text import Text
 
-        return self._print(Text.assemble(*stretches))
+        return self._print(Text.assemble(*((escape(text), style) for text, style in stretches)))
 
     def _prose(self, text: str, style: str = "", label: str = "", label_style: str = "") -> str:
         """Wrap text at its spaces. It hangs under itself, to the right of the `label`."""
+        text = escape(" ".join(text.split()))
         lines = _wrapped(_tied(text), min(self._look.width, _PROSE_MAX) - len(label))
         first = self._line((label, label_style), (lines[0], style))
         return first + "".join(self._line((" " * len(label), ""), (line, style)) for line in lines[1:])
@@ -112,9 +118,10 @@ class _Writer:
                 case Paragraph():
                     yield self._prose(block.text, "dim" if block.minor else "")
                 case Code():
-                    yield "".join(map(self._code, block.text.splitlines()))
+                    yield "".join(map(self._code, escape_lines(block.text).splitlines()))
                 case Table() if block.rows:
-                    yield from map(self._table, _split(_stacked(block, self._room(block)), self._room(block)))
+                    table, room = _escaped(block), self._room(block)
+                    yield from map(self._table, _split(_stacked(table, room), room))
                 case Lanes() if self._look.watched or block.with_faults:
                     yield self._lanes(block)
                 case Section():
@@ -199,8 +206,9 @@ class _Writer:
         lines = [command]
         if self._look.watched and _width(command) > room:
             lines = _filled(_SHELL_WORD.findall(command), room - len(" \\"))
-        text = (" \\\n" + " " * len(label)).join(lines)
-        return self._line((label, "dim"), (text, ""))
+        first, *rest = [*(f"{line} \\" for line in lines[:-1]), lines[-1]]
+        continued = (self._line((" " * len(label) + line, "")) for line in rest)
+        return self._line((label, "dim"), (first, "")) + "".join(continued)
 
 
 def _width(text: str) -> int:
@@ -240,6 +248,11 @@ def _filled(words: Iterable[str], width: int) -> list[str]:
 
 
 # Tables ---------------------------------------------------------------------------------------------
+
+
+def _escaped(table: Table) -> Table:
+    columns = [Column(escape_lines(column.title), column.kind) for column in table.columns]
+    return Table(columns, [[escape(cell) for cell in row] for row in table.rows])
 
 
 def _cell(text: str, column: Column, width: int, is_last: bool = False) -> str:

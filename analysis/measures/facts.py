@@ -10,7 +10,7 @@ from analysis.measures.outages import Outage, outages
 from analysis.measures.split_brain import Leadership, SplitBrain, leaderships, split_brain
 from analysis.measures.state_history import FaultSpan, fault_spans, started
 from analysis.measures.timeline import Timeline, timeline
-from sim.trace.records import Record, WriteJudged
+from sim.trace.records import Record, RunEnded, WriteJudged
 from sim.trace.run_data import Run
 
 
@@ -37,10 +37,16 @@ class Facts:
         """The simulated duration of the run, including any extension."""
         return int(self.run.records[-1].at_ns)
 
+    @cached_property
+    def end(self) -> RunEnded:
+        """The last record, which says why the run ended and what it checked."""
+        last = self.run.records[-1]
+        return last if type(last) is RunEnded else RunEnded(last.at_ns, "")
+
     @property
     def was_stopped(self) -> bool:
         """Whether the run was ended early, as by `stop_when`, and so had no chance to recover."""
-        return getattr(self.run.records[-1], "reason", "") in ("stop_when", "violation", "exception")
+        return self.end.reason in ("stop_when", "violation", "exception")
 
     @cached_property
     def timeline(self) -> Timeline:

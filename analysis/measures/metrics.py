@@ -65,6 +65,11 @@ class Metric(MetricInfo):
 
 UNFINISHED = {"split_brain_time": "detail.at_end.split_brain"}
 """The metrics that keep their value when it is only a lower bound, each with the metric that says so."""
+INTERVALS: dict[str, Callable[[Facts], Sequence[Interval] | None]] = {
+    "detail.gaps.with_majority": lambda facts: facts.timeline.gaps,
+    "detail.gaps.no_majority": lambda facts: facts.timeline.gaps,
+}
+"""The intervals from which a duration is computed. It is a lower bound if the last ends with the run."""
 METRICS: dict[str, Metric] = {}
 """All metrics by name, as registered by `metric`."""
 
@@ -113,7 +118,8 @@ class Metrics(Mapping[str, Value]):
     ended before the measured interval did (see `at_least`). Values are computed on first access.
 
     `detail.violations.<property>` counts the violations of one property. It can be read for any property,
-    but iteration includes it only for those that were violated. Any other unknown name raises KeyError.
+    but iteration includes it only for those that were violated. It is None if the run did not check that
+    property. Any other unknown name raises KeyError.
 
     Args:
         run: The result to measure.
@@ -173,7 +179,18 @@ class Metrics(Mapping[str, Value]):
             if isinstance(self.facts.client_history, linearizability.Undecided):
                 return None
             return int(isinstance(self.facts.client_history, linearizability.Conflict))
-        return _if_checked(count, self.facts)
+        return count if count or name.removeprefix(VIOLATION_PREFIX) in self.facts.end.checked else None
+
+
+def is_unfinished(metrics: Metrics, name: str) -> bool:
+    """Return whether the value of a metric would have grown if the run had gone on."""
+    if name in UNFINISHED:
+        return bool(metrics[UNFINISHED[name]])
+    if name in ("stale_leader_time", "detail.stale_leaders.longest"):
+        # A run that stops at an election may have a stale leader that has had no time yet.
+        return sum(each.ended_by == "end" for each in metrics.facts.leaderships) > 1
+    intervals = INTERVALS[name](metrics.facts) if name in INTERVALS else None
+    return any(to_ns == metrics.facts.duration_ns for _, to_ns in intervals or ())
 
 
 def _is_property(name: str) -> bool:
@@ -369,18 +386,20 @@ def untimed_changes(facts: Facts) -> Value:
 
 @metric("detail.missed_faults", unit="count")
 def missed_faults(facts: Facts) -> Value:
-    """Entries of `faults:` that struck but never hit a node, such as `crash: leader` without a leader.
+    """Entries of `faults:` that never hit a node, such as `crash: leader` without a leader.
 
-    Random faults do not count: one that finds no target is a valid sample.
+    Random faults do not count: a run in which one does not strike, or finds no target, is a valid sample.
     """
-    struck = [fault for fault in facts.of(FaultStarted) if not fault.random]
-    return len({fault.fault for fault in struck} - {fault.fault for fault in struck if not fault.missed})
+    struck = facts.of(FaultStarted)
+    listed = {*range(len(facts.start.faults)), *(fault.fault for fault in struck)}
+    excused = {*facts.start.random_faults, *(each.fault for each in struck if each.random or not each.missed)}
+    return len(listed - excused)
 
 
 @metric("detail.at_end.paused_leaders", unit="count")
 def paused_leaders(facts: Facts) -> Value:
     """Leaders that are still paused when the run ends, and could cause split brain when they resume."""
-    return 0 if facts.was_stopped else len(facts.timeline.paused_leaders)
+    return None if facts.was_stopped else len(facts.timeline.paused_leaders)
 
 
 @metric("detail.at_end.pending_writes", unit="count")
@@ -428,10 +447,12 @@ def _interval_metrics(
     name: str, doc: str, intervals_of: Callable[[Facts], Sequence[Interval] | None], total: bool = True
 ) -> None:
     """Declare `name`, `name.longest` and `name.total`. `intervals_of` returns None if it cannot measure."""
+    INTERVALS.update(dict.fromkeys((f"{name}.longest", f"{name}.total"), intervals_of))
 
     @metric(name, unit="count", doc=f"intervals in which {doc}")
     def count(facts: Facts) -> Value:
-        return len(intervals_of(facts) or ())
+        intervals = intervals_of(facts)
+        return None if intervals is None else len(intervals)
 
     @metric(f"{name}.longest", unit="seconds", doc="duration of the longest of these intervals")
     def longest(facts: Facts) -> Value:
@@ -460,7 +481,8 @@ def writes_accepted(facts: Facts) -> Value:
 @metric("detail.writes.refused", unit="count")
 def writes_refused(facts: Facts) -> Value:
     """Writes that stores refused because of an old fencing token."""
-    return sum(not write.accepted for write in facts.of(WriteJudged))
+    refused = sum(not write.accepted for write in facts.of(WriteJudged))
+    return refused if refused or facts.start.resources else None
 
 
 @metric("detail.anomalies", unit="count")
@@ -533,7 +555,7 @@ def gaps_without_majority(facts: Facts) -> Value:
 
 
 def _tally(counter: str, facts: Facts) -> Value:
-    return int(getattr(facts.run.tally, counter))
+    return int(getattr(facts.run.tally, counter)) if facts.run.tally.ended else None
 
 
 for _name, _counter, _doc in (

@@ -1,6 +1,7 @@
 """Decide whether a run passes, fails or is inconclusive.
 
-A run that checked nothing does not pass. `Verdict` lists the rules.
+Success is never the default. `decide` is that rule, for every command, and `Verdict` lists what it means for
+one run.
 """
 
 from __future__ import annotations
@@ -8,12 +9,13 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Literal
+from typing import Any, Literal, cast
 
 from analysis import linearizability
 from analysis.measures.distribution import Distribution, Observed, largest
 from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import LIVENESS, UNFINISHED, Metrics
+from analysis.measures.metrics import LIVENESS, Metrics, is_unfinished
+from protocols.api import SECOND
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX, Condition
 from sim.trace.records import LOST_STATE, BoundMeasured, Record, Violated
 from sim.trace.run_data import Run
@@ -21,6 +23,8 @@ from sim.trace.run_data import Run
 Status = Literal["pass", "unsafe_as_expected", "fail", "inconclusive"]
 ACCEPTED = ("pass", "unsafe_as_expected")
 """The verdicts with which a command exits with 0, and a test passes."""
+VERDICTS = ("crashed", "fail", "inconclusive", "unsafe_as_expected", "pass")
+"""All verdicts, from the worst to the best. A run has "crashed" if a bug in leadersim ended it."""
 BEYOND_ASSUMPTIONS = VIOLATION_PREFIX + "assumptions_broken"
 
 _REVEALED_BY: dict[str, tuple[str, ...]] = {
@@ -44,6 +48,21 @@ _IMPLIED_BY = {
 """Further metrics that a scenario may demand in order to allow each of these."""
 
 
+def decide(parts: Iterable[str | bool | None]) -> str:
+    """Return the verdict on a whole, which passes only if it has parts, and all were measured and hold.
+
+    Args:
+        parts: For everything that was asked, its verdict, or whether it holds. None means that this is
+            unknown, because the data is missing, was skipped or has no time.
+
+    >>> decide([True, "pass"]), decide([True, None]), decide([None, False]), decide([])
+    ('pass', 'inconclusive', 'fail', 'inconclusive')
+    """
+    of_outcome = {True: "pass", False: "fail", None: "inconclusive"}
+    verdicts = (part if isinstance(part, str) else of_outcome[part] for part in parts)
+    return min(verdicts, key=VERDICTS.index, default="inconclusive")
+
+
 @dataclass(frozen=True, slots=True)
 class Outcome:
     """The result of checking one condition of `preconditions:` or `expect:`.
@@ -52,9 +71,10 @@ class Outcome:
         condition: The metric and what was required of it.
         measured: The metric's value in its unit, or None if it was not measured.
         ok: Whether the condition holds, or None if that cannot be decided.
-        at_least: A lower bound in seconds, if `measured` is None because the run ended too early. The bound
-            may be enough to decide the condition.
+        at_least: A lower bound, if `measured` is None because the run ended too early or a leader change has
+            no time. The bound may be enough to decide the condition.
         obstacle: Why a history of operations could not be checked for linearizability, or "".
+        untimed: The number of leader changes that the condition covers, but that have no time.
     """
 
     condition: Condition
@@ -62,6 +82,7 @@ class Outcome:
     ok: bool | None
     at_least: float | None = None
     obstacle: str = ""
+    untimed: int = 0
 
     def as_dict(self) -> dict[str, Any]:
         """Return the outcome as JSON values."""
@@ -87,9 +108,9 @@ class Verdict:
 
     A run also fails if an expectation does not hold, or if no leader was effective within the recovery bound,
     although no fault prevented one (`recovery_timeouts`). The bound is ten times the protocol's longest
-    timer, or the deadline of `liveness:`. Otherwise it is inconclusive if a fault that is not random struck
-    but never hit a node, if it ends without a leader (`not_recovered`), if a precondition does not hold, or
-    if an expectation had nothing to measure.
+    timer, or the deadline of `liveness:`. Otherwise it is inconclusive if a fault that is not random never
+    hit a node, if it ends without a leader (`not_recovered`), if the invariants or its `liveness:` were not
+    checked, if a precondition does not hold, or if an expectation depends on something that was not measured.
 
     Attributes:
         status: "pass", "unsafe_as_expected", "fail" or "inconclusive".
@@ -118,6 +139,10 @@ class Verdict:
     def ok(self) -> bool:
         """Whether the run went as its scenario expects: it passed, or was unsafe as expected."""
         return self.status in ACCEPTED
+
+    def __bool__(self) -> bool:
+        """Return `ok`, so that an `assert` cannot pass by mistake."""
+        return self.ok
 
 
 def judge(
@@ -151,19 +176,15 @@ def judge(
         failures.append("expectation-failed")
 
     doubts = ["expectations-unknown"] if expect is None else []
-    doubts += _unexpected(stated, _doubts(values))
+    doubts += [*_unexpected(stated, _doubts(values)), *_unchecked(values, stated)]
     if not all(outcome.ok for outcome in reached):
         doubts.append("precondition-failed")
     if any(outcome.ok is None for outcome in expected):
         doubts.append("expectation-undecided")
 
-    status: Status = "pass"
-    if failures:
-        status = "fail"
-    elif doubts:
-        status = "inconclusive"
-    elif harms or any(_code_of(violation) in _UNSAFE_VIOLATIONS for violation in violations):
-        status = "unsafe_as_expected"
+    was_unsafe = harms or any(_code_of(violation) in _UNSAFE_VIOLATIONS for violation in violations)
+    safety = "unsafe_as_expected" if was_unsafe else "pass"
+    status = cast(Status, decide([safety, not failures, None if doubts else True]))
     reasons = tuple(dict.fromkeys((*failures, *doubts)))
     return Verdict(status, expected, reached, violations, tuple(unexpected), reasons)
 
@@ -217,6 +238,16 @@ def _doubts(values: Metrics) -> Iterator[tuple[tuple[str, ...], str]]:
         yield ("detail.missed_faults",), "fault-missed"
 
 
+def _unchecked(values: Metrics, stated: Sequence[Condition]) -> Iterator[str]:
+    """Yield the codes for the checks that did not take place."""
+    if values.facts.run.level == "off":
+        yield "invariants-not-checked"
+    # A scenario may use `liveness:` in order to show that there is no recovery without a quorum.
+    demands_no_leader = any(each.metric == "not_recovered" and each.demands_presence for each in stated)
+    if values.facts.end.skipped and not demands_no_leader:
+        yield "liveness-not-checked"
+
+
 def _unexpected(
     stated: Sequence[Condition], problems: Iterable[tuple[tuple[str, ...], str]]
 ) -> Iterator[str]:
@@ -263,11 +294,13 @@ def _allows(stated: Sequence[Condition], violation: Violated) -> bool:
 def _outcome_in(values: Metrics, condition: Condition) -> Outcome:
     if condition.percentile and PERCENTILES[condition.percentile][1] > 1:
         return Outcome(condition, None, None)
-    if condition.percentile and condition.metric in TIMES:
-        return outcome_of_percentile(
-            condition, largest(_by_fault(values, condition.metric), condition.percentile)
-        )
-    if condition.metric in UNFINISHED and values[UNFINISHED[condition.metric]]:
+    if condition.metric in TIMES:
+        timed = largest(_by_fault(values, condition.metric), condition.percentile or "max")
+        changes = values.facts.leader_changes
+        return outcome_of_times(condition, timed, [c.downtime_ns / SECOND for c in changes if not c.onset])
+    if condition.metric == "stale_writes" and not _has_judged_all_writes(values):
+        return outcome_of(condition, None, values["stale_writes"] or None)
+    if is_unfinished(values, condition.metric):
         return outcome_of(condition, None, values[condition.metric])
     outcome = outcome_of(condition, values[condition.metric], values.at_least(condition.metric))
     if outcome.ok is None and condition.metric == linearizability.METRIC:
@@ -285,6 +318,31 @@ def _by_fault(values: Metrics, metric: str) -> list[Distribution]:
         if change.fault and observed:
             times.setdefault(change.fault.fault, []).append(observed)
     return [Distribution(metric, "seconds", {values.facts.start.seed: each}) for each in times.values()]
+
+
+def _has_judged_all_writes(values: Metrics) -> bool:
+    """Return whether any write reached a store, and none of a replaced leader is still on its way."""
+    has_writes = values["detail.writes.accepted"] or values["detail.writes.refused"]
+    return bool(has_writes) and not values["detail.at_end.pending_writes"]
+
+
+def outcome_of_times(condition: Condition, timed: Observed | None, untimed: Sequence[float]) -> Outcome:
+    """Check a condition on the times of leader changes, of which some may have no time.
+
+    Such a change may have taken any time. The maximum then has only a lower bound, and a percentile none.
+
+    Args:
+        condition: A condition on one of `TIMES`, or on a percentile of it.
+        timed: The value that the changes with a time give, or None.
+        untimed: The downtime of each other change in seconds. Its failover took at least that long.
+    """
+    if not untimed or TIMES[condition.metric].planned:  # a handover always has a time
+        return outcome_of_percentile(condition, timed)
+    bounds = []
+    if condition.percentile in ("", "max"):
+        bounds += [timed.value] if timed else []
+        bounds += untimed if condition.metric == "failover_time" else []
+    return replace(outcome_of(condition, None, max(bounds, default=None)), untimed=len(untimed))
 
 
 def outcome_of_percentile(condition: Condition, observed: Observed | None) -> Outcome:

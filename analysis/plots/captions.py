@@ -13,7 +13,7 @@ from analysis.formatting import setting_name
 from analysis.measures.columns import AT_LEAST
 from analysis.measures.leader_changes import TIMES
 from analysis.plots.style import truncated
-from analysis.sweep import Sweep, is_sweep, read_sweep
+from analysis.sweep import Sweep, is_sweep, missing_runs, read_sweep
 from analysis.tables.per_run import Source, items
 
 
@@ -49,7 +49,7 @@ class Captions:
         """Yield a sentence for each reason why runs have none of `metrics`, the first of which it names."""
         for sweep in self._sweeps:
             if sweep.unfinished:
-                yield say("not-finished", count=sweep.summary.runs, planned=sweep.planned)
+                yield missing_runs(sweep.summary.runs, sweep.planned).text
         # A table that was made by hand may lack any of these columns.
         values = runs.filter([name + bound for name in metrics for bound in ("", AT_LEAST)])
         absent = runs[values.isna().all(axis=1).to_numpy()]

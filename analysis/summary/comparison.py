@@ -27,7 +27,7 @@ from analysis.answers import (
 from analysis.confidence import FEWEST_FOR_A_MEAN
 from analysis.formatting import setting_name
 from analysis.measures.metrics import headlines
-from analysis.measures.verdict import ACCEPTED
+from analysis.measures.verdict import ACCEPTED, decide
 from analysis.summary import side_by_side
 from analysis.summary.goal import Goal
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
@@ -173,11 +173,16 @@ class Comparison(Displayed):
     def status(self) -> str:
         """The verdict. A sweep has the worst of its summaries. Otherwise it is "pass" if there is a ranking.
 
-        `compare` also fails if a protocol violated one of its own guarantees.
+        `compare` also fails if a protocol violated one of its own guarantees. Nothing passes if some runs
+        that were asked for are missing.
         """
-        statuses = {summary.status for summary in self.summaries}
-        if self.purpose == "sweep" or "crashed" in statuses:
-            return next(status for status in LABELS if status in statuses)
+        return decide([self._status_of_runs, *(notice.verdict for notice in self._notices)])
+
+    @property
+    def _status_of_runs(self) -> str:
+        worst = decide(summary.status for summary in self.summaries)
+        if self.purpose == "sweep" or worst == "crashed":
+            return worst
         if self._broken:
             return "fail"
         unranked = [summary for group in self._groups if not self._best_of(group) for summary in group]
@@ -191,6 +196,10 @@ class Comparison(Displayed):
     def ok(self) -> bool:
         """Whether `status` is "pass" or "unsafe_as_expected", with which the command exits with 0."""
         return self.status in ACCEPTED
+
+    def __bool__(self) -> bool:
+        """Return `ok`, so that an `assert` cannot pass by mistake."""
+        return self.ok
 
     @property
     def _broken(self) -> list[Summary]:
@@ -300,6 +309,9 @@ class Comparison(Displayed):
 
     def _conclusion(self) -> Conclusion:
         status = self.status
+        if status != self._status_of_runs:
+            deciding = next(notice for notice in self._notices if notice.verdict == status)
+            return Conclusion(status, LABELS[status], finding=deciding)
         if self.purpose == "sweep" or status == "crashed":
             return self._verdict_of_sweep(status)
         if self._broken:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 
 from analysis.answers import LABELS, Block, Column, Section, Table, say
 from analysis.formatting import format_duration, format_instant, format_value
-from analysis.measures.metrics import METRICS, UNFINISHED, Metrics, format_metric
+from analysis.measures.metrics import METRICS, Metrics, format_metric, is_unfinished
 from analysis.measures.verdict import bounds
 from analysis.summary.findings import measured_value
 from analysis.summary.runs import Runs
@@ -76,7 +76,7 @@ def _metrics(metrics: Metrics) -> Iterator[tuple[str, str]]:
     for name, value in metrics.items():
         if (at_least := metrics.at_least(name)) is not None:
             yield name, f"> {format_metric(name, at_least)}"
-        elif name in UNFINISHED and metrics[UNFINISHED[name]]:
+        elif is_unfinished(metrics, name):
             yield name, f"> {format_metric(name, value)}"
         elif value is not None:
             yield name, format_metric(name, value)

@@ -260,7 +260,8 @@ class _Finder:
             yield self._found(finding.code, _seeds(group), **finding.fields)
         for row in percentiles:
             metric, _ = split_percentile(row["name"])
-            if row["outcome"] == "undecided" and metric in TIMES and not runs.times(metric):
+            has_no_changes = metric in TIMES and not (runs.times(metric) or row["untimed"])
+            if row["outcome"] == "undecided" and has_no_changes:
                 yield replace(_unmet(row), code="nothing-to-time")  # more runs would not help
             elif row["outcome"] != "met":
                 yield _unmet(row)
@@ -268,17 +269,21 @@ class _Finder:
             yield self._found("expectations-unknown", _seeds(unknown))
 
     def untested(self) -> Iterator[Finding]:
-        never_hit = {row["fault"] for row in missed_in_every_run(self._runs)}
+        runs = self._runs
+        if any(row["property"] == "exception" for row in runs.rows("violations")):
+            return  # the run did not get that far
+        if unchecked := [run for run in runs.rows("runs") if run["reason"] == "liveness-not-checked"]:
+            yield self._found("liveness-not-checked", _seeds(unchecked), properties=unchecked[0]["unchecked"])
+        never_hit = {row["fault"] for row in missed_in_every_run(runs)}
         for rows in self._faults:
-            missed = [row for row in rows if row["occurrences"] and not row["hits"]]
+            missed = [row for row in rows if not row["hits"]]
             if missed and (not missed[0]["random"] or missed[0]["fault"] in never_hit):
                 yield self._found("fault-missed", _seeds(missed), fault=missed[0]["name"])
-        unstruck = [rows[0]["name"] for rows in self._faults if not any(r["occurrences"] for r in rows)]
-        if any(row["property"] == "exception" for row in self._runs.rows("violations")):
-            return  # the run did not get that far
+        random = [rows for rows in self._faults if rows[0]["random"]]
+        unstruck = [rows[0]["name"] for rows in random if not any(row["occurrences"] for row in rows)]
         if unstruck and len(unstruck) == len(self._faults):
             yield Finding("no-fault-struck")
-        else:
+        elif runs.runs == 1:  # in several runs, they count as missed
             yield from (Finding("fault-never-struck", {"fault": name}) for name in unstruck)
 
     def late_first_leader(self) -> Iterator[Finding]:
@@ -366,6 +371,8 @@ def _unmet(row: Row) -> Finding:
         return replace(finding, code="precondition-failed")
     if row["outcome"] == "not met":
         return replace(finding, code="expectation-failed")
+    if row["untimed"]:
+        return replace(finding, code="change-not-timed")
     if row["obstacle"]:
         return Finding("history-undecided", {"obstacle": row["obstacle"]})
     if row["at_least"] is None and percentile and PERCENTILES[percentile][1] > 1:

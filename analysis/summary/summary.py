@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from copy import copy
 from functools import cached_property
 from typing import Any
 
@@ -23,8 +24,9 @@ from analysis.answers import (
 )
 from analysis.confidence import Estimate
 from analysis.measures.columns import expectation_row
+from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import headlines
-from analysis.measures.verdict import ACCEPTED, Outcome, outcome_of_percentile
+from analysis.measures.verdict import ACCEPTED, Outcome, decide, outcome_of_percentile, outcome_of_times
 from analysis.summary.details import of_many_runs
 from analysis.summary.figures import figures
 from analysis.summary.findings import LATEST_START, findings, missed_in_every_run, objection
@@ -41,7 +43,13 @@ SUMMARY_METRICS = tuple(
     ))
 )  # fmt: skip
 """The metrics that a summary needs of each run."""
-_UNDECIDED = ("expectation-undecided", "too-few-runs", "nothing-to-time", "history-undecided")
+_UNDECIDED = (
+    "expectation-undecided",
+    "too-few-runs",
+    "nothing-to-time",
+    "change-not-timed",
+    "history-undecided",
+)
 
 
 class Summary(Runs, Displayed):
@@ -103,28 +111,43 @@ class Summary(Runs, Displayed):
     @property
     def expectations(self) -> list[Outcome]:
         """The outcomes of the expectations on percentiles, such as `failover_time.p99: < 2s`."""
-        return [
-            outcome_of_percentile(condition, self.percentile(condition.metric, condition.percentile))
-            for condition in self._expect
-        ]
+        return list(map(self._outcome, self._expect))
+
+    def _outcome(self, condition: Condition) -> Outcome:
+        observed = self.percentile(condition.metric, condition.percentile)
+        if condition.metric not in TIMES:
+            return outcome_of_percentile(condition, observed)
+        untimed = [row["downtime_s"] for row in self.rows("leader_changes") if row["onset_s"] is None]
+        return outcome_of_times(condition, observed, untimed)
+
+    def _with_notices(self, notices: Iterable[Finding]) -> Summary:
+        """Return a copy that also has these findings."""
+        other = copy(self)
+        other._notices += tuple(notices)
+        vars(other).pop("findings", None)
+        return other
 
     @property
     def status(self) -> str:
         """The worst verdict of any run or of `expectations`.
 
         From the worst to the best, these are "crashed", "fail", "inconclusive", "unsafe_as_expected" and
-        "pass". Several runs are also inconclusive if a random fault struck in them but never hit a node.
+        "pass". Several runs are also inconclusive if a random fault hit no node in any of them,
+        or if some that were asked for are missing.
         """
-        of_outcome = {True: "pass", False: "fail", None: "inconclusive"}
-        verdicts = {*self.verdicts, *(of_outcome[outcome.ok] for outcome in self.expectations)}
+        parts = [decide(self.verdicts), *(outcome.ok for outcome in self.expectations)]
         if missed_in_every_run(self):
-            verdicts.add("inconclusive")
-        return next((status for status in LABELS if status in verdicts), "inconclusive")
+            parts.append(None)
+        return decide([*parts, *(notice.verdict for notice in self._notices)])
 
     @property
     def ok(self) -> bool:
         """Whether all runs went as the scenario expects: `status` is "pass" or "unsafe_as_expected"."""
         return self.status in ACCEPTED
+
+    def __bool__(self) -> bool:
+        """Return `ok`, so that an `assert` cannot pass by mistake."""
+        return self.ok
 
     @property
     def deciding(self) -> Finding | None:
@@ -135,6 +158,8 @@ class Summary(Runs, Displayed):
         worst = next((run for run in self._runs if run["verdict"] == self.status), None)
         if worst is not None:
             reason = "simulation-failed" if worst["error"] else worst["reason"]
+        elif notice := next((each for each in self._notices if each.verdict == self.status), None):
+            return notice
         elif self.status == "fail":
             reason = "expectation-failed"
         else:
@@ -236,8 +261,9 @@ class Summary(Runs, Displayed):
     def _conclusion(self) -> Conclusion:
         status, deciding = self.status, self.deciding
         if status != "pass":
-            is_unsafe = any(finding.severity is Severity.UNSAFE for finding in self.findings)
-            is_safe = self.runs and not is_unsafe and not any(run["error"] for run in self._runs)
+            may_be_unsafe = any(finding.severity is Severity.UNSAFE for finding in self.findings)
+            may_be_unsafe |= any(finding.code == "invariants-not-checked" for finding in self.findings)
+            is_safe = self.runs and not may_be_unsafe and not any(run["error"] for run in self._runs)
             is_down = deciding is not None and deciding.code in ("not-recovered", "no-leader")
             key = "safe-but-undecided" if is_down and status == "inconclusive" else "passed"
             return Conclusion(status, LABELS[status], say(key) if is_safe else "", deciding)

@@ -11,9 +11,10 @@ import pandas as pd
 
 from analysis.measures.columns import KEY, TABLES, frame, rows_of, series, shown, with_columns
 from analysis.measures.metrics import METRICS
-from analysis.result import Result, read_run, run_folders
+from analysis.result import Result, read_run
 from analysis.sweep import STORED, Sweep, Variants, gather, is_sweep, read, read_sweep
 from sim.errors import UserError
+from sim.file_kinds import run_folders
 
 Source = Result | Sweep | str | Path | pd.DataFrame | Iterable[Any]
 """A result, a sweep, a path that `analysis.sweep.read` accepts, the requested table, or several of these."""

@@ -6,7 +6,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from analysis.answers import Finding, rank_of
+from analysis.answers import Finding
+from analysis.measures.verdict import decide
 from leadersim._annual.arrivals import SEVERAL, Cause
 from leadersim._annual.estimator import Sample, Yearly
 from leadersim._sweeps.store import Row
@@ -77,9 +78,8 @@ def verdict(rows: Sequence[Row], findings: Sequence[Finding]) -> tuple[str, Find
     For a year that passes, that is its most severe warning, if any. `findings` has the most severe first.
     """
     verdicts = {(row["verdict"], row["reason"]) for row in rows}
-    if any(finding.code == "fault-missed" for finding in findings):
-        verdicts.add(("inconclusive", "fault-missed"))
-    status = min((status for status, _ in verdicts), key=rank_of)
+    verdicts |= {(each.verdict, each.code) for each in findings if each.verdict == "inconclusive"}
+    status = decide(status for status, _ in verdicts)
     candidates = [finding for finding in findings if finding.is_serious]
     if status != "pass":
         candidates = [finding for finding in candidates if (status, finding.code) in verdicts]

@@ -146,6 +146,7 @@ class Year(Displayed):
         self.relative_error = 1.0
         self._runner = runner or IncidentRunner()
         self._watched = watched
+        self._is_finished = False
 
     @cached_property
     def figures(self) -> dict[str, Yearly]:
@@ -183,14 +184,19 @@ class Year(Displayed):
                 yield Finding("no-health-check")
             if "lost_writes" in self.figures and not self.figures["lost_writes"].hits:
                 yield Finding("asynchronous-replication")
-        if self.scenario.expect:
-            yield Finding("expectations-not-applied")
+        limits = [condition for condition in self.scenario.expect if not condition.allows_any]
+        asked = {"`expect`": limits, "`liveness`": self.scenario.liveness}
+        if keys := [key for key, value in asked.items() if value]:
+            yield Finding("expectations-not-applied", {"keys": keys})
+        if not self._is_finished:
+            yield Finding("year-interrupted", {"count": len(self.rows)})
 
     @property
     def status(self) -> str:
         """The worst verdict of any incident, however rare: "fail", "inconclusive" or "pass".
 
-        Incidents are judged like runs without `expect:`. A fault that never hit a node is inconclusive.
+        Incidents are judged like runs without `expect:`. A year is inconclusive if a fault never hit a node,
+        if it was interrupted, or if its scenario has `expect:` or `liveness:`, which it cannot check.
         """
         return verdict(self.rows, self.findings)[0]
 
@@ -198,6 +204,10 @@ class Year(Displayed):
     def ok(self) -> bool:
         """Whether the year passed."""
         return self.status in ACCEPTED
+
+    def __bool__(self) -> bool:
+        """Return `ok`, so that an `assert` cannot pass by mistake."""
+        return self.ok
 
     @cached_property
     def prediction_intervals(self) -> dict[str, tuple[float, float]]:
@@ -348,7 +358,7 @@ class Year(Displayed):
                 f"--max-incidents: found {max_incidents}, expected at least {sum(wanted)} to sample each of "
                 f"the {len(wanted)} kinds of incident"
             )
-        with self._runner.running(self.scenario.as_dict()):
+        with self._runner.running(self.scenario):
             while True:
                 self._take(wanted)
                 self.has_figures = True
@@ -365,6 +375,7 @@ class Year(Displayed):
                 wanted = [
                     size + to - since for size, (since, to) in zip(sizes, pairwise(totals), strict=True)
                 ]
+        self._is_finished = True
 
     def _take(self, wanted: Sequence[int]) -> None:
         spans = [

@@ -25,10 +25,11 @@ from leadersim._sweeps.dispatch import Dispatch
 from leadersim._sweeps.grid import Span
 from leadersim._sweeps.pools import Pool, pool_for
 from leadersim._sweeps.store import LOCK, Row, check_resumable
-from leadersim._sweeps.user_code import UserCode, leaves
+from leadersim._sweeps.user_code import UserCode
 from leadersim._sweeps.worker import CODE, Done, Work
 from sim.errors import UserError, one_line
-from sim.files import lock, write_text
+from sim.files import entries, lock, open_file, write_text
+from sim.scenario import Scenario
 
 
 class IncidentRunner:
@@ -49,19 +50,22 @@ class IncidentRunner:
         self._jobs, self._scheduler, self._out, self._resume = jobs, scheduler, out, resume
         self._seconds_per_run = 0.01
         self._pool: Pool | None = None
+        self._uses: list[Any] = []  # the scenario, and the data files that each incident reads again
 
     @contextmanager
-    def running(self, values: dict[str, Any]) -> Iterator[None]:
-        """Lock the directory for the scenario with these values; at the end, stop the workers."""
+    def running(self, scenario: Scenario) -> Iterator[None]:
+        """Lock the directory for a scenario; at the end, stop the workers."""
+        values = scenario.as_dict()
+        self._uses = [values, *(path for _, path in scenario._data_files)]
         with ExitStack() as stack:
             stack.callback(self._stop)
             if self._out is not None:
                 stack.enter_context(lock(self._out / LOCK))
-                code = UserCode.of(_uses(values)).fingerprints()
+                code = UserCode.of(self._uses).fingerprints()
                 identity = json.loads(_json({"leadersim": CODE, "scenario": values, "files": code}))
-                if (description := self._out / "year.json").exists():
+                if os.path.lexists(description := self._out / "year.json"):
                     check_resumable(self._out, "a year", _read(description), identity, self._resume)
-                elif any(self._out.glob("incidents/*.json")):
+                elif entries(self._out / "incidents", "*.json"):
                     raise UserError(f"{self._out}: has incidents, but no year.json; use another directory")
                 write_text(description, _json(identity))
             yield
@@ -97,7 +101,7 @@ class IncidentRunner:
             return
         if self._pool is None or type(self._pool) is Pool:
             work_s = self._seconds_per_run * sum(span.length for span in spans)
-            self._pool = pool_for(self._scheduler, self._jobs, work_s, _uses(incidents.values))
+            self._pool = pool_for(self._scheduler, self._jobs, work_s, self._uses)
         payload = pickle.dumps(incidents)
 
         def work(span: Span) -> Work:
@@ -119,17 +123,11 @@ class IncidentRunner:
 
     def _saved(self, stratum: int) -> dict[int, Row]:
         """Return the saved rows of a stratum by their position."""
-        paths = self._out.glob(f"incidents/{stratum:04}-*.json") if self._out else ()
+        paths = entries(self._out / "incidents", f"{stratum:04}-*.json") if self._out else ()
         rows = {int(position): row for path in paths for position, row in _read(path).items()}
         for row in rows.values():
             row["findings"] = [Finding(**each) for each in row["findings"]]
         return rows
-
-
-def _uses(values: dict[str, Any]) -> list[Any]:
-    """Return a scenario and its data files, which are read again for each incident."""
-    paths = (Path(value) for value in leaves(values) if isinstance(value, str))
-    return [values, *(path for path in paths if path.is_absolute() and os.path.isfile(path))]
 
 
 def _json(values: Any) -> str:
@@ -138,6 +136,7 @@ def _json(values: Any) -> str:
 
 def _read(path: Path) -> dict[str, Any]:
     try:
-        return dict(json.loads(path.read_bytes()))
-    except (OSError, ValueError, TypeError) as error:
+        with open_file(path) as file:
+            return dict(json.load(file))
+    except (OSError, ValueError, TypeError, RecursionError) as error:
         raise UserError(f"cannot read {path}: {one_line(error)}; remove it") from error

@@ -10,7 +10,7 @@ from typing import Literal
 from analysis.answers import say
 from leadersim._checking import rules
 from leadersim._checking.deployment import Deployment, deployment_of
-from leadersim._checking.election import Configuration, Diagnostic, Election, Options
+from leadersim._checking.election import Configuration, Diagnostic, Election, Location, Options
 from leadersim._checking.measurements import TIMES, LimitKey, Measurement, measure
 from leadersim._checking.requirements import Requirement, figures_of, recommend
 from leadersim._checking.runner import Runner
@@ -96,7 +96,6 @@ def lint(files: Configuration, given: Options) -> list[Assessment]:
             found.append(
                 _unchecked(election, own if election.status == "disabled" and has_election else requirements)
             )
-    # A project file may be shared by repositories with different systems.
     _refuse_inapplicable(map(Requirement.parse, given.require), found)
     return found
 
@@ -122,6 +121,16 @@ def _refuse_inapplicable(requirements: Iterable[Requirement], found: Sequence[As
             systems = [each.deployment.system for each in found if each.deployment]
             known = dict.fromkeys(name for system in systems for name in system.figure_names())
             raise UserError(f"no election here has {requirement.figure}{nearest(requirement.figure, known)}")
+
+
+def unapplied(files: Configuration, found: Sequence[Assessment]) -> Iterator[Diagnostic]:
+    """Yield a finding for each requirement for all elections that applies to none."""
+    if any(each.finding.verdict != "pass" for each in files.diagnostics):
+        return  # that finding says why, and cannot be ignored
+    for requirement in map(Requirement.parse, files.options.require):
+        if not any(requirement in each.verdicts for each in found):
+            fields = {"requirement": str(requirement)}
+            yield Diagnostic("requirement-without-election", Location(files.paths[0]), fields)
 
 
 def _unchecked(election: Election, requirements: Sequence[Requirement]) -> Assessment:

@@ -31,6 +31,7 @@ from typing import Any, Literal
 
 from analysis.answers import Finding
 from protocols.api import MS, SECOND
+from sim.escaping import escape
 from sim.rng.distributions import Histogram
 
 Origin = Literal["written", "default", "guessed"]
@@ -53,7 +54,7 @@ class Location:
     line: int = 0
 
     def __str__(self) -> str:
-        file = "".join(each if each.isprintable() else ascii(each)[1:-1] for each in self.file)
+        file = escape(self.file)
         return f"{file}:{self.line}" if self.line else file
 
     def short_name(self, election: str) -> str:
@@ -246,6 +247,7 @@ class Configuration:
         diagnostics: The findings about whole files, and about entries of the project file.
         options: Those of the command line over those at the top level of the project file.
         project: The path of the project file, which may not exist yet.
+        paths: The files and directories that were named.
     """
 
     elections: tuple[Election, ...] = ()
@@ -253,3 +255,4 @@ class Configuration:
     diagnostics: tuple[Diagnostic, ...] = ()
     options: Options = Options()
     project: str = ""
+    paths: tuple[str, ...] = ()

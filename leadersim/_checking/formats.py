@@ -12,10 +12,11 @@ from analysis.answers import Answer, Code, Severity, terminal
 from analysis.answers.catalogue import catalogue
 from leadersim._checking.election import Diagnostic
 from leadersim._sweeps.worker import CODE
+from sim.escaping import escape, without_ci_commands
 
 _LEVELS = {Severity.ERROR: "error", Severity.INCONCLUSIVE: "error", Severity.WARNING: "warning"}
 """Whatever makes the exit code other than 0 is an error."""
-_IN_MESSAGE = {"%": "%25", "\r": "%0D", "\n": "%0A"}
+_IN_MESSAGE = {"%": "%25"}
 _IN_PROPERTY = _IN_MESSAGE | {":": "%3A", ",": "%2C"}
 
 
@@ -31,7 +32,7 @@ def lines(diagnostics: Sequence[Diagnostic], look: terminal.Look | None = None) 
     texts = [
         f"{each.location}: {each.finding.severity} [{each.code}] {_message(each)}" for each in diagnostics
     ]
-    return terminal.render(Answer(blocks=[Code("\n".join(texts))]), look)
+    return terminal.render(Answer(blocks=[Code("\n".join(map(escape, texts)))]), look)
 
 
 def _path(diagnostic: Diagnostic) -> Path:
@@ -74,8 +75,9 @@ def sarif(diagnostics: Sequence[Diagnostic]) -> dict[str, Any]:
 
 
 def github(diagnostic: Diagnostic) -> str:
-    """Return the workflow command that shows a finding in a pull request, without its leading `::`."""
+    """Return the workflow command that shows a finding in a pull request, as one line."""
     level = _LEVELS.get(diagnostic.finding.severity, "notice")
-    file = _path(diagnostic).as_posix().translate(str.maketrans(_IN_PROPERTY))
-    text = _message(diagnostic).translate(str.maketrans(_IN_MESSAGE))
-    return f"{level} file={file},line={diagnostic.location.line or 1},title={diagnostic.code}::{text}"
+    file = escape(_path(diagnostic).as_posix()).translate(str.maketrans(_IN_PROPERTY))
+    text = escape(_message(diagnostic)).translate(str.maketrans(_IN_MESSAGE))
+    command = f"{level} file={file},line={diagnostic.location.line or 1},title={diagnostic.code}::{text}"
+    return f"::{without_ci_commands(command)}\n"

@@ -24,7 +24,7 @@ from leadersim._checking.systems import SYSTEMS
 from protocols.api import SECOND
 from protocols.sentinel.parameters import PERSISTENCE
 from sim.errors import Problem, ScenarioError, UserError
-from sim.files import read_file
+from sim.files import GIT, is_folder, read_file
 from sim.schema import yaml_document
 from sim.schema.base import Duration, Model, PositiveDuration, nearest
 from sim.schema.quantities import written_duration
@@ -47,7 +47,7 @@ _CHOICES: dict[str, tuple[bool | str, ...]] = {
 def _ignorable(code: str) -> str:
     if code not in catalogue().findings:
         raise ValueError(f"unknown code '{code}'{nearest(code, catalogue().findings)}")
-    if code == "no-stable-leader" or (code.startswith("requirement-") and code != "requirement-undecided"):
+    if code.startswith(("requirement-", "required-")) or code in ("no-stable-leader", "unreadable-file"):
         raise ValueError(f"'{code}' cannot be ignored, because a requirement could then fail unnoticed")
     return code
 
@@ -212,21 +212,27 @@ def joined(*layers: Options) -> Options:
     return Options(**values)
 
 
+def repository_of(path: str | Path) -> Path | None:
+    """Return the absolute root of the repository in which a path lies, or None if there is none."""
+    path = Path(os.path.abspath(path))
+    return next((folder for folder in (path, *path.parents) if os.path.lexists(folder / GIT)), None)
+
+
 def find(paths: Sequence[str], named: str | Path | None) -> Project:
     """Return the project of a call with these paths. Raise UserError if its file is wrong."""
     if named is not None:
         return _load(Path(named))
-    folders = [Path(path) for path in paths if os.path.isdir(path)]
+    folders = [Path(path) for path in paths if is_folder(Path(path))]
     files = [Path(path) for path in paths if Path(path).name == FILE_NAME]
-    files = files or [folder / FILE_NAME for folder in folders if os.path.isfile(folder / FILE_NAME)]
+    files = files or [folder / FILE_NAME for folder in folders if os.path.lexists(folder / FILE_NAME)]
     if len({os.path.abspath(file) for file in files}) > 1:
         raise UserError(f"found the project files {' and '.join(map(str, files))}; check one at a time")
-    above = [Path.cwd(), *Path.cwd().parents]
-    depth = next((n for n, folder in enumerate(above) if os.path.exists(folder / ".git")), 0)
-    places = [Path(os.path.relpath(folder / FILE_NAME)) for folder in above[: depth + 1]]
-    if files := files or [place for place in places if os.path.isfile(place)]:
+    top = repository_of(".") or Path.cwd()
+    above = [folder for folder in (Path.cwd(), *Path.cwd().parents) if folder.is_relative_to(top)]
+    places = [Path(os.path.relpath(folder / FILE_NAME)) for folder in above]
+    if files := files or [place for place in places if os.path.lexists(place)]:
         return _load(files[0])
-    if folders and not folders[0].resolve().is_relative_to(above[depth]):
+    if folders and not folders[0].resolve().is_relative_to(top):
         return Project(folders[0] / FILE_NAME)
     return Project(places[-1])
 
@@ -239,10 +245,10 @@ def passed_over(
     for path in (Path(os.path.abspath(each)) for each in paths if not project.excludes(each)):
         for folder in (path, *path.parents):
             around.update(folder / name for name in FILE_NAMES)
-            if os.path.exists(folder / ".git"):
+            if os.path.lexists(folder / GIT):
                 break
     for file in sorted(set(inside) - around if is_chosen else around.union(inside)):
-        if os.path.isfile(file) and os.path.realpath(file) != os.path.realpath(project.path):
+        if os.path.lexists(file) and os.path.realpath(file) != os.path.realpath(project.path):
             code = "requirement-not-read" if _may_require(file) else "unused-project-file"
             yield Diagnostic(
                 code, Location(os.path.relpath(file)), {"project": str(Location(str(project.path)))}
@@ -261,7 +267,7 @@ def _load(path: Path) -> Project:
     try:
         text = yaml_document.decode(read_file(path, yaml_document.SIZE_MAX), str(path))
     except OSError as error:
-        raise UserError(f"{path}: {error.strerror}; name a project file") from None
+        raise UserError(f"cannot read the project file {path}: {error.strerror}") from None
     project = Project(path, diagnostics=tuple(_pasted_guesses(path, text)))
     for document in _documents(path, text):
         try:

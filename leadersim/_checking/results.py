@@ -24,9 +24,10 @@ from analysis.answers import (
     say,
     terminal,
 )
+from analysis.measures.verdict import decide
 from leadersim._arguments import checked
 from leadersim._checking import formats, replays, screen
-from leadersim._checking.assessment import Assessment, Detail, assess, lint, removed
+from leadersim._checking.assessment import Assessment, Detail, assess, lint, removed, unapplied
 from leadersim._checking.deployment import Deployment, deployment_of
 from leadersim._checking.election import Configuration, Diagnostic, Options
 from leadersim._checking.measurements import HARMS, Measurement
@@ -67,6 +68,7 @@ class Check:
             raise UserError("a comparison with earlier files shows figures, which this output leaves out")
         files = read(paths, options, project)
         linted = tuple(lint(files, options))
+        files = replace(files, diagnostics=(*files.diagnostics, *unapplied(files, linted)))
         if not before:
             return cls(files, linted, None, detail)
         old = read(before, options, project, may_be_empty=True)
@@ -99,14 +101,24 @@ class Check:
         """The verdict, which is the first of these that applies.
 
         "error": a file or a value cannot be read. "fail": a finding is an error, such as an unmet
-        requirement. "inconclusive": a requirement rests on a guess, or on what was not simulated. "pass".
+        requirement. "inconclusive": a requirement found no election, or rests on a guess or on what was not
+        simulated. "pass".
         """
         if any(each.code in UNREADABLE for each in self.findings):
             return "error"
-        severities = {each.severity for each in self.findings}
-        if Severity.ERROR in severities:
-            return "fail"
-        return "inconclusive" if Severity.INCONCLUSIVE in severities else "pass"
+        requirements = [ok for each in self._assessments for ok in each.verdicts.values()]
+        # Without findings, the search for mistakes has passed, even if the files have no election.
+        of_findings = [each.verdict for each in self.findings] or ["pass"]
+        return decide([*of_findings, *requirements])
+
+    @property
+    def ok(self) -> bool:
+        """Whether the status is "pass", with which the command exits with 0."""
+        return self.status == "pass"
+
+    def __bool__(self) -> bool:
+        """Return `ok`, so that an `assert` cannot pass by mistake."""
+        return self.ok
 
     @property
     def figures(self) -> pd.DataFrame:
@@ -215,6 +227,9 @@ class Check:
         found = [*self._files.diagnostics, *(d for each in self._assessments for d in each.diagnostics)]
         if ignored := len({*map(repr, found)}) - len(self._diagnostics):
             sentences.append(say("check-ignored", count=ignored))
+        if self.status == "inconclusive":
+            titles = dict.fromkeys(each.title for each in self.findings if each.verdict == "inconclusive")
+            sentences.append(say("check-undecided-because", titles=list(titles)))
         status = self.status if self.status in LABELS else "fail"
         return Answer(
             blocks=blocks,
@@ -344,7 +359,7 @@ def check(
         hide the others.
 
     Raises:
-        UserError: An argument or the project file is invalid, or a requirement applies to no election.
+        UserError: An argument or the project file is invalid, or no election has the figure of a requirement.
 
     Example:
         >>> import leadersim, pathlib, tempfile

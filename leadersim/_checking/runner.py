@@ -1,7 +1,8 @@
 """Runs experiments on all cores, each once, and keeps their results in the user's cache folder.
 
 A result depends only on its experiment and on the code, so an entry never expires. Entries are JSON, so a
-cache that a CI job restores cannot run code. They contain nothing from the user's files.
+cache that a CI job restores cannot run code. They contain nothing from the user's files. The checksum detects
+damage, but not forgery: whoever can write the cache decides the figures.
 """
 
 from __future__ import annotations

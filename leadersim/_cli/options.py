@@ -15,7 +15,6 @@ from leadersim._cli.output.console import (
     read_names,
     read_seed,
     read_seeds_or_count,
-    warn,
 )
 from leadersim._cli.output.documents import is_document
 
@@ -142,13 +141,6 @@ def is_several(paths: tuple[str, ...]) -> bool:
     from sim.scenario import find
 
     return len(find(paths)) > 1
-
-
-def say_skipped(skipped: list[str]) -> None:
-    """Print on stderr the first scenario that a protocol could not run, why, and how many more there are."""
-    if skipped:
-        more = f", and {len(skipped) - 1} more" if len(skipped) > 1 else ""
-        warn(f"skipped {skipped[0]}{more}")
 
 
 def need_paths(request: Request) -> None:

@@ -13,15 +13,16 @@ import os
 import signal
 import sys
 from collections.abc import Sequence
+from contextlib import redirect_stdout
 from importlib import import_module
-from typing import NoReturn
+from typing import NoReturn, TextIO, cast
 
 import click
 
-from leadersim._cli.output.console import Exit, color_option, discard, guard, say, say_answer, warn
+from leadersim._cli.output.console import Exit, Output, color_option, discard, say, say_answer, warn
 from leadersim._cli.output.notices import printing_notices
 from leadersim._cli.suggestions import command_hint, unknown_option_message
-from sim.errors import OUT_OF_MEMORY, BusyLoop, SweepLost, UserError
+from sim.errors import OUT_OF_MEMORY, BusyLoop, ScenarioError, SweepLost, UserError
 
 COMMANDS = {
     # Help section -> command -> summary. A command is the function of that name in commands/NAME.py.
@@ -156,8 +157,6 @@ def cli(context: click.Context) -> None:
 def main(arguments: Sequence[str] | None = None) -> NoReturn:
     """Run the command line and exit the process with its exit code."""
     gc.set_threshold(200_000, 50, 100)  # imports allocate many objects but leave no garbage
-    for stream in (sys.stdout, sys.stderr):
-        guard(stream)
     # Start faster: leadersim needs neither BLAS threads nor pydantic plugins.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "__all__")
@@ -173,16 +172,16 @@ def status(arguments: Sequence[str]) -> int:
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="replace")  # print "?" for characters that the terminal lacks
+    if "_LEADERSIM_COMPLETE" in os.environ:
+        cli.main(list(arguments), prog_name="leadersim")  # prints the completions and exits
     try:
-        code = _invoke(list(arguments))
-        sys.stdout.flush()
-    except BrokenPipeError:
-        discard(sys.stdout)
-        code = Exit.PASS
+        with redirect_stdout(cast(TextIO, Output(sys.stdout or io.StringIO()))):
+            code = _invoke(list(arguments))
+            sys.stdout.flush()
     except KeyboardInterrupt:
         warn("interrupted")
         code = Exit.INTERRUPTED
-    except Exception as error:
+    except (Exception, SystemExit) as error:  # `sys.exit(0)` in the user's code is not a pass
         if isinstance(error, OSError) and error.errno in _DISK_ERRORS:
             discard(sys.stdout)
             warn(f"cannot write the output: {error.strerror}")
@@ -215,11 +214,11 @@ def report_exception(replay: str = "") -> Exit:
         warn(OUT_OF_MEMORY)
         return Exit.BAD_INPUT
     elif user_frames:
-        say(user_frames.text)
+        say(*user_frames.text.splitlines())
         warn(f"the exception comes from your code, {shortest(user_frames.file)}")
     else:
         code = Exit.OUR_BUG
-        traceback.print_exc()
+        say(*traceback.format_exc().splitlines())
         warn("this is a bug in leadersim; please report it, with the lines above and the scenario")
     if replay:
         steps = [Step("replay", command=replay)]
@@ -231,11 +230,9 @@ def report_exception(replay: str = "") -> Exit:
 
 def _invoke(arguments: list[str]) -> int:
     """Invoke `cli`, bypassing click's `main`, which exits with 1 on an interruption and on a crash."""
-    if "_LEADERSIM_COMPLETE" in os.environ:
-        cli.main(arguments, prog_name="leadersim")  # prints the completions and exits
     try:
         with printing_notices(), cli.make_context(cli.name, arguments) as context:
-            return int(cli.invoke(context) or Exit.PASS)
+            return Exit(cli.invoke(context))
     except click.exceptions.Exit as exit_request:
         return exit_request.exit_code
     except click.Abort:
@@ -248,9 +245,10 @@ def _invoke(arguments: list[str]) -> int:
         error_context = getattr(error, "ctx", None)
         hint = "" if error_context is None else f" (see {error_context.command_path} --help)"
         warn(" ".join(message.split()) + hint)
+    except ScenarioError as error:
+        say(*map(str, error.problems))  # without a prefix: editors and CI expect file:line:column first
     except UserError as error:
-        # Scenario errors get no prefix, because editors and CI expect file:line:column first.
-        (say if hasattr(error, "problems") else warn)(str(error))
+        warn(str(error))
     except SweepLost as lost:
         warn(str(lost))
         return Exit.INCOMPLETE

@@ -14,7 +14,7 @@ from analysis.result import year_steps
 from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
-from leadersim._cli.options import Request, is_several, say_skipped
+from leadersim._cli.options import Request, is_several
 from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, say_answer, warn, worst
 from leadersim._cli.output.documents import check_out, write_document
 from leadersim._cli.output.progress import Progress
@@ -32,9 +32,7 @@ def measure(request: Request, purpose: Purpose = "sweep", goal: str = "downtime"
     return runner.report()
 
 
-def plan_sweep(
-    request: Request, purpose: Purpose = "sweep", goal: str = "downtime", skipped: list[str] | None = None
-) -> SweepPlan:
+def plan_sweep(request: Request, purpose: Purpose = "sweep", goal: str = "downtime") -> SweepPlan:
     """Return the plan of the requested sweep."""
     values: dict[str, tuple[str, ...]] = {}
     for path, listed in map(split_vary, request.vary):
@@ -49,7 +47,7 @@ def plan_sweep(
         overrides=request.overrides,
         purpose=purpose,
         goal=goal,
-        skipped=skipped,
+        may_skip=is_several(request.paths),
         trusted=request.trusted,
     )
 
@@ -67,8 +65,7 @@ class Runner:
     def __init__(self, request: Request, purpose: Purpose = "sweep", goal: str = "downtime") -> None:
         """Plan the sweep, so that invalid input is reported before anything runs."""
         self._request = request
-        self._skipped: list[str] = []
-        self.plan = plan_sweep(request, purpose, goal, self._skipped if is_several(request.paths) else None)
+        self.plan = plan_sweep(request, purpose, goal)
         check_out(request.out)
         if request.resume and request.folder is None:
             raise UserError("--resume needs the directory of the interrupted sweep: --out DIR")
@@ -112,7 +109,6 @@ class Runner:
             self._print(sweep)
             codes.append(OF_VERDICT[sweep.summary.status])
         sys.stdout.flush()
-        say_skipped(self._skipped)
         if self.stopped:
             warn(self.stopped)
             if request.folder is not None:
@@ -157,6 +153,7 @@ class Runner:
 def _verdicts(sweep: Sweep) -> list[Answer]:
     """Return the verdict of each configuration that does not pass, and why the whole has no result, if so."""
     verdicts = [verdict_of(summary) for summary in sweep.summaries if not summary.ok]
-    if sweep.unfinished or (sweep.purpose != "sweep" and not sweep.summary.ok):
+    is_explained = verdicts and sweep.purpose == "sweep" and not sweep.unfinished
+    if not (sweep.summary.ok or is_explained):
         verdicts.append(Answer(conclusion=sweep._answer().conclusion))
     return verdicts

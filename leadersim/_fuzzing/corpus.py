@@ -10,7 +10,6 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping
-from contextlib import suppress
 from dataclasses import dataclass, field
 from hashlib import blake2b
 from pathlib import Path
@@ -25,7 +24,7 @@ from leadersim._steps.replay import load_steps, replay
 from protocols import registry
 from sim.errors import ScenarioError, UserError
 from sim.file_kinds import FileKind, kind_of
-from sim.files import write_text
+from sim.files import delete, entries, write_text
 from sim.rng.streams import Stream
 from sim.scenario import Scenario
 from sim.scenario.components import Component
@@ -40,6 +39,10 @@ HITS_MAX = 8
 COUNTEREXAMPLE, CASE = "counterexample", "case"
 """The prefixes of the files that the fuzzer writes."""
 _NOT_FOR_TEST_CASES = ("expect", "preconditions", "must_tolerate", "stop_when", "stop_after_faults")
+
+
+class _Unsuitable(UserError):
+    """A file is about another protocol, or changes a kept setting, so the search does not depend on it."""
 
 
 class Corpus:
@@ -86,6 +89,7 @@ class Seeds:
     folder: Path | None = None
     scenarios: tuple[Path, ...] = ()
     skipped: list[str] = field(default_factory=list)
+    _unsuitable: set[Path] = field(default_factory=set)
 
     def add(self, paths: Iterable[Path]) -> None:
         """Add the user's files and folders. Raise UserError if a file that is itself named cannot be used."""
@@ -99,14 +103,19 @@ class Seeds:
                         command = quoted(["leadersim", "run", str(path), "--protocol", self.protocol])
                         raise UserError(f"its replay is inconclusive; see `{command}`")
                 except UserError as error:
-                    raise UserError(_printable(files[0], error)) from None
+                    raise UserError(_reason(files[0], error)) from None
 
     def counterexamples(self) -> list[Path]:
         """Return the files of past counterexamples."""
         return self._stored(f"{COUNTEREXAMPLE}-*.yaml")
 
+    def required(self) -> list[Path]:
+        """Return the files without which the search is incomplete: those of the user, and counterexamples."""
+        suitable = (path for path in self.scenarios if path not in self._unsuitable)
+        return list(dict.fromkeys([*self.counterexamples(), *suitable]))
+
     def _stored(self, pattern: str) -> list[Path]:
-        return sorted(self.folder.glob(pattern)) if self.folder else []
+        return entries(self.folder, pattern) if self.folder else []
 
     def _paths(self) -> list[Path]:
         return list(dict.fromkeys([*self.counterexamples(), *self.scenarios, *self._stored("*.y*ml")]))
@@ -125,6 +134,8 @@ class Seeds:
                 case = self._read(path)
             except UserError as error:
                 self.skip(path, error)
+                if isinstance(error, _Unsuitable):
+                    self._unsuitable.add(path)
                 continue
             steps = (
                 step_budget(case) if _is_ours(path) and not has_steps(case) else DEADLINE_FACTOR * max(STEPS)
@@ -133,7 +144,7 @@ class Seeds:
 
     def skip(self, path: Path | str, error: UserError | str) -> None:
         """Note that a file cannot be used."""
-        self.skipped.append(_printable(path, error))
+        self.skipped.append(_reason(path, error))
 
     def shipped(self, rng: Stream) -> Iterator[Trial]:
         """Yield the shipped scenarios that suit the protocol, in random order."""
@@ -167,7 +178,8 @@ class Seeds:
         # The module of another protocol is not imported, so only the names of the settings have to match.
         is_custom = path in self.scenarios and isinstance(name, str) and ":" in name
         if name != self.protocol and not is_custom and name not in self._relatives():
-            raise UserError(f"it is not a scenario of {self.protocol}; to use it, change `protocol` in it")
+            refusal = _Unsuitable if name in registry.names() else UserError  # the latter may be misspelt
+            raise refusal(f"it is not a scenario of {self.protocol}; to use it, change `protocol` in it")
         values = {key: value for key, value in document.values.items() if key not in _NOT_FOR_TEST_CASES}
         values["protocol"] = settings | {"name": self.protocol}
         if kind is FileKind.STEPS:
@@ -194,7 +206,7 @@ class Seeds:
             raise UserError(f"its settings break a rule: {broken[0]}")
         parameters, defaults = protocol.parameters, protocol.spec.parameters()
         if changed := [name for name in self.keep if getattr(parameters, name) != getattr(defaults, name)]:
-            raise UserError(f"it changes {changed[0]}, which is to be kept")
+            raise _Unsuitable(f"it changes {changed[0]}, which is to be kept")
 
     def save(self, counterexample: Case | None, cases: Iterable[Case], replayed: Iterable[Path]) -> None:
         """Write to the folder, if there is one. `cases` replace the `replayed` files of earlier searches."""
@@ -205,15 +217,14 @@ class Seeds:
         written = {_write(self.folder, CASE, case) for case in cases}
         for path in replayed:
             if _is_ours(path) and path.parent == self.folder and path not in written:
-                with suppress(OSError):
-                    path.unlink()
+                delete(path)
 
 
-def _printable(path: Path | str, error: UserError | str) -> str:
+def _reason(path: Path | str, error: UserError | str) -> str:
     """Return one line that says why a file cannot be used."""
     if isinstance(error, ScenarioError):
         error = ": ".join(filter(None, (error.problems[0].path, error.problems[0].message)))
-    return "".join(c if c.isprintable() else "?" for c in f"{path}: {error}")
+    return f"{path}: {error}"
 
 
 def _blames_the_protocol(scenario: Scenario) -> bool:

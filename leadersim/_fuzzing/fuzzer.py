@@ -107,7 +107,7 @@ def fuzz(
         scheduler: The address or scheduler file of a Dask cluster to use instead of local processes.
 
     Returns:
-        A `FuzzResult`, which is true if a counterexample was found.
+        A `FuzzResult`, which is true if a counterexample was found. Its `status` is the verdict.
 
     Raises:
         UserError: The protocol, a setting in `keep` or a property in `ignore` does not exist, a file

@@ -22,6 +22,7 @@ from analysis.answers import (
     Table,
     say,
 )
+from analysis.measures.verdict import decide
 from leadersim._fuzzing.branches import Branch, branches_of
 from leadersim._fuzzing.search import Counterexample, FuzzStats, FuzzTarget
 from leadersim._replay_command import quoted
@@ -37,6 +38,8 @@ if TYPE_CHECKING:
 
 DRAWN_MAX = 150
 """A counterexample with more steps, as when the shrinking was cut short, is only saved."""
+CASES_MIN = 100
+"""The fewest test cases with which a search passes. They find 95 % of the bugs that 3 % of cases show."""
 LINES = 8
 """How many missed branches, and how many skipped files, are printed."""
 
@@ -45,12 +48,15 @@ LINES = 8
 class FuzzResult(Displayed):
     """The result of `fuzz`. It is true if a counterexample was found. `print` shows it as the command does.
 
+    In a test, assert `ok`: a search that is inconclusive has no counterexample either.
+
     Attributes:
         target: What was searched: the `protocol`, and the names in `keep` and `ignore`.
         first: The number of the first test case.
         stats: What the search covered: the numbers of test `cases` and `elections`, and the CPU seconds
             `cpu_s`, excluding shrinking. `unconfirmed` is true if the time ran out before a missed recovery
-            deadline was confirmed or excused, which makes the search inconclusive.
+            deadline was confirmed or excused, and `is_finished` if the search reached its limit. `missed`
+            lists the user's scenarios and past counterexamples that it did not run.
         corpus: The folder in which test cases are kept between searches, or None.
         scenarios: The scenario files and folders from which the search started, besides those in that folder.
         skipped: One line for each of these files, or part of one, that could not be used, with the reason,
@@ -66,8 +72,8 @@ class FuzzResult(Displayed):
     Example:
         >>> import leadersim
         >>> result = leadersim.fuzz("bully", cases=2)
-        >>> bool(result), result.stats.cases, result.scenario
-        (False, 2, {})
+        >>> bool(result), result.stats.cases, result.status
+        (False, 2, 'inconclusive')
     """
 
     target: FuzzTarget
@@ -86,6 +92,37 @@ class FuzzResult(Displayed):
     def protocol(self) -> str:
         """The protocol that was fuzzed."""
         return self.target.protocol
+
+    @property
+    def status(self) -> str:
+        """The verdict: "fail" with a counterexample, and otherwise "inconclusive" or "pass".
+
+        A search passes only if it reached its limit, ran at least 100 test cases and saw an election, and ran
+        every scenario that it was given and every counterexample in its corpus.
+        """
+        is_safe, is_thorough = self.counterexample is None, None if self._doubt else True
+        return decide([is_safe, is_thorough])
+
+    @property
+    def ok(self) -> bool:
+        """Whether the status is "pass"."""
+        return self.status == "pass"
+
+    @property
+    def _doubt(self) -> Finding | None:
+        """Why finding no counterexample would mean nothing, if so."""
+        stats = self.stats
+        if not stats.is_finished:
+            return Finding("search-interrupted", {"cases": stats.cases})
+        if stats.unconfirmed:
+            return Finding("deadline-unconfirmed")
+        if stats.cases < CASES_MIN:
+            return Finding("too-few-cases", {"cases": stats.cases, "needed": CASES_MIN})
+        if not stats.elections:
+            return Finding("no-election-in-search")
+        if stats.missed:
+            return Finding("files-not-run", {"count": len(stats.missed), "first": str(stats.missed[0])})
+        return None
 
     @property
     def coverage(self) -> pd.DataFrame:
@@ -117,9 +154,9 @@ class FuzzResult(Displayed):
         """Return the result as `--json` prints it.
 
         Returns:
-            A dict with the `counterexample` or None, the counts of the search, the branches that were
-            `never_taken`, the files that were `skipped`, the command to `continue`, the `findings`, and
-            under `text` what the screen shows.
+            A dict with the `status`, the `counterexample` or None, the counts of the search, the branches
+            that were `never_taken`, the files that were `skipped`, the command to `continue`, the `findings`,
+            and under `text` what the screen shows.
         """
         stats, found, branches = self.stats, self.counterexample, branches_of(self.protocol)
         reported = found and {
@@ -131,6 +168,7 @@ class FuzzResult(Displayed):
         }
         return {
             "protocol": self.protocol,
+            "status": self.status,
             "counterexample": reported,
             "cases": stats.cases,
             "elections": stats.elections,
@@ -174,7 +212,8 @@ class FuzzResult(Displayed):
             )
             steps = self._next_steps()
         title = say("fuzz-title", protocol=self.protocol)
-        return Answer(title, list(self._scope()), (), blocks, self.findings, conclusion, steps)
+        findings = self.findings or tuple(filter(None, [conclusion.finding]))
+        return Answer(title, list(self._scope()), (), blocks, findings, conclusion, steps)
 
     def _scope(self) -> Iterator[Paragraph]:
         yield Paragraph(str(self.stats), minor=True)
@@ -184,12 +223,8 @@ class FuzzResult(Displayed):
             yield Paragraph(say("fuzz-exception-ignored"), minor=True)
 
     def _nothing_found(self) -> Conclusion:
-        if self.stats.unconfirmed:
-            return Conclusion("inconclusive", LABELS["inconclusive"], say("fuzz-unconfirmed"))
-        if not self.stats.cases:
-            return Conclusion("inconclusive", LABELS["inconclusive"], say("fuzz-no-cases"))
-        text = say("fuzz-passed", cases=self.stats.cases, protocol=self.protocol)
-        return Conclusion("pass", LABELS["pass"], text)
+        text = say("fuzz-passed", cases=self.stats.cases, protocol=self.protocol) if self.ok else ""
+        return Conclusion(self.status, LABELS[self.status], text, self._doubt)
 
     @staticmethod
     def _origin(found: Counterexample) -> str:

@@ -103,6 +103,8 @@ class FuzzStats:
         branches: The number of test cases that took each branch of the protocol's code, by its index.
         cpu_s: The CPU time of all workers, in seconds.
         unconfirmed: Whether the time ran out while a missed recovery deadline was being confirmed.
+        is_finished: Whether the search has reached its limit.
+        missed: The user's scenarios and past counterexamples that were not run in full by then.
     """
 
     cases: int = 0
@@ -110,6 +112,8 @@ class FuzzStats:
     branches: Counter[int] = field(default_factory=Counter)
     cpu_s: float = 0.0
     unconfirmed: bool = False
+    is_finished: bool = False
+    missed: list[Path] = field(default_factory=list)
 
     def __str__(self) -> str:
         return say("fuzz-progress", cases=self.cases, elections=self.elections)
@@ -181,6 +185,7 @@ class Outcome:
     excuse: str = ""
     false_alarm: str = ""
     is_cut_short: bool = False
+    is_beyond_assumptions: bool = False
 
 
 @lru_cache(maxsize=4)
@@ -273,7 +278,10 @@ def _run(family: Family, trial: Trial) -> Outcome:
         return Outcome(trial, first_finding(attempt) if attempt else None, is_cut_short=True)
     elections = sum(type(record) in (Led, ServiceLed) for record in attempt.run.records)
     excuse = attempt.broken_assumption or _unchecked(trial, attempt)
-    return Outcome(trial, finding, hits, cost, elections, excuse, false_alarm)
+    is_beyond = bool(attempt.broken_assumption)
+    return Outcome(
+        trial, finding, hits, cost, elections, excuse, false_alarm, is_beyond_assumptions=is_beyond
+    )
 
 
 def _unchecked(trial: Trial, attempt: Attempt) -> str:
@@ -304,6 +312,7 @@ class Search:
         self.seeds = seeds or Seeds(target.protocol, target.keep)
         self.corpus = Corpus()
         self.replayed: list[Path] = []
+        self._finished: set[Path | None] = set()  # also the files that are beyond the assumptions
         self.left_s = inf  # of the budget of the worker that has used most; negative in overtime
 
     def run(self, limits: SearchLimits, pool: Pool) -> Counterexample | None:
@@ -329,6 +338,8 @@ class Search:
                             return found
                     if stats.cases >= last or self.left_s <= 0:
                         self.seeds.skip_rest(self.replayed)
+                        stats.missed = [p for p in self.seeds.required() if p not in self._finished]
+                        stats.is_finished = True
                         return None
 
     def _families(self) -> Iterator[Family]:
@@ -359,6 +370,8 @@ class Search:
                 reason = say("fuzz-cut-short-confirming", evidence=outcome.finding.evidence)
             self.seeds.skip(trial.source or f"test case {self.first + stats.cases}", reason)
             return None
+        if outcome.is_beyond_assumptions or not outcome.excuse:
+            self._finished.add(trial.source)
         stats.cases += 1
         stats.elections += outcome.elections
         if outcome.finding is not None:

@@ -34,21 +34,21 @@ from analysis.answers import (
     Step,
     Table,
     by_severity,
-    rank_of,
     say,
 )
 from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
 from analysis.measures.metrics import METRICS, format_metric
-from analysis.measures.verdict import ACCEPTED
+from analysis.measures.verdict import ACCEPTED, decide
 from analysis.summary.findings import UNTESTED
 from analysis.summary.summary import Summary
 from leadersim._sweeps.grid import Configuration, settings
+from leadersim._sweeps.user_code import UserCode, file_digest
 from leadersim._sweeps.worker import CODE
 from sim.errors import UserError
 from sim.files import read_file, write_text
 
 FORMAT = "leadersim-baseline"
-VERSION = 6
+VERSION = 7
 SIZE_MAX = 1 << 26
 FIRST_LOOK = 50
 SEEDS = 400
@@ -101,7 +101,7 @@ class Recorded:
     protocol: str
     source: str
     overrides: tuple[str, ...]
-    text_digest: str  # of the scenario file
+    input_digest: str  # of the scenario file, its data files and the user's code
     seeds: int
     status: str
     findings: tuple[str, ...]  # their codes
@@ -118,7 +118,7 @@ class Recorded:
             configuration.protocol,
             configuration.source,
             (*overrides, *settings(configuration.varied)),
-            text_digest(configuration.text),
+            input_digest(configuration),
             summary.runs,
             summary.status,
             tuple(sorted({finding.code for finding in summary.findings})),
@@ -128,9 +128,12 @@ class Recorded:
         )
 
 
-def text_digest(text: str) -> str:
-    """Return a digest of a scenario file, to detect that it has changed."""
-    return blake2b(text.encode(), digest_size=8).hexdigest()
+def input_digest(configuration: Configuration) -> str:
+    """Return a digest of a scenario's file, data and code. A change in them may affect only a later seed."""
+    scenario = configuration.load()
+    data = [file_digest(path) for _, path in scenario._data_files]
+    texts = [configuration.text, data, UserCode.of(scenario.written).fingerprints()]
+    return blake2b(json.dumps(texts).encode(), digest_size=8).hexdigest()
 
 
 def write(path: Path, configurations: Iterable[Recorded]) -> None:
@@ -240,7 +243,7 @@ class Check:
         before: The entry of the baseline.
         summary: The runs of the same seeds as they are now. Make a new check after adding more.
         allowed: The tolerated relative change of a mean.
-        is_edited: Whether the scenario's file has changed.
+        is_edited: Whether the scenario's file, data or code has changed.
     """
 
     before: Recorded
@@ -267,8 +270,11 @@ class Check:
     @cached_property
     def _of_comparison(self) -> list[Finding]:
         found = [*self._new_harm(), *self._of_changes()]
-        if self.before.censored:
+        if self.before.censored and not self.is_identical:
             found.append(Finding("not-compared", {"metrics": list(self.before.censored)}))
+        if self.summary.ok and self.before.status not in ACCEPTED and self.summary.runs < self.before.seeds:
+            counts = {"count": self.summary.runs, "total_seeds": self.before.seeds}
+            found.append(Finding("baseline-did-not-pass", counts))
         if self.is_edited:
             found.append(Finding("scenario-changed"))
         return by_severity(found)
@@ -302,9 +308,7 @@ class Check:
     @property
     def status(self) -> str:
         """The verdict of the runs, or that of the comparison if it is worse."""
-        of_severity = {Severity.ERROR: "fail", Severity.INCONCLUSIVE: "inconclusive"}
-        statuses = [of_severity.get(finding.severity, "pass") for finding in self._of_comparison]
-        return min([self.summary.status, *statuses], key=rank_of)
+        return decide([self.summary.status, *(finding.verdict for finding in self._of_comparison)])
 
     @property
     def is_decided(self) -> bool:

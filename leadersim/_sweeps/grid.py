@@ -141,13 +141,13 @@ def configurations(
     vary: Mapping[str, Sequence[str]] | None = None,
     overrides: Sequence[str] = (),
     refused: list[Refused] | None = None,
-    skipped: list[str] | None = None,
+    skipped: list[Finding] | None = None,
     trusted: Trusted = True,
 ) -> tuple[Configuration, ...]:
     """Return the configurations, ordered by scenario, then protocol, with the last setting varying fastest.
 
     If `refused` is a list, invalid combinations are appended to it instead of raising, provided that at least
-    one is valid. If `skipped` is a list, it gets a line for each scenario that is valid only with its own
+    one is valid. If `skipped` is a list, it gets a finding for each scenario that is valid only with its own
     protocol, for example because it names a node that the other protocol lacks.
 
     Raises:
@@ -163,7 +163,8 @@ def configurations(
             grid.append(_configuration(source, protocol, varied, overrides, trusted))
         except ScenarioError as error:
             if skipped is not None and protocol and _is_valid(source, varied, overrides, trusted):
-                skipped.append(f"{source} with {protocol}: {error.problems[0].message}")
+                if (finding := skipping(source, protocol, error)) not in skipped:
+                    skipped.append(finding)
                 continue
             for problem in error.problems:
                 problems.setdefault(_as_vary(problem, varied), {})[protocol or ""] = None
@@ -172,9 +173,20 @@ def configurations(
     if problems and (refused is None or not grid):
         raise ScenarioError([_naming(problem, having, protocols) for problem, having in problems.items()])
     if skipped and not grid:
-        raise UserError(f"nothing to run: {'; '.join(dict.fromkeys(skipped))}")
+        raise nothing_to_run(skipped)
     _check(grid)
     return tuple(grid)
+
+
+def skipping(source: Source, protocol: str, error: ScenarioError) -> Finding:
+    """Return the finding for a scenario that is left out, because it is invalid with another protocol."""
+    fields = {"protocol": protocol, "reason": error.problems[0].message}
+    return Finding("scenario-skipped", fields, place=replay.shortest(str(source)))
+
+
+def nothing_to_run(skipped: Iterable[Finding]) -> UserError:
+    """Return the error for a command all of whose scenarios were skipped."""
+    return UserError(f"nothing to run: {' '.join(map(str, skipped))}")
 
 
 def each_of(scenarios: Iterable[Source]) -> list[Source]:
@@ -222,7 +234,8 @@ def _configuration(
     scenario = load(source, [*overrides, *settings(varied)], protocol, trusted=trusted)
     name, flags = replay.origin(scenario)
     if isinstance(source, str | Path):
-        text = decode(read_file(Path(source), SIZE_MAX), str(source))
+        # `load` has checked any links on the way.
+        text = decode(read_file(Path(source).resolve(), SIZE_MAX), str(source))
     else:
         text = json.dumps(scenario.written, sort_keys=True)
     payload, notices = pickle.dumps(scenario), notices_of(scenario)

@@ -48,20 +48,21 @@ def plan(
     overrides: Overrides = (),
     purpose: Purpose = "sweep",
     goal: str = "downtime",
-    skipped: list[str] | None = None,
+    may_skip: bool = False,
     trusted: Trusted = True,
 ) -> SweepPlan:
     """Return the plan of a sweep without running it.
 
-    `sweep` describes most arguments, `Comparison` describes `purpose` and `goal`, `configurations` describes
-    `skipped`, and `leadersim.load` describes `trusted`. Without `seeds`, there are enough of them for the
-    percentiles that are expected or minimised.
+    `sweep` describes most arguments, `Comparison` describes `purpose` and `goal`, and `leadersim.load`
+    describes `trusted`. Without `seeds`, there are enough of them for the percentiles that are expected or
+    minimised. With `may_skip`, a scenario that only its own protocol can run is a finding and not an error.
     """
     listed, values, overrides = sources(scenarios), varied(vary or {}), settings(overrides)
     left_out = list(_conditions_left_out(listed, trusted)) if purpose == "compare" else []
     if left_out:
         overrides = [*_WITHOUT_CONDITIONS, *overrides]
     refused: list[Refused] | None = [] if purpose == "tune" else None
+    skipped: list[Finding] | None = [] if may_skip else None
     grid = configurations(listed, protocols, values, overrides, refused, skipped, trusted)
     names = list(dict.fromkeys(configuration.scenario for configuration in grid))
     if purpose == "tune":
@@ -72,7 +73,7 @@ def plan(
     seeds = seed_list(seeds)
     if len(seeds) > 1:
         grid = tuple(replace(each, notices=(*each.notices, *_fixed_times(each))) for each in grid)
-    notices = [*map(_refusal, refused or ()), *left_out]
+    notices = [*map(_refusal, refused or ()), *left_out, *(skipped or ())]
     arguments = {
         "scenarios": names,
         "protocols": list(protocols),

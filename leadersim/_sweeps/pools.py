@@ -11,6 +11,7 @@ through `dispatch`; the others use `Pool.map`:
 from __future__ import annotations
 
 import gc
+import json
 import logging
 import math
 import multiprocessing
@@ -37,6 +38,7 @@ from leadersim._sweeps.worker import CODE, Done, Work, code_version, run_chunk
 from leadersim.errors import SweepLost
 from sim.engine import run_limits
 from sim.errors import UserError, install_command, one_line
+from sim.files import read_file
 
 A = TypeVar("A")
 B = TypeVar("B")
@@ -379,17 +381,20 @@ def _connect(scheduler: str, stack: ExitStack) -> Any:
     except ImportError as error:
         message = f"{option}: needs Dask, which is not installed: {install_command('cluster')}"
         raise UserError(message) from error
-    is_address = "://" in scheduler
-    if not is_address and not Path(scheduler).is_file():
-        raise UserError(f"{option}: neither an address like tcp://host:8786 nor a scheduler file")
+    try:
+        address = (
+            scheduler if "://" in scheduler else json.loads(read_file(Path(scheduler), 1 << 24))["address"]
+        )
+    except (OSError, ValueError, LookupError, TypeError, RecursionError) as error:
+        message = f"{option}: neither an address like tcp://host:8786 nor a scheduler file"
+        raise UserError(f"{message}: {one_line(error)}") from None
     for name in dict.fromkeys(["distributed", *logging.root.manager.loggerDict]):
         if name.partition(".")[0] == "distributed":  # we report a failed connection; Dask need not too
             logger = logging.getLogger(name)
             stack.callback(logger.setLevel, logger.level)
             logger.setLevel(logging.CRITICAL + 1)
-    where = {"address" if is_address else "scheduler_file": scheduler}
     try:
-        client = Client(**where, timeout=PATIENCE_S, set_as_default=False)
+        client = Client(str(address), timeout=PATIENCE_S, set_as_default=False)
     except (OSError, TimeoutError, ValueError) as error:
         raise UserError(f"{option}: no Dask scheduler answers there: {one_line(error)}") from error
     stack.callback(client.close, timeout=PATIENCE_S)

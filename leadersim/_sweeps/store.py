@@ -11,6 +11,7 @@ existence marks the chunk as complete.
 from __future__ import annotations
 
 import json
+import os
 import platform
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
@@ -27,7 +28,7 @@ from analysis.measures.metrics import METRICS
 from analysis.sweep import STORED
 from leadersim._sweeps.grid import Configuration, Span
 from sim.errors import TraceError, UserError
-from sim.files import lock, write_atomically, write_text
+from sim.files import delete, entries, lock, write_atomically, write_text
 
 if TYPE_CHECKING:
     import pyarrow as pa
@@ -103,14 +104,14 @@ class Store:
         from importlib.metadata import version
 
         description = self.folder / sweep_files.DESCRIPTION
-        if description.exists():
+        if os.path.lexists(description):
             check_resumable(self.folder, "a sweep", sweep_files.describe(self.folder), self._identity, resume)
             finished = {part(span) for span in self.spans()}
             # Delete parts that are incomplete or overlap others. `runs` goes first: it marks completion.
             for table in reversed(TABLES):
-                for path in (self.folder / table).glob("*.par*"):
+                for path in entries(self.folder / table, "*.par*"):
                     if path.name not in finished:
-                        path.unlink(missing_ok=True)
+                        delete(path)
         elif any(self.spans()):
             raise UserError(f"{self.folder}: has parts of a sweep, but no sweep.json; use another directory")
         versions = {name: version(name) for name in ("numpy", "simpy", "pyarrow")}

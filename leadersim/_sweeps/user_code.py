@@ -22,6 +22,7 @@ from typing import Any
 
 from protocols import registry
 from sim.errors import OURS, UserError, one_line
+from sim.files import open_file
 from sim.schema.trust import modules
 
 DATA_BYTES_MAX = 1_000_000
@@ -221,7 +222,11 @@ def _digests(paths: tuple[Path, ...]) -> dict[str, str]:
 
 def file_digest(path: Path) -> str:
     """Return a hash of the contents of a file, or "" if there is no such file."""
-    return _digest(path.read_bytes()) if path.is_file() else ""
+    try:
+        with open_file(path) as file:
+            return _digest(file.read())
+    except OSError:
+        return ""
 
 
 def _digest(contents: bytes) -> str:

@@ -11,5 +11,3 @@ faults:
   - {rate: 24/year, pause: each contender, for: {uniform: [5s, 40s]}, description: VM freezes}
   - {rate: 3/year, isolate: a contender, for: {lognormal: {median: 1min, p99: 10min}}, description: zone cut off}
 preconditions: [startup_time < 1min]
-expect:
-  downtime: 0s                   # like most hours, this one has no fault

@@ -31,6 +31,9 @@ class LivenessPhase:
         self._voters: dict[str, list[Nodes]] = {}
         self._joint_since: dict[str, int] = {}
         self._writers: set[tuple[str, int]] = set()  # the leaders that a store has served, with their terms
+        world.checks["convergence"] = False
+        if liveness.steady_ns is not None:
+            world.checks["stability"] = False
         world.trace.listen("store_write", self._store_served)
         world.trace.listen("answered_leader", self._store_served)
         world.trace.listen("membership", self._changed)
@@ -74,6 +77,7 @@ class LivenessPhase:
             world.report(
                 "convergence", world.servers, f"no leader served after everything{exceptions} was healed"
             )
+        world.checks |= {"convergence": True, "lasting_split": True}
         self._check_split_brain()
         self._check_catch_up()
         self._check_membership_change()
@@ -161,6 +165,8 @@ class LivenessPhase:
         members = self._members.get(self._committer, living)
         logs = {node: world.log(node) for node in living if node in members and not self._stays_out(node)}
         behind = {node: log.last_index for node, log in logs.items() if log and log.last_index < due}
+        if due and any(log is not None for log in logs.values()):
+            world.checks |= {"left_behind": True, "unfinished_change": True}
         if behind:
             ends = ", ".join(f"the log of {node} ends at {index}" for node, index in behind.items())
             world.report(
@@ -184,10 +190,11 @@ class LivenessPhase:
     def _check_step_down(self) -> None:
         """Report an isolated leader that has not stepped down, if its protocol guarantees that."""
         world = self._world
+        if "step_down" not in world.protocol.guarantees_for(world.parameters):
+            return
         for node in self._unavailable:
-            if world.leading_term(node) is not None and "step_down" in world.protocol.guarantees_for(
-                world.parameters
-            ):
+            world.checks["step_down"] = True
+            if world.leading_term(node) is not None:
                 world.report("step_down", (node,), f"{node} still leads long after it was isolated")
 
     def _check_stability(self, until_ns: int) -> None:
@@ -211,5 +218,9 @@ class LivenessPhase:
                     "stability", (leader, node), f"{node} became leader beside {leader} without any fault"
                 )
 
+        def finished() -> None:
+            world.checks["stability"] = world.now >= until_ns
+
+        world.finalizers.append(finished)
         world.trace.listen("followed", stopped)
         world.trace.listen("led", began)

@@ -113,6 +113,7 @@ class World(Protocol):
     writes_accepted: int
     torn_write_nodes: list[str]  # nodes on which a crash currently leaves a torn write
     finalizers: list[Callable[[], None]]  # called at the end of the run
+    checks: dict[str, bool]  # whether each property that no invariant watches has been checked yet
 
     @property
     def scenario(self) -> ScenarioSettings:

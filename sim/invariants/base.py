@@ -92,6 +92,13 @@ class Invariant:
         self._report = report
         self._reported: set[Hashable] = set()
 
+    def has_checked(self) -> bool:
+        """Return whether the run has had what the property is about. Otherwise it has proved nothing.
+
+        For most properties that is a leader.
+        """
+        return self.history.has_led
+
     def violated(self, key: Hashable, nodes: tuple[str, ...], evidence: str) -> None:
         """Report a violation, unless `key` was already reported or `REPORTS_MAX` is reached."""
         if key in self._reported or len(self._reported) >= REPORTS_MAX:
@@ -189,6 +196,7 @@ class History:
     def __init__(self, view: View) -> None:
         self.view = view
         self.leading: dict[str, int] = {}  # the term under which each leader leads
+        self.has_led = False  # whether any node ever has
         # With membership changes: the voter sets in each of which a node needs a majority.
         self.voters: dict[str, tuple[tuple[str, ...], ...]] = {}
         self.ends: dict[str, tuple[int, int]] = {}  # index and term of each log's last entry
@@ -215,6 +223,7 @@ class History:
     def led(self, node: str, term: int) -> None:
         """Record that the node is a leader."""
         self.leading[node] = term
+        self.has_led = True
 
     def followed(self, node: str, reason: str) -> None:
         """Record that the node is no longer a leader."""

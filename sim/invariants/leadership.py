@@ -55,6 +55,11 @@ class MajorityVote(Invariant):
         super().__init__(history, report)
         self._ever_voters: set[str] = set()  # with membership changes: all past and present voters
         self._reported_votes: dict[tuple[int, str], set[str]] = {}  # the voters, by term and candidate
+        self._has_counted = False
+
+    def has_checked(self) -> bool:
+        """Return whether the votes of any leader could be counted."""
+        return self._has_counted
 
     def membership(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
@@ -77,6 +82,7 @@ class MajorityVote(Invariant):
         on_disk = self.view.durable_vote(node) is not None
         if not on_disk and (term, node) not in self._reported_votes:
             return
+        self._has_counted = True
         if self._ever_voters and node not in self._ever_voters:
             self.violated((node, term), (node,), f"{node} leads in term {term}, but was never a voter")
         for voters in self.history.voters.get(node, (self.view.servers,)):
@@ -109,6 +115,10 @@ class TermOrigin(Invariant):
         super().__init__(history, report)
         self._highest = 0  # the highest term of any campaign, or that a server started the run with
         self._terms: dict[str, int] = {}
+
+    def has_checked(self) -> bool:
+        """Return whether any server has reported its term."""
+        return bool(self._terms)
 
     def campaigned(self, node: str, term: int) -> None:
         """Record that other servers may now enter this term."""
@@ -229,9 +239,15 @@ class AnswerOrder(Invariant):
     """
 
     name = "answer_order"
+    _has_answered = False
+
+    def has_checked(self) -> bool:
+        """Return whether any client has had a reply."""
+        return self._has_answered
 
     def answered_client(self, node: str, term: int, newest: int) -> None:
         """Check the term against the highest one that had replied when the request was made."""
+        self._has_answered = True
         if term < newest:
             evidence = f"{node} replied in term {term} to a request made after a reply from term {newest}"
             self.violated((node, term), (node,), evidence)
@@ -248,6 +264,11 @@ class AnswerOrigin(Invariant):
     def __init__(self, history: History, report: Report) -> None:
         super().__init__(history, report)
         self._led: dict[tuple[str, int], None] = {}
+        self._has_answered = False
+
+    def has_checked(self) -> bool:
+        """Return whether any client has had a reply."""
+        return self._has_answered
 
     def led(self, node: str, term: int) -> None:
         """Record the leadership. It is retained because a reply may arrive long after it ends."""
@@ -256,6 +277,7 @@ class AnswerOrigin(Invariant):
 
     def answered_client(self, node: str, term: int, newest: int) -> None:
         """Check that the node has led this term."""
+        self._has_answered = True
         if (node, term) not in self._led:
             self.violated((node, term), (node,), f"{node} replied in term {term}, which it never led")
 
@@ -306,6 +328,10 @@ class StaleWrite(Invariant):
         super().__init__(history, report)
         self._highest: dict[str, tuple[int, str]] = {}
 
+    def has_checked(self) -> bool:
+        """Return whether any resource has served a leader."""
+        return bool(self._highest)
+
     def store_write(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
         """Check an accepted write against the highest term that the resource has served."""
         if not accepted:
@@ -338,6 +364,10 @@ class Fencing(Invariant):
     def __init__(self, history: History, report: Report) -> None:
         super().__init__(history, report)
         self._highest: dict[str, int] = {}
+
+    def has_checked(self) -> bool:
+        """Return whether a fenced resource has accepted any write."""
+        return bool(self._highest)
 
     def store_write(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
         """Check an accepted write against the highest token that the resource has ever accepted."""

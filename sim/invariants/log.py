@@ -13,7 +13,15 @@ from protocols.api import Entry, ReplicatedLog
 from sim.invariants.base import History, Invariant, Report, Window, same_entry, show
 
 
-class LeaderAppendOnly(Invariant):
+class LogInvariant(Invariant):
+    """A property of a replicated log."""
+
+    def has_checked(self) -> bool:
+        """Return whether any node has committed an entry of a log."""
+        return self.history.commits.last > 0
+
+
+class LeaderAppendOnly(LogInvariant):
     """A leader never truncates or overwrites its own log (Raft §5.3, Figure 3).
 
     The previous end of the log comes from earlier events rather than from the log itself, because an event
@@ -39,7 +47,7 @@ class LeaderAppendOnly(Invariant):
             self.violated((node, index), (node,), evidence)
 
 
-class LogMatching(Invariant):
+class LogMatching(LogInvariant):
     """Logs with an entry of the same index and term are identical up to that entry (Raft §5.3, Figure 3).
 
     The check follows the paper's proof by induction: on all nodes and at all times, (index, term) must
@@ -78,7 +86,7 @@ class LogMatching(Invariant):
             self.violated((index, entry.term), (known[2], node), evidence)
 
 
-class LeaderCompleteness(Invariant):
+class LeaderCompleteness(LogInvariant):
     """A leader's log contains every entry that was committed in a lower term (Raft §5.4, Figure 3).
 
     The retained commits are checked when a node becomes leader. Only lower terms count: delayed votes can
@@ -118,7 +126,7 @@ def _describe_log_at(log: ReplicatedLog, index: int) -> str:
     return f"it has {show(log.entry(index))}"
 
 
-class StateMachineSafety(Invariant):
+class StateMachineSafety(LogInvariant):
     """No two nodes apply different entries at the same index, and each applies them in order (Raft §5.4.3).
 
     Each incarnation must apply its log without gaps, from index 1 or from the snapshot that it restored. The
@@ -133,6 +141,10 @@ class StateMachineSafety(Invariant):
         self._items = self.window.items
         self._next: dict[str, int] = {}
         self._reached: dict[str, int] = {}
+
+    def has_checked(self) -> bool:
+        """Return whether any node has applied an entry."""
+        return self.window.last > 0
 
     def applied(self, node: str, first_index: int, entries: Sequence[Entry]) -> None:
         """Check the entries against those first applied at the same indices."""
@@ -173,7 +185,7 @@ class StateMachineSafety(Invariant):
         return max(self._next.get(node, 1) - 1, self._reached.get(node, 0))
 
 
-class CommittedImmutable(Invariant):
+class CommittedImmutable(LogInvariant):
     """No node truncates its committed entries, or commits a conflicting entry (Raft §5.3, §5.4).
 
     A node that does not yet know that an entry is committed may still drop it at the request of an old
@@ -205,7 +217,7 @@ class CommittedImmutable(Invariant):
             self.violated((node, from_index), (node,), evidence)
 
 
-class NeedlessTruncation(Invariant):
+class NeedlessTruncation(LogInvariant):
     """A follower never removes an entry that its current leader created (Raft §5.3, §7).
 
     Such an entry cannot conflict with the leader's log, and the leader may have counted this copy towards a
@@ -234,7 +246,7 @@ class NeedlessTruncation(Invariant):
             self.violated((node, index), (node,), evidence)
 
 
-class CommitOnQuorum(Invariant):
+class CommitOnQuorum(LogInvariant):
     """A committed entry is durable on a majority of the servers (Raft §5.3, §5.4, Figure 2).
 
     Servers must write to stable storage before they reply. This invariant fires at the moment of a commit
@@ -293,7 +305,7 @@ def _holds(log: ReplicatedLog | None, index: int, entry: Entry) -> bool:
     return index < log.first_index or same_entry(log.entry(index), entry)
 
 
-class DurableAcknowledgement(Invariant):
+class DurableAcknowledgement(LogInvariant):
     """A leader counts only the entries that a server has on its disk (Raft §5.3, Figure 2).
 
     A leader never sends such entries again, so a server that loses them in a crash stays behind. That needs
@@ -323,7 +335,7 @@ class DurableAcknowledgement(Invariant):
         self.violated((node, server), (node, server), evidence)
 
 
-class DurableTerm(Invariant):
+class DurableTerm(LogInvariant):
     """The term on a server's disk is at least that of the last entry on its disk (Raft §5.1, Figure 2).
 
     Otherwise a crash keeps the entry but loses the term, and the server can vote or follow in an earlier
@@ -331,19 +343,25 @@ class DurableTerm(Invariant):
     """
 
     name = "durable_term"
+    _has_crashed = False
+
+    def has_checked(self) -> bool:
+        """Return whether a server with a term and a log on its disk has crashed."""
+        return self._has_crashed
 
     def crashed(self, node: str) -> None:
         """Check the state that the server will recover from its disk."""
         vote, log = self.view.durable_vote(node), self.view.durable_log(node)
         if vote is None or log is None or log.last_index < log.first_index:
             return
+        self._has_crashed = True
         last = log.entry(log.last_index).term
         if last > vote[0]:
             evidence = f"the disk of {node} has an entry of term {last}, but its saved term is {vote[0]}"
             self.violated((node, last), (node,), evidence)
 
 
-class SameMembers(Invariant):
+class SameMembers(LogInvariant):
     """Servers whose logs end with the same entry agree on the set of voters (Raft §6, §7).
 
     Their logs are identical, and the newest configuration in a log is the one in effect. A configuration
@@ -369,7 +387,7 @@ class SameMembers(Invariant):
                 self.violated((other, server), (other, server), evidence)
 
 
-class MonotoneCommit(Invariant):
+class MonotoneCommit(LogInvariant):
     """A process's commit index never decreases and never exceeds the end of its log (Raft §5.3, Figure 2).
 
     A follower must cap the leader's commit index at the index of its own last new entry.

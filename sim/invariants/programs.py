@@ -14,6 +14,10 @@ class UncaughtException(Invariant):
 
     name = "uncaught_exception"
 
+    def has_checked(self) -> bool:
+        """Return True: a program can raise an exception from its first line on."""
+        return True
+
     def process_raised(self, node: str, exception: str, place: str, fatal: bool) -> None:
         """Report the first fatal exception of each class and place."""
         if fatal:

@@ -7,11 +7,12 @@ from collections.abc import Sequence
 
 from protocols.api import Entry
 from sim.invariants.base import History, Invariant, Report, forget_oldest, show
+from sim.invariants.log import LogInvariant
 
 COUNTER_BITS = 32
 
 
-class PrimaryOrder(Invariant):
+class PrimaryOrder(LogInvariant):
     """Each process applies epochs in order, and the transactions of an epoch in order and without gaps.
 
     These are Zab's primary order and primary integrity (DSN 2011, §III). Each transaction carries a zxid,
@@ -66,6 +67,11 @@ class EphemeralLifetime(Invariant):
         self._open: dict[str, set[int]] = {}  # by server
         self._owners: dict[str, dict[str, int]] = {}  # by server: path -> session
         self._from_snapshot: set[str] = set()  # servers restored from a snapshot of unknown contents
+        self._has_znodes = False
+
+    def has_checked(self) -> bool:
+        """Return whether any ephemeral znode has been created."""
+        return self._has_znodes
 
     def session_opened(self, node: str, session: int) -> None:
         """Record the session."""
@@ -73,6 +79,7 @@ class EphemeralLifetime(Invariant):
 
     def znode_created(self, node: str, path: str, session: int) -> None:
         """Check that the znode's session is open."""
+        self._has_znodes = True
         self._owners.setdefault(node, {})[path] = session
         if session not in self._open.get(node, ()) and node not in self._from_snapshot:
             evidence = f"{node} created {path} for session {session}, which is closed"
@@ -121,6 +128,10 @@ class SessionLifetime(Invariant):
         # The deadline of each session, by leader. None means that the session has expired.
         self._deadlines: defaultdict[str, dict[int, int | None]] = defaultdict(dict)
         self._newest: tuple[int, str] | None = None  # the term and name of the newest leader
+
+    def has_checked(self) -> bool:
+        """Return whether any leader has kept the deadline of a session."""
+        return any(self._deadlines.values())
 
     def service_led(self, node: str, term: int) -> None:
         """Move the deadlines of the previous leader to the new leader's clock."""

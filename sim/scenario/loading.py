@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
@@ -14,9 +15,9 @@ from pydantic import TypeAdapter, ValidationError
 
 from protocols import registry as protocols
 from protocols.registry import BUILT_IN
-from sim.errors import Problem, ScenarioError
-from sim.file_kinds import FileKind, mismatch
-from sim.files import read_file
+from sim.errors import Problem, ScenarioError, UserError
+from sim.file_kinds import FileKind, kind_of, mismatch
+from sim.files import entries, read_file, resolve, walk
 from sim.scenario.components import known_keys, specification
 from sim.scenario.expectations import conditions
 from sim.scenario.hardware import Clocks, Disk
@@ -42,11 +43,12 @@ def read_document(path: str | FilePath, trust: Trust, kind: FileKind = FileKind.
     if not name.isprintable():  # the name appears in every error message
         raise ScenarioError([Problem(ascii(name), 1, 1, "", "cannot be read: its name is not printable")])
     try:
-        data = read_file(trust.file(FilePath(path).name), documents.SIZE_MAX)
+        file = trust.file(FilePath(path).name)
+        data = read_file(file, documents.SIZE_MAX)
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else str(error)
         raise ScenarioError([Problem(name, 1, 1, "", f"cannot be read: {reason}")]) from None
-    if wrong := mismatch(path, kind):
+    if wrong := mismatch(file, kind):
         raise ScenarioError([Problem(name, 1, 1, "", wrong)])
     return documents.parse(documents.decode(data, name), name)
 
@@ -326,6 +328,7 @@ def find(paths: str | FilePath | Sequence[str | FilePath]) -> list[FilePath]:
     Args:
         paths: One or several. Each is a file, a directory (searched recursively for `.yaml` and `.yml`
             files), or a shipped scenario or folder: `basics/leader-crash`, `leader-crash` or `basics`.
+            Text that begins with `./` or ends with `/` is never the name of a shipped one.
 
     Returns:
         The files in the order of `paths`, without duplicates. Those of a directory are sorted.
@@ -342,22 +345,26 @@ def find(paths: str | FilePath | Sequence[str | FilePath]) -> list[FilePath]:
     problems: list[Problem] = []
     for path in [paths] if isinstance(paths, str | FilePath) else paths:
         try:
-            files |= dict.fromkeys(_find(FilePath(path)))
-        except (OSError, ValueError) as error:
+            files |= dict.fromkeys(_find(os.fspath(path).replace(os.sep, "/")))
+        except (OSError, ValueError, UserError) as error:
             problems.append(Problem(str(path), 1, 1, "", getattr(error, "strerror", None) or str(error)))
     if problems:
         raise ScenarioError(problems)
     return list(files)
 
 
-def _find(path: FilePath) -> list[FilePath]:
+def _find(written: str) -> list[FilePath]:
+    path = FilePath(written)
     if path.is_dir():
+        resolve(path)  # a link to elsewhere is refused once, and not for each file there
         files = _without_configs(_yaml_files(path))
         if not files:
             raise ValueError(mismatch(path, FileKind.SCENARIO) or "is a directory without scenarios (*.yaml)")
         return files
-    if path.exists():
+    if os.path.lexists(path):
         return [path]
+    if written.startswith("./") or written.endswith("/"):  # or an example would stand in for a lost folder
+        raise ValueError("does not exist")
     if path == FilePath(BLANK):
         return [folder() / BLANK]
     shipped, wanted = names(), path.as_posix()
@@ -366,7 +373,7 @@ def _find(path: FilePath) -> list[FilePath]:
         raise ValueError(f"is ambiguous; choose from {', '.join(matches)}")
     files = [shipped[name] for name in matches or shipped if matches or name.startswith(f"{wanted}/")]
     if not files:
-        siblings = [file.as_posix() for file in path.parent.glob("*.y*ml")] if path.parent.is_dir() else []
+        siblings = [file.as_posix() for file in entries(path.parent, "*.y*ml")]
         near = nearest(wanted, [*siblings, *shipped, *(name.rpartition("/")[2] for name in shipped)])
         hint = near or "; `leadersim show scenarios` lists them"
         raise ValueError(f"is neither a file nor a shipped scenario{hint}")
@@ -374,16 +381,23 @@ def _find(path: FilePath) -> list[FilePath]:
 
 
 def _without_configs(files: list[FilePath]) -> list[FilePath]:
-    """Leave out the files that another one names as its `config`, such as a patroni.yml."""
+    """Leave out the files that another one names as its `config`, such as a patroni.yml.
+
+    A file that looks like a scenario stays, or any other file could hide it.
+    """
     configs = set()
     for file in files:
         with suppress(OSError):
             names = re.findall(rb"""\bconfig: *["']?([\w./-]+\.ya?ml)""", read_file(file, documents.SIZE_MAX))
             configs |= {file.parent / name.decode() for name in names} - {file}
-    return [file for file in files if file not in configs]
+    tests = (FileKind.SCENARIO, FileKind.STEPS)
+    return [file for file in files if file not in configs or kind_of(file) in tests]
 
 
 def _yaml_files(root: FilePath) -> list[FilePath]:
     """Return the YAML files below `root`, sorted, without hidden files and folders."""
-    files = [path for path in root.rglob("*") if path.suffix in (".yaml", ".yml") and path.is_file()]
-    return sorted(path for path in files if not any(part[0] == "." for part in path.relative_to(root).parts))
+
+    def is_wanted(path: FilePath, is_folder: bool) -> bool:
+        return not path.name.startswith(".") and (is_folder or path.suffix.lower() in (".yaml", ".yml"))
+
+    return sorted(walk(root, is_wanted))

@@ -5,10 +5,13 @@ They ensure that a scenario in a pull request cannot run code on the machine tha
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
+
+from sim.files import is_below, resolve
 
 Trusted = bool | Collection[str]
 """Whether a scenario is trusted, or the modules (as `mine:SPEC`) and files that it may use."""
@@ -66,22 +69,25 @@ class Trust:
             )
 
     def file(self, name: str) -> Path:
-        """Return the path of a file that the scenario names; raise ValueError if it may not be read."""
-        path = (self.folder or Path()) / name
-        if name not in self._listed and not self._is_inside(path):
-            self._require_trust(
-                f"'{name}' is not in the folder of the scenario, which may read it only if you trust it"
-            )
-        self.files[name] = path.absolute()
-        return path
+        """Return the path from which to read a file that the scenario names.
 
-    def _is_inside(self, path: Path) -> bool:
-        if self.folder is None:
-            return False
+        Raises:
+            ValueError: The file may not be read.
+        """
+        path = (self.folder or Path()) / name
         try:
-            return path.resolve().is_relative_to(self.folder.resolve())
-        except (OSError, RuntimeError, ValueError):  # a symlink loop or an invalid name
-            return False
+            real = resolve(path, self.folder)
+        except OSError as error:
+            self._require_trust(f"{error.strerror}, or trust the scenario")
+            real = Path(os.path.realpath(path))
+        else:
+            if name not in self._listed and not (self.folder and is_below(real, resolve(self.folder))):
+                self._require_trust(
+                    f"'{name}' is not in the folder of the scenario, which may read it only if you trust it"
+                )
+        self.files[name] = real
+        # Messages name the file as the user did, unless links on the way had to be followed here.
+        return path if real == Path(os.path.abspath(path)) else real
 
     def _require_trust(self, refusal: str) -> None:
         if self.trusted is not True:

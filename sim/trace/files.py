@@ -16,10 +16,10 @@ from dataclasses import MISSING, fields
 from functools import lru_cache
 from pathlib import Path
 from types import UnionType
-from typing import Any, Literal, get_args, get_origin, get_type_hints
+from typing import Any, BinaryIO, Literal, get_args, get_origin, get_type_hints
 
 from sim.errors import TraceError, one_line
-from sim.files import write_atomically
+from sim.files import open_file, write_atomically
 from sim.trace.records import BY_KIND, Record, as_dict
 
 FORMAT = "leadersim-trace"
@@ -41,10 +41,9 @@ _text = json.JSONEncoder(separators=(",", ":")).encode
 def write_jsonl(path: Path, records: Iterable[Record]) -> None:
     """Write a trace as JSON lines; UserError if the file cannot be written."""
 
-    def write(temporary: Path) -> None:
-        with temporary.open("w", encoding="utf-8", newline="\n") as file:
-            file.write(json.dumps({"format": FORMAT, "version": VERSION}) + "\n")
-            file.writelines(f"{_text(as_dict(record))}\n" for record in in_order(records))
+    def write(file: BinaryIO) -> None:
+        file.write(json.dumps({"format": FORMAT, "version": VERSION}).encode() + b"\n")
+        file.writelines(f"{_text(as_dict(record))}\n".encode() for record in in_order(records))
 
     write_atomically(path, write)
 
@@ -60,9 +59,9 @@ def write_parquet(path: Path, records: Iterable[Record]) -> None:
         metadata={"format": FORMAT, "version": str(VERSION)},
     )
 
-    def write(temporary: Path) -> None:
+    def write(file: BinaryIO) -> None:
         ordered = in_order(records)
-        with pq.ParquetWriter(temporary, schema, compression="zstd") as file:
+        with pq.ParquetWriter(file, schema, compression="zstd") as writer:
             for start in range(0, len(ordered), _ROWS):  # batches avoid doubling the memory
                 rows = [as_dict(record) for record in ordered[start : start + _ROWS]]
                 columns = [
@@ -71,7 +70,7 @@ def write_parquet(path: Path, records: Iterable[Record]) -> None:
                     pa.array([row.get("node", "") for row in rows], pa.string()).dictionary_encode(),
                     pa.array([_text(row) for row in rows], pa.string()),
                 ]
-                file.write_table(pa.table(columns, schema=schema))
+                writer.write_table(pa.table(columns, schema=schema))
 
     write_atomically(path, write)
 
@@ -113,7 +112,7 @@ def without_collector() -> Iterator[None]:
 def _json_rows(path: Path, leave_out: Collection[str]) -> Iterator[tuple[int, Any]]:
     begins = tuple(f'{{"kind":"{kind}",'.encode() for kind in leave_out)
     # Read bytes, so that invalid UTF-8 is reported with its line number.
-    with path.open("rb") as lines:
+    with open_file(path) as lines:
         _check_header(path, _parse(path, 1, lines.readline()))
         batch: list[tuple[int, bytes]] = []
         for number, line in enumerate(lines, start=2):
@@ -142,7 +141,7 @@ def _parquet_rows(path: Path, leave_out: Collection[str]) -> Iterator[tuple[int,
     import pyarrow.parquet as pq
 
     try:
-        with path.open("rb") as file:  # Python's errors say why a file cannot be opened
+        with open_file(path) as file:
             table = pq.read_table(file)
     except pa.ArrowException as error:
         raise TraceError(f"{path}: not a Parquet file: {one_line(error)}") from error

@@ -116,6 +116,9 @@ class WriteChecker(AnomalyChecker):
         highest = self._highest.get(origin.store, NEVER_LED)
         self._highest[origin.store] = max(highest, term)
         world.writes_accepted += accepted
+        world.checks["leader_writes"] = True
+        if self._has_functions:
+            world.checks["exclusive_work"] = True
         if accepted and term == NEVER_LED:
             if highest != NEVER_LED or self._is_recurring(origin):  # any copy may set the store up
                 evidence = f"{node} wrote at {origin.line}, although its process had never been leader"

@@ -142,7 +142,7 @@ def test_baseline_passes_the_same_runs_and_fails_slower_ones(folder: Path) -> No
     assert saved.returncode == 0, saved.stderr
     assert (same.returncode, "seeds 0..49" in same.stdout, "\nPASSED " in same.stdout) == (0, True, True)
     assert (slower.returncode, "[regression]" in slower.stdout) == (1, True), slower.stdout
-    assert "has changed since the baseline was saved" in slower.stdout
+    assert "has changed since the baseline was saved" in " ".join(slower.stdout.split())
     assert (stricter.returncode, json.loads(stricter.stdout)[0]["status"]) == (1, "fail")
 
 

@@ -68,7 +68,7 @@ def test_the_other_commands_run(without_posix: Python) -> None:
         "run toy.yaml -o one",
         "report one -o page.html",
         "show protocols",
-        "fuzz bully --cases 4 --jobs 2",
+        "fuzz lock-server --cases 100 --jobs 2",
         "year frozen-vms --set workload.fenced=true --max-incidents 92 --jobs 2",
     )
     code = (

@@ -71,8 +71,9 @@ def executed(folder: Path) -> list[str]:
 def test_commands_with_workers(theirs: Path, tmp_path: Path, arguments: str) -> None:
     """Python is started with -E, as pipx does it; its children then ignore PYTHONSAFEPATH too."""
     done = python("-E", script(tmp_path / "bin", COMMAND), *arguments.split(), folder=theirs)
+    code = 3 if arguments.startswith("fuzz") else 0  # too few test cases to pass
 
-    assert (executed(theirs), done.returncode) == ([], 0), done.stderr
+    assert (executed(theirs), done.returncode) == ([], code), done.stderr
 
 
 @pytest.mark.parametrize(

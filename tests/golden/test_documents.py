@@ -202,7 +202,7 @@ BEFORE = {
     """,
     "cluster": """
         echo 'from protocols.raft import SPEC' > mine.py
-        echo '{duration: 9s, protocol: kubernetes, faults: [{rate: 1/year, pause: n1, for: 1s}]}' > my.yaml
+        echo '{duration: 9min, protocol: kubernetes, faults: [{rate: 1/min, pause: n1, for: 1s}]}' > my.yaml
         trap 'kill $(jobs -p); wait' EXIT
         dask() { "$BIN/dask" "$@" & sleep 10; }
     """,
@@ -211,7 +211,7 @@ SMALLER = {
     r"10\.0\.0\.1": "127.0.0.1",
     r"--seeds \d+": "--seeds 3",
     r"^leadersim compare": r"\g<0> --seeds 3",
-    r"--for 10min": "--for 1s",
+    r"--for 10min": "--cases 100",
 }
 
 

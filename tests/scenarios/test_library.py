@@ -36,7 +36,7 @@ def test_scenario_passes_with_its_own_seed(name: str) -> None:
     result = run(FILES[name])
 
     assert result.verdict.reasons == ()
-    assert len(result.verdict.expectations) >= 1
+    assert result.verdict.expectations or name.startswith("yearly/")  # `year` cannot check any
     assert_passed_means_safe(result)
     if FILES[name].is_relative_to(FOLDER):
         assert_screen_fits(result)

@@ -77,7 +77,8 @@ def recorded(
         **start,
     )
     nodes = dict.fromkeys([*servers, *candidates, *resources, *clients])
-    return [first, *(Started(0, node, 0) for node in nodes), *events, RunEnded(end, "duration")]
+    last = RunEnded(end, "duration", checked=("election_safety",))
+    return [first, *(Started(0, node, 0) for node in nodes), *events, last]
 
 
 def elected(at: int, node: str, term: int) -> list[Record]:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import codecs
 import os
 import re
-import subprocess
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
@@ -13,11 +12,12 @@ from functools import cached_property
 from pathlib import Path
 
 from leadersim._checking.election import Location
-from leadersim._checking.project import FILE_NAMES, Project
+from leadersim._checking.project import FILE_NAMES, Project, repository_of
 from leadersim._checking.readers.documents import Budget, Document, Node, Unreadable, parse
+from leadersim._checking.readers.ignored import Ignored
 from leadersim._checking.readers.programs import of_image
 from sim.file_kinds import FileKind, mismatch
-from sim.files import read_file
+from sim.files import is_folder, read_argument, read_file, resolve, walk
 
 SIZE_MAX = 16 << 20
 """Bundles of operators reach several MiB, most of it in resource definitions."""
@@ -59,7 +59,7 @@ class File:
     Attributes:
         name: Its path as the user would write it.
         project: The project of the call.
-        is_named: False if it was found in a directory.
+        root: The named directory in which it was found, or None if it was itself named.
         errors: Why it, or a part of it, cannot be read.
         is_built: Whether it is part of a kustomization that has been built.
         lacks: If it is a kustomization, its references to what is not among the files.
@@ -67,10 +67,15 @@ class File:
 
     name: str
     project: Project
-    is_named: bool
+    root: Path | None
     errors: list[Unreadable] = field(default_factory=list)
     is_built: bool = False
     lacks: list[Node] = field(default_factory=list)
+
+    @property
+    def is_named(self) -> bool:
+        """Whether the user has named it, and not only a directory above it."""
+        return self.root is None
 
     @cached_property
     def path(self) -> Path:
@@ -81,11 +86,11 @@ class File:
     def text(self) -> str:
         """Its content, or "" if it cannot be read."""
         try:
-            text = _text(self.name, may_be_program=not (self.is_named or self.path.suffix))
+            text = _text(self.name, self.root, may_be_program=not (self.is_named or self.path.suffix))
         except Unreadable as error:
             self.errors.append(error)
             return ""
-        return text if self.is_named or not _is_code(text) else ""
+        return text if self.is_named or not _is_code(text, self.path.suffix) else ""
 
     @cached_property
     def whole(self) -> Document:
@@ -141,69 +146,59 @@ def has_word_of_election(text: str) -> bool:
     return any(re.search(pattern, text) for pattern in _MENTIONS)
 
 
-def _is_code(text: str) -> bool:
+def _is_code(text: str, suffix: str) -> bool:
     """Return whether it is a script, a unit test of a chart, or a test cluster of kind."""
-    is_kind = re.search(r"apiVersion\W+kind\.(x-|sigs\.)k8s\.io", text)
-    return text.startswith("#!") or "\nsuite:" in f"\n{text}" or bool(is_kind)
+    is_kind = re.search(r"(?m)^apiVersion\W+kind\.(x-|sigs\.)k8s\.io", text)
+    is_unit_test = all(f"\n{key}:" in f"\n{text}" for key in ("suite", "tests"))
+    is_script = text.startswith("#!") and suffix not in (".yaml", ".yml", ".hcl", ".cfg")  # there, a comment
+    return is_script or is_unit_test or bool(is_kind)
 
 
 def collect(paths: Sequence[str], project: Project) -> tuple[dict[Path, File], list[Path]]:
     """Return the files by absolute path, and the other project files. The path `-` is standard input."""
     files: dict[Path, File] = {}
     for path in paths:
-        if path != "-" and os.path.isdir(path):
-            for name in _walk(path, project):
-                file = File(name, project, is_named=False)
+        if path != "-" and is_folder(Path(path)):
+            for name in _walk(Path(path), project):
+                file = File(name, project, Path(path))
                 files.setdefault(file.path, file)
         elif not project.excludes(path):
-            file = File(STDIN if path == "-" else path, project, is_named=True)
+            file = File(STDIN if path == "-" else path, project, root=None)
             files[file.path] = file
     files.pop(Path(os.path.abspath(project.path)), None)
     projects = [path for path in files if path.name in FILE_NAMES]
     return {path: file for path, file in files.items() if path not in projects}, projects
 
 
-def _walk(top: str, project: Project) -> Iterator[str]:
-    ignored = _ignored_by_git(top)
+def _walk(top: Path, project: Project) -> Iterator[str]:
+    real = resolve(top)  # git knows a file only by its real path
+    repository = repository_of(real)
+    ignored = Ignored(repository) if repository else None
+    if ignored and ignored.includes(real, is_folder=True):  # then it was named on purpose
+        ignored = None
 
-    def is_wanted(folder: str, name: str) -> bool:
-        path = os.path.normpath(os.path.join(folder, name))
-        return not (path in ignored or os.path.islink(path) or project.excludes(path))
+    def is_wanted(path: Path, is_folder: bool) -> bool:
+        if is_folder:  # a mounted ConfigMap has links to the files in its folder `..DATE`
+            may_be_read = path.name not in _OTHER_FOLDERS and not path.name.startswith("..")
+        else:
+            may_be_read = bool(_CONFIGURATION.fullmatch(path.name))
+        if not may_be_read or project.excludes(path):
+            return False
+        return not (ignored and ignored.includes(real / path.relative_to(top), is_folder))
 
-    errors: list[OSError] = []
-    for folder, folders, names in os.walk(top, onerror=errors.append):
-        folders[:] = sorted(
-            name for name in folders if name not in _OTHER_FOLDERS and is_wanted(folder, name)
-        )
-        for name in sorted(names):
-            if _CONFIGURATION.fullmatch(name) and is_wanted(folder, name):
-                yield os.path.normpath(os.path.join(folder, name))
-    yield from (os.path.normpath(error.filename) for error in errors)  # reported like unreadable files
-
-
-def _ignored_by_git(folder: str) -> set[str]:
-    # The configuration of a repository can name a program as its file system monitor.
-    command = ["git", "-c", "core.fsmonitor=", "ls-files", "-zoi", "--exclude-standard", "--directory"]
-    # Under a hook, these variables would make git take the folder for the root of the repository.
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("GIT_")}
-    try:
-        listed = subprocess.run(
-            command, cwd=folder, env=environment, capture_output=True, timeout=30, check=True
-        )
-    except (OSError, subprocess.SubprocessError):  # there is no git, or no repository
-        return set()
-    return {os.path.normpath(os.path.join(folder, name)) for name in os.fsdecode(listed.stdout).split("\0")}
+    return map(str, walk(top, is_wanted))
 
 
-def _text(file: str, may_be_program: bool) -> str:
+def _text(file: str, root: Path | None, may_be_program: bool) -> str:
     try:
         if file == STDIN:
             data = sys.stdin.buffer.read(SIZE_MAX + 1)
-        elif re.fullmatch(r"/dev/stdin|/(dev|proc/self)/fd/\d+", file):  # a pipe, as from <(helm template)
-            with open(file, "rb") as pipe:
-                data = pipe.read(SIZE_MAX + 1)
+        elif root is None:
+            data = read_argument(file, SIZE_MAX)
         else:
-            data = read_file(Path(file), SIZE_MAX)
+            data = read_file(Path(file), SIZE_MAX, root)
+    except PermissionError as error:
+        raise Unreadable(Location(file), str(error.strerror)) from None
     except OSError as error:
         raise Unreadable(Location(file), f"{error.strerror}; name a configuration file") from None
     if may_be_program and b"\0" in data:

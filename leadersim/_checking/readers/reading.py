@@ -19,6 +19,7 @@ from leadersim._checking.readers.files import File, collect
 from leadersim._checking.readers.kustomize import NAMES
 from leadersim._checking.readers.processes import processes
 from leadersim._symptoms import describe_log
+from sim.files import is_folder
 from sim.schema.base import nearest
 
 READERS = (etcd.read, kubernetes.read, zookeeper.read, hashicorp.read, patroni.read, sentinel.read)
@@ -51,6 +52,8 @@ def read(
     suspects = [file for file in files.values() if file.errors or not may_be_empty]
     diagnostics = [each for file in suspects if (each := _unreadable(file, useful, matches))]
     diagnostics += _unused_entries(matches, stated, names)
+    if options.require and not may_be_empty:
+        diagnostics += _unused_paths(names, stated, files.values(), matches)
     diagnostics += [*stated.diagnostics, *passed_over(stated, names, projects, is_chosen=project is not None)]
     return Configuration(
         tuple(_elections(matches, stated, options)),
@@ -58,6 +61,7 @@ def read(
         tuple(diagnostics),
         joined(stated.options, options),
         str(stated.path),
+        tuple(names),
     )
 
 
@@ -143,20 +147,56 @@ def _reject_foreign_settings(matches: Matches, project: Project) -> None:
                 raise statement.error(key, f"{drafts[0].system} has no such setting{nearest(key, keys)}")
 
 
+def _unused_paths(
+    paths: list[str], project: Project, files: Iterable[File], matches: Matches
+) -> Iterator[Diagnostic]:
+    """Yield the paths that are named for a requirement, but are left out or have no election.
+
+    A named file may lack one, because it may complete the others.
+    """
+    checked = {file.path for file in files if file.is_built}
+    skipped: set[Path] = set()
+    for members, statements in matches:
+        places = {
+            Path(os.path.abspath(each.location.file)) for each in members if statements or not each.is_latent
+        }
+        if any(each.facts.skip for each in statements):
+            skipped |= places
+        else:
+            checked |= places
+    for name in paths:
+        path = Path(os.path.abspath(name))
+        if any(each.is_relative_to(path) for each in checked) or name == "-":
+            continue
+        if project.excludes(name) or any(each.is_relative_to(path) for each in skipped):
+            yield Diagnostic("required-path-excluded", Location(name), {"project": str(project.path)})
+        elif is_folder(Path(name)):
+            yield Diagnostic("required-path-empty", Location(name))
+
+
+def _is_used(entry: Statement, matches: Matches) -> bool:
+    """Return whether an entry is about an election. Its requirements need one that is not skipped."""
+    return any(
+        entry in statements and not (entry.facts.require and any(each.facts.skip for each in statements))
+        for _, statements in matches
+    )
+
+
 def _unused_entries(matches: Matches, project: Project, paths: list[str]) -> Iterator[Diagnostic]:
     """Yield the entries that match no election, neither in the paths nor in the rest of the project."""
-    unused = [each for each in project.statements if not any(each in found for _, found in matches)]
+    unused = [each for each in project.statements if not _is_used(each, matches)]
     names = [members[0].name for members, _ in matches if not members[0].is_latent]
     misspelled = [each for each in unused if difflib.get_close_matches(each.pattern, names, cutoff=0.85)]
     root = project.path.parent
     is_whole = any(Path(os.path.abspath(root)).is_relative_to(os.path.abspath(path)) for path in paths)
     if not is_whole:
         unused = [each for each in unused if each.facts.require or each in misspelled]
+    if not is_whole and names:  # paths without any election are not a part of the project, but a mistake
         matches = _matches(collect([str(root)], project)[0], project)[0] if unused else []
     has_templates = any(members[0].document.is_template and members[0].refusals for members, _ in matches)
     for each in unused:
         may_be_rendered = has_templates and each not in misspelled and not (is_whole and each.facts.require)
-        if not may_be_rendered and not any(each in found for _, found in matches):
+        if not may_be_rendered and not _is_used(each, matches):
             code = "required-election-missing" if each.facts.require else "unused-entry"
             if code not in each.facts.ignore:
                 yield Diagnostic(code, each.location(), {"name": each.pattern})

@@ -21,7 +21,7 @@ from leadersim._sweeps import baseline as baselines
 from leadersim._sweeps.baseline import Check, Recorded
 from sim.errors import UserError
 from sim.file_kinds import FileKind, mismatch
-from sim.files import check_writable
+from sim.files import check_writable, is_below
 
 
 def save(request: Request, out: Path) -> Exit:
@@ -29,6 +29,8 @@ def save(request: Request, out: Path) -> Exit:
     seeds = _from_zero(request.seeds or range(baselines.SEEDS))
     check_writable(out)
     runner = Runner(replace(request, seeds=seeds))
+    if skipped := [each for each in runner.plan.notices if each.code == "scenario-skipped"]:
+        raise UserError(f"{out} would lack a scenario. {skipped[0]}")
     runner.run(("digest", *baselines.COMPARED))
     if runner.stopped:
         warn(f"{runner.stopped}; {out} was not written")
@@ -102,7 +104,7 @@ def _check_sources(recorded: list[Recorded], file: Path) -> None:
     """Refuse a baseline that names files elsewhere: error messages would quote from them."""
     folders = (Path.cwd().resolve(), file.parent.resolve())
     for source in (before.source for before in recorded):
-        if not any(Path(os.path.realpath(source)).is_relative_to(folder) for folder in folders):
+        if not any(is_below(Path(os.path.realpath(source)), folder) for folder in folders):
             raise UserError(
                 f"{file}: {source} is outside the working directory and the folder of the baseline; "
                 "name it on the command line, or pass --trust"
@@ -121,7 +123,13 @@ def _wanted(recorded: list[Recorded], paths: tuple[str, ...], file: Path) -> lis
     missing = set(sources) - {entry.source for entry in recorded}
     if missing:
         raise UserError(f"{min(missing)} is not in {file}; save it again with --save-baseline")
-    return [entry for entry in recorded if entry.source in sources]
+    # A scenario that has disappeared from a named folder is still wanted, and is then reported as missing.
+    folders = [os.path.abspath(path) for path in paths if os.path.isdir(path)]
+    return [
+        entry
+        for entry in recorded
+        if entry.source in sources or any(map(Path(os.path.abspath(entry.source)).is_relative_to, folders))
+    ]
 
 
 def _checked(before: Recorded, seeds: int, allowed: float, original: Request) -> Check:
@@ -135,7 +143,7 @@ def _checked(before: Recorded, seeds: int, allowed: float, original: Request) ->
     )
     runner = Runner(request)
     (configuration,) = runner.plan.configurations
-    is_edited = baselines.text_digest(configuration.text) != before.text_digest
+    is_edited = baselines.input_digest(configuration) != before.input_digest
     for since, upto in pairwise([0, *baselines.looks(seeds)]):
         runner.plan = replace(runner.plan, seeds=range(since, upto))
         runner.run(("digest", *before.metrics))

@@ -18,7 +18,6 @@ from leadersim._cli.output.console import (
     json_of,
     read_duration,
     say,
-    write_workflow_command,
 )
 from leadersim._cli.output.documents import check_out, is_document
 from leadersim._cli.output.progress import Line
@@ -101,8 +100,8 @@ def check(
 
     PATH is a directory, or a manifest or configuration of a Kubernetes controller, etcd, ZooKeeper, Consul,
     Vault, Nomad, Patroni or Redis Sentinel, or a scrape of etcd's /metrics. The exit code is 1 for an error
-    or an unmet requirement, 2 if input cannot be read, and 3 if a requirement rests on a guess or on a
-    workload that was skipped.
+    or an unmet requirement, 2 if input cannot be read, and 3 if a requirement finds no election, or rests
+    on a guess or on a workload that was skipped.
     """
     from leadersim._checking import formats
     from leadersim._checking.assessment import Detail
@@ -135,9 +134,6 @@ def check(
 
     with closing(runner), Line(progress, quiet):
         result = linted._simulated(runner)
-    if form == "github":
-        for each in result._diagnostics:
-            write_workflow_command(formats.github(each))
     sys.stdout.write(_text(result, form, [each for each in result._diagnostics if each not in shown]))
     sys.stdout.flush()
     if out:
@@ -156,7 +152,7 @@ def _text(result: Check, form: str, unseen: list[Diagnostic]) -> str:
         case "markdown":
             return result.as_markdown()
         case "github":
-            return result._after_findings()
+            return "".join(map(formats.github, result._diagnostics)) + result._after_findings()
     return formats.lines(unseen, current_look()) + result._after_findings(current_look())
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import sys
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -14,6 +15,7 @@ import click
 
 from analysis.formatting import format_value
 from leadersim._cli.output.console import (
+    OF_VERDICT,
     Exit,
     color_option,
     find_modules_here,
@@ -27,6 +29,7 @@ from leadersim._cli.output.console import (
 )
 from leadersim._cli.output.progress import Line
 from sim.errors import UserError, user_places
+from sim.files import read_file
 
 if TYPE_CHECKING:
     from leadersim._fuzzing import FuzzResult
@@ -64,7 +67,7 @@ if TYPE_CHECKING:
     help="Write the counterexample here (default: fuzz-PROTOCOL.yaml, numbered if that is taken).",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
-@click.option("--quiet", "-q", is_flag=True, help="Print only a counterexample.")
+@click.option("--quiet", "-q", is_flag=True, help="Print nothing if the search passes.")
 @click.option(
     "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes (default: one per core)."
 )
@@ -96,6 +99,7 @@ def fuzz(
     The SCENARIO files and folders are run first.
 
     The first counterexample is shrunk and saved as a step file or a scenario, on which `leadersim run` fails.
+    A search of fewer than 100 test cases that finds none is inconclusive.
     """
     from analysis.answers import Step
     from leadersim._fuzzing.fuzzer import Campaign, fuzz_target
@@ -113,7 +117,7 @@ def fuzz(
 
     line = Line(progress, quiet)
     campaign.on_found = partial(_announce, line, quiet)
-    stopped, code = "", Exit.PASS
+    stopped, codes = "", []
     try:
         with line:
             campaign.run(
@@ -121,9 +125,9 @@ def fuzz(
             )
     except KeyboardInterrupt as interruption:
         may_hang_elsewhere = ":" in protocol and jobs != 1 and not campaign.counterexample
-        stopped, code = _interrupted(interruption, may_hang_elsewhere), Exit.INTERRUPTED
+        stopped, codes = _interrupted(interruption, may_hang_elsewhere), [Exit.INTERRUPTED]
     except SweepLost as lost:
-        stopped, code = str(lost), Exit.INCOMPLETE
+        stopped, codes = str(lost), [Exit.INCOMPLETE]
     result = campaign.result()
     if result:
         if stopped:
@@ -133,12 +137,12 @@ def fuzz(
         warn(stopped)
     if as_json:
         sys.stdout.write(json_of(result.as_dict() | {"stopped": stopped or None}))
-    elif result or stopped or result.skipped or not quiet:
+    elif not (quiet and result.ok) or result.skipped:
         answer = result._answer()
         if result and stopped:
             answer = replace(answer, steps=[*answer.steps, Step("shrink", command=result.command)])
         sys.stdout.write(rendered(answer))
-    return worst((code, _exit_code(result)))
+    return worst([*codes, OF_VERDICT[result.status]])
 
 
 def _announce(line: Line, quiet: bool, found: Counterexample) -> None:
@@ -149,19 +153,17 @@ def _announce(line: Line, quiet: bool, found: Counterexample) -> None:
             warn(say("fuzz-shrinking", evidence=found.finding.evidence))
 
 
-def _exit_code(result: FuzzResult) -> Exit:
-    if result:
-        return Exit.FAIL
-    return Exit.INCONCLUSIVE if result.stats.unconfirmed or not result.stats.cases else Exit.PASS
-
-
 def _default_path(result: FuzzResult) -> Path:
     """Return a path at which no other counterexample is overwritten, since it may be a regression test."""
     from sim.schema.yaml_document import to_yaml
 
-    stem, content = f"fuzz-{re.sub('[^a-z0-9]+', '-', result.protocol.lower())}", to_yaml(result.scenario)
+    stem = f"fuzz-{re.sub('[^a-z0-9]+', '-', result.protocol.lower())}"
+    content = to_yaml(result.scenario).encode()
     path, number = Path(f"{stem}.yaml"), 1
-    while os.path.isfile(path) and not (os.access(path, os.R_OK) and path.read_bytes() == content.encode()):
+    while os.path.lexists(path):
+        with suppress(OSError):
+            if read_file(path, len(content)) == content:
+                break
         number += 1
         path = Path(f"{stem}-{number}.yaml")
     return path

@@ -69,10 +69,10 @@ def play(
     trusted = Request.of(None, None, trust, **flags).trusted
     playground = Playground(file, changes, next(iter(protocols), None), trusted)
     own = playground.own  # report scenario errors in the terminal
-    say(f"{own.name}: {own.title or own.description}")
+    say(f"{own.name}: {' '.join((own.title or own.description).split())}")
     with _listening(partial(Server, playground, secrets.token_urlsafe(16)), port) as server:
         address = f"{server.address}#{'&'.join(filter(None, (fragment, f'token={server.token}')))}"
-        say(f"{address}\nPress Ctrl-C to stop.")
+        say(address, "Press Ctrl-C to stop.")
         if not no_browser:
             webbrowser.open(address)
         with suppress(KeyboardInterrupt):

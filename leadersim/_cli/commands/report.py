@@ -126,8 +126,8 @@ def _refuse_scenario(path: Path, out: Path) -> None:
     commands = [["run", str(path), "-o", str(out)]]
     if out.suffix.lower() not in DOCUMENTS:
         commands = [["run", str(path), "-o", "results"], ["report", "results", "-o", str(out)]]
-    lines = [f"  {quoted(['leadersim', *command])}" for command in commands]
-    raise UserError("\n".join([f"{path} is a scenario, not a saved result; use", *lines]))
+    lines = " && ".join(quoted(["leadersim", *command]) for command in commands)
+    raise UserError(f"{path} is a scenario, not a saved result; use: {lines}")
 
 
 def _write_table(sources: Sequence[Any], out: Path, name: str) -> None:

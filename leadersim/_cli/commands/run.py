@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-import tempfile
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
@@ -14,11 +13,10 @@ from click.core import ParameterSource
 
 import leadersim
 from leadersim import _replay_command as replay
-from leadersim._cli.options import Request, need_paths, request_options, say_skipped
+from leadersim._cli.options import Request, need_paths, request_options
 from leadersim._cli.output.console import (
     OF_VERDICT,
     Exit,
-    discard,
     json_of,
     read_percentage,
     rendered,
@@ -31,6 +29,7 @@ from leadersim._cli.output.documents import check_out, write_document
 from leadersim._cli.program import report_exception
 from sim.errors import OUT_OF_MEMORY, Problem, ScenarioError, UserError
 from sim.file_kinds import FileKind, kind_of
+from sim.files import check_writable
 
 if TYPE_CHECKING:
     from analysis.answers import Finding
@@ -56,7 +55,7 @@ class Job:
 @request_options
 @click.option(
     "--trace", type=click.Choice(TRACE_LEVELS), default="digest", show_default=True,
-    help="How much of the trace to record for --out. off also disables the invariants.",
+    help="How much of the trace to record for --out. off checks no invariants, and so cannot pass.",
 )  # fmt: skip
 @click.option("--verify-determinism", "verify", is_flag=True, help="Run twice more and compare the traces.")
 @click.option(
@@ -180,7 +179,7 @@ def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
 
     protocol = request.protocols[0] if request.protocols else None
     files = find(request.paths)
-    skipped: list[str] = []
+    skipped: list[Finding] = []
     files, scenarios = _load_all(files, request, protocol, skipped)
     check_out(request.out)
     out = request.folder
@@ -195,16 +194,15 @@ def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
             changes = replay.flags(protocol, request.overrides, scenario.needs_trust)
             yield Job(scenario, seed, replay.command(file, seed, changes), folder)
 
-    runs = Runs(request, len(scenarios), trace, verify)
+    runs = Runs(request, len(scenarios), skipped, trace, verify)
     runs.run_all(jobs())
     runs.finish()
-    say_skipped(skipped)
     return runs.code
 
 
 def _check_only(request: Request) -> Exit:
     """Validate scenarios without running them. Print `FILE: ok` and the notices, or each problem."""
-    from analysis.answers import Answer
+    from analysis.answers import Answer, Code
     from sim.scenario import find
 
     problems: dict[Path, list[Problem]] = {}
@@ -231,7 +229,8 @@ def _check_only(request: Request) -> Exit:
     else:
         for path, found in problems.items():
             if not found and not request.quiet:
-                sys.stdout.write(f"{path}: ok\n" + rendered(Answer(findings=notices[path], verbose=True)))
+                sys.stdout.write(rendered(Answer(blocks=[Code(f"{path}: ok")])))
+                sys.stdout.write(rendered(Answer(findings=notices[path], verbose=True)))
         sys.stdout.flush()
         for problem in dict.fromkeys(problem for found in problems.values() for problem in found):
             say(str(problem))
@@ -264,7 +263,7 @@ def _validated(path: Path, request: Request) -> list[Finding]:
 
 
 def _load_all(
-    files: Sequence[Path], request: Request, protocol: str | None, skipped: list[str]
+    files: Sequence[Path], request: Request, protocol: str | None, skipped: list[Finding]
 ) -> tuple[list[Path], list[leadersim.Scenario]]:
     """Return the files and their scenarios, or raise one ScenarioError with the problems of all of them.
 
@@ -272,6 +271,7 @@ def _load_all(
     example, it may name a node that the other protocol does not have.
     """
     from leadersim._loading import load
+    from leadersim._sweeps.grid import nothing_to_run, skipping
 
     def is_valid(file: Path) -> bool:
         try:
@@ -287,13 +287,13 @@ def _load_all(
             loaded[file] = load(file, request.overrides, protocol, trusted=request.trusted)
         except ScenarioError as error:
             if protocol and len(files) > 1 and is_valid(file):
-                skipped.append(f"{replay.shortest(file)} with {protocol}: {error.problems[0].message}")
+                skipped.append(skipping(file, protocol, error))
             else:
                 problems |= dict.fromkeys(error.problems)
     if problems:
         raise ScenarioError(list(problems))
     if not loaded:
-        raise UserError(f"nothing to run: {'; '.join(skipped)}")
+        raise nothing_to_run(skipped)
     return [*loaded], [*loaded.values()]
 
 
@@ -305,12 +305,7 @@ def _check_folder(out: Path, scenarios: Sequence[leadersim.Scenario]) -> None:
         raise UserError(
             f"--out {out}: two scenarios are named {duplicate}, and would overwrite each other's files"
         )
-    try:
-        out.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryFile(dir=out):
-            pass
-    except OSError as error:
-        raise UserError(f"--out {out}: cannot be written: {error.strerror or error}") from None
+    check_writable(out / "result.json")
 
 
 @dataclass(slots=True)
@@ -319,13 +314,23 @@ class Runs:
 
     request: Request
     planned: int
+    skipped: Sequence[Finding] = ()  # the scenarios that the protocol cannot run
     trace: Level = "digest"
     verify: bool = False
     summaries: list[Summary] = field(default_factory=list)
     kept: list[leadersim.Result] = field(default_factory=list)  # for a page or Markdown
     saved: int = 0  # runs whose files were written
-    code: Exit = Exit.PASS
+    codes: list[Exit] = field(default_factory=list)
     stopped: str = ""  # why the runs ended early, if they did
+
+    @property
+    def code(self) -> Exit:
+        """The exit code."""
+        return worst([*self.codes, *(OF_VERDICT[each.verdict] for each in self.skipped)])
+
+    @property
+    def _is_only_run(self) -> bool:
+        return self.planned == 1 and not self.skipped
 
     def run_all(self, jobs: Iterable[Job]) -> None:
         """Run the jobs in order, and print what is due after each. An interruption skips the rest."""
@@ -337,27 +342,27 @@ class Runs:
                     self._run(job, progress)
             except KeyboardInterrupt:
                 self.stopped = f"interrupted: {len(self.summaries)} of {self.planned} runs finished"
-                self._record_exit(Exit.INTERRUPTED)
-            except BrokenPipeError:
-                discard(sys.stdout)  # as with `| head`, which is not a failure
+                self.codes.append(Exit.INTERRUPTED)
             except UserError as error:
                 self.stopped = str(error)
-                self._record_exit(Exit.BAD_INPUT)
+                self.codes.append(Exit.BAD_INPUT)
 
     def finish(self) -> None:
         """Print the overview of several scenarios, why the runs stopped, and where their files are."""
+        from analysis.sweep import gather
         from leadersim._cli.output.screens import overview
 
         request = self.request
-        if self.planned > 1 and self.summaries and not (request.as_json or request.quiet):
-            try:
-                print(rendered(overview(self.summaries, self.planned)), end="", flush=True)
-            except BrokenPipeError:
-                discard(sys.stdout)
+        if request.as_json or request.quiet:
+            for finding in self.skipped:
+                warn(str(finding))
+        elif self.summaries and not self._is_only_run:
+            print(rendered(overview(self.summaries, self.planned, self.skipped)), end="", flush=True)
         if self.stopped:
             warn(self.stopped)
         if request.document is not None and self.kept and not self.stopped:
-            write_document(request.document, self.kept)
+            together = [replace(gather(self.kept), notices=self.skipped)] if self.skipped else []
+            write_document(request.document, together or self.kept)
             self._say_written(str(request.document))
         elif request.document is not None:
             warn(f"{request.document} was not written")
@@ -368,9 +373,6 @@ class Runs:
     def _say_written(self, files: str) -> None:
         if not self.request.quiet:
             say(f"wrote {files}")
-
-    def _record_exit(self, code: Exit) -> None:
-        self.code = worst((self.code, code))
 
     def _run(self, job: Job, progress: Progress) -> None:
         try:
@@ -399,7 +401,7 @@ class Runs:
 
     def _count(self, summary: Summary, progress: Progress) -> None:
         self.summaries.append(summary)
-        self._record_exit(OF_VERDICT[summary.status])
+        self.codes.append(OF_VERDICT[summary.status])
         progress.advance(failed=not summary.ok)
 
     def _report_exception(self, job: Job, progress: Progress) -> None:
@@ -420,7 +422,7 @@ class Runs:
             return json_of(result.as_dict(), indent=None)
         if self.request.quiet:
             return "" if result.verdict.ok else rendered(verdict_of(result.summary))
-        if self.planned == 1:
+        if self._is_only_run:
             return rendered(of_only_run(result, self.request.verbose))
         return rendered(result._answer(verbose=True)) + "\n" if self.request.verbose else ""
 
@@ -442,7 +444,7 @@ class Runs:
         with progress.hidden():
             if divergence is not None:
                 theirs = UserCode.of(job.scenario.written)
-                self._record_exit(Exit.FAIL if theirs.modules or theirs.registered else Exit.OUR_BUG)
+                self.codes.append(Exit.FAIL if theirs.modules or theirs.registered else Exit.OUR_BUG)
                 say(f"NOT DETERMINISTIC: {runs} diverge at record {divergence.index}")
                 say(f"  first:  {divergence.first or 'had ended'}")
                 say(f"  second: {divergence.second or 'had ended'}")

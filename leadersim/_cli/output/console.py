@@ -12,13 +12,14 @@ import sys
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import chdir
 from enum import IntEnum
-from functools import partial
 from importlib.machinery import PathFinder
 from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TextIO
 
 import click
+
+from sim.escaping import escape, without_ci_commands
 
 if TYPE_CHECKING:
     from analysis.answers import Answer
@@ -47,8 +48,8 @@ OF_VERDICT = {
 
 
 def worst(codes: Iterable[Exit]) -> Exit:
-    """Return the worst of the codes, PASS if there are none."""
-    return max(codes, key=list(Exit).index, default=Exit.PASS)
+    """Return the worst of the codes. Without any, nothing was checked, which is inconclusive."""
+    return max(codes, key=list(Exit).index, default=Exit.INCONCLUSIVE)
 
 
 # Arguments ------------------------------------------------------------------------------------------
@@ -153,14 +154,15 @@ def read_duration(text: str) -> int:
 # Printing -------------------------------------------------------------------------------------------
 
 
-def say(message: str) -> None:
-    """Print a message on stderr. On a terminal, lines that are too long are wrapped at their spaces."""
+def say(*lines: str) -> None:
+    """Print lines on stderr, escaped. On a terminal, those that are too long are wrapped at their spaces."""
+    message = "\n".join(map(escape, lines))
     if _is_too_long(message):
         from analysis.answers import Answer, Code
 
         say_answer(Answer(blocks=[Code(message)]))
     else:
-        _to_stderr(f"{message}\n")
+        _to_stderr(without_ci_commands(f"{message}\n"))
 
 
 def _is_too_long(message: str) -> bool:
@@ -188,44 +190,39 @@ def warn(message: str) -> None:
     say(f"leadersim: {message}")
 
 
-_ALLOWED = r"\x1b\[[0-9;]*m|\r\x1b\[K"  # colours, and erasing the progress line
-_CONTROL = re.compile(f"({_ALLOWED})|[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
-_COMMAND = re.compile(r"^(\s*:)(?=:)|(#)(?=#\w*\[)", re.MULTILINE)
+class Output:
+    """Stands for standard output, and discards what is written once its reader has gone, as with `| head`.
 
-
-def harmless(text: str) -> str:
-    r"""Neutralise terminal control sequences and CI workflow commands in text. Colours are kept.
-
-    >>> harmless("\x1b]0;title\x07 \x1b[1mbold"), harmless("::error::no")
-    ('�]0;title� \x1b[1mbold', ': :error::no')
+    The command therefore runs to its end, and exits with its verdict.
     """
-    text = _CONTROL.sub(lambda match: match[1] or "\ufffd", text)
-    return _COMMAND.sub(lambda match: f"{match[1] or match[2]} ", text)
 
+    def __init__(self, stream: TextIO) -> None:
+        self._stream = stream
 
-def write_workflow_command(command: str) -> None:
-    """Print a command for GitHub Actions, given as one line without `::`. `guard` would neutralise it."""
-    sys.stdout.flush()
-    sys.stdout.buffer.write(f"::{harmless(command)}\n".encode(errors="replace"))
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._stream, name)
 
+    def write(self, text: str) -> int:
+        """Write text, and return its length."""
+        self._attempt(self._stream.write, text)
+        return len(text)
 
-def guard(stream: TextIO) -> None:
-    """Sanitise everything written to a stream, because names, texts and paths may be untrusted."""
-    write = stream.write
-    if sys.platform == "win32":
-        write = partial(_with_broken_pipe, write)
-        stream.flush = partial(_with_broken_pipe, stream.flush)  # type: ignore[method-assign]
-    stream.write = lambda text: write(harmless(text))  # type: ignore[method-assign]
+    def writelines(self, lines: Iterable[str]) -> None:
+        """Write several texts."""
+        self.write("".join(lines))
 
+    def flush(self) -> None:
+        """Write what is buffered."""
+        self._attempt(self._stream.flush)
 
-def _with_broken_pipe(method: Callable[..., Any], *arguments: str) -> Any:
-    """Call a method of a stream. If its reader has gone, Windows says EINVAL where others say EPIPE."""
-    try:
-        return method(*arguments)
-    except OSError as error:
-        if error.errno == errno.EINVAL:
-            raise BrokenPipeError(errno.EPIPE, os.strerror(errno.EPIPE)) from error
-        raise
+    def _attempt(self, method: Callable[..., object], *arguments: str) -> None:
+        try:
+            method(*arguments)
+        except OSError as error:
+            is_closed_on_windows = sys.platform == "win32" and error.errno == errno.EINVAL
+            if not (isinstance(error, BrokenPipeError) or is_closed_on_windows):
+                raise
+            discard(self._stream)
 
 
 def discard(stream: TextIO) -> None:
@@ -243,7 +240,8 @@ def discard(stream: TextIO) -> None:
 def json_of(value: object, indent: int | None = 2) -> str:
     """Return JSON with a trailing newline. NaN and infinity, which JSON lacks, become null."""
     finite = json.loads(json.dumps(value), parse_constant=lambda name: None)
-    return json.dumps(finite, indent=indent) + "\n"
+    # Some CI systems obey `##name[` anywhere in a log.
+    return json.dumps(finite, indent=indent).replace("##", "#\\u0023") + "\n"
 
 
 # Terminal capabilities ------------------------------------------------------------------------------

@@ -1,10 +1,11 @@
-"""What the library logs while it works, printed on stderr."""
+"""What leadersim and its libraries log while they work, printed on stderr."""
 
 from __future__ import annotations
 
 import logging
+import warnings
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
 from leadersim._cli.output.console import warn
 
@@ -24,15 +25,23 @@ class _PrintOnce(logging.Handler):
 
 @contextmanager
 def printing_notices() -> Iterator[None]:
-    """Print the notices of the `leadersim` logger for the duration of the block."""
-    logger, handler = logging.getLogger("leadersim"), _PrintOnce()
-    level, propagate = logger.level, logger.propagate
-    logger.setLevel(logging.INFO)
-    logger.propagate = False  # a user's module may have configured the root logger
-    logger.addHandler(handler)
-    try:
+    """Print the notices of the `leadersim` logger for the duration of the block.
+
+    The warnings of libraries are printed in the same way, because they may quote untrusted files.
+    """
+    logger, handler, of_libraries = logging.getLogger("leadersim"), _PrintOnce(), _PrintOnce()
+    of_libraries.setLevel(logging.WARNING)
+    changes = [
+        (logger, "propagate", False),  # a user's module may have configured the root logger
+        (logging, "lastResort", of_libraries),
+        (warnings, "showwarning", lambda message, category, *_: warn(f"{category.__name__}: {message}")),
+    ]
+    with ExitStack() as restore:
+        for owner, name, value in changes:
+            restore.callback(setattr, owner, name, getattr(owner, name))
+            setattr(owner, name, value)
+        restore.callback(logger.setLevel, logger.level)
+        logger.setLevel(logging.INFO)
+        restore.callback(logger.removeHandler, handler)
+        logger.addHandler(handler)
         yield
-    finally:
-        logger.removeHandler(handler)
-        logger.setLevel(level)
-        logger.propagate = propagate

@@ -10,19 +10,20 @@ from analysis.answers import (
     Answer,
     Column,
     Conclusion,
+    Finding,
     Paragraph,
     Step,
     Table,
     by_severity,
-    rank_of,
     say,
 )
 from analysis.measures.distribution import Distribution
+from analysis.measures.verdict import decide
 from analysis.result import Result, year_steps
 from analysis.summary.goal import Goal
 from analysis.summary.side_by_side import merged
 from analysis.summary.summary import Summary
-from analysis.sweep import not_finished
+from analysis.sweep import missing_runs, not_finished
 from leadersim._sweeps.grid import settings
 
 
@@ -51,7 +52,7 @@ def brief(answer: Answer, summary: Summary) -> Answer:
 # Several scenarios ----------------------------------------------------------------------------------
 
 
-def overview(summaries: Sequence[Summary], planned: int) -> Answer:
+def overview(summaries: Sequence[Summary], planned: int, skipped: Sequence[Finding]) -> Answer:
     """Return the three results of scenarios that ran once each, grouped by verdict, and their findings."""
     titles = ("election\ntime", "split\nbrain", "downtime", "availability")
     table = Table([Column(), *(Column(title, "number") for title in titles)], list(_rows(summaries)))
@@ -62,10 +63,10 @@ def overview(summaries: Sequence[Summary], planned: int) -> Answer:
     findings = [replace(f, place=s.scenario) for s in summaries for f in s.findings if f.is_serious]
     together = merged({summary: summary.scenario for summary in summaries})
     findings += [finding for finding in together if not finding.is_serious and finding.code != "also-found"]
-    findings = by_severity(findings)
-    conclusion = verdict_of_all([summary.status for summary in summaries])
+    findings = by_severity([*findings, *skipped])
+    conclusion = verdict_of_all([*(s.status for s in summaries), *(each.verdict for each in skipped)])
     if len(summaries) < planned:
-        conclusion = not_finished(len(summaries), planned)
+        conclusion = not_finished(missing_runs(len(summaries), planned))
     steps = [Step("replay", command=s.replay(s.worst_seed)) for s in summaries if not s.ok]
     subject = [Paragraph(say("each-run-once"), minor=True)]
     return Answer(say("scenarios", count=len(summaries)), subject, figures, (), findings, conclusion, steps)
@@ -73,7 +74,7 @@ def overview(summaries: Sequence[Summary], planned: int) -> Answer:
 
 def verdict_of_all(statuses: Sequence[str]) -> Conclusion:
     """Return the worst of the verdicts of several scenarios, and how many have it."""
-    status = min(statuses, key=rank_of)
+    status = decide(statuses)
     count, total = statuses.count(status), len(statuses)
     key = "scenarios-some"
     if status == "pass":

@@ -124,12 +124,12 @@ def test_a_run_in_which_nothing_happened() -> None:
 
     assert nothing == {
         *(name for name in METRICS if name.startswith("detail.latency.")),
-        "detail.gaps.client.longest",
-        "detail.gaps.client.total",
+        *(name for name in METRICS if name.startswith(("detail.gaps.client", "detail.operations"))),
+        "detail.writes.refused",  # no store
         "detail.bytes",  # nobody asked the messages for their sizes
         *(name for name in METRICS if name.startswith("detail.anomalies")),  # no workload
         *("failover_time", "election_time", "handover_time", "startup_time"),
-        *("acquire_time", "longest_outage", "detail.operations.unexplained"),
+        *("acquire_time", "longest_outage"),
         *("stale_writes", "lost_writes", "lost_write_period", "failed_writes"),
     }
     assert (found["downtime"], found["availability"]) == (1e-7, 0)
@@ -154,10 +154,10 @@ def test_an_outage_of_clients_needs_operations() -> None:
 
 
 def test_unknown_names_are_refused() -> None:
-    """A property that was not violated is 0, whatever its name; anything else must be in the catalogue."""
+    """A property that was not violated is 0 if it was checked; anything else must be in the catalogue."""
     found = measured()
 
-    assert found["detail.violations.fencing"] == 0
+    assert (found["detail.violations.election_safety"], found["detail.violations.fencing"]) == (0, None)
     with pytest.raises(KeyError):
         found["detail.latency.p42"]
 

@@ -45,7 +45,7 @@ def conclusion(summary: Summary | Comparison) -> str:
 def test_reassurance_needs_the_whole_summary() -> None:
     """A violation takes it away, although the leader was never lost."""
     violation = Violated(8 * S, "log_matching", ("n1",), "entry 3 differs", "")
-    untested = ten_seconds(faults=("crash of n2",)).summary
+    untested = ten_seconds(faults=("crash of n2",), random_faults=(0,)).summary
 
     assert conclusion(ten_seconds().summary) == say("passed")
     assert say("passed") not in conclusion(ten_seconds(violation).summary)
@@ -137,7 +137,7 @@ def test_an_expectation_on_a_change_that_was_not_timed_says_so() -> None:
     changed = ten_seconds(Followed(4 * S, "n1", 1, "x"), *elected(5 * S, "n2", 2))
     summary = replace(changed, expect=(Condition("election_time", "<", 9, "< 9s"),)).summary
 
-    assert (summary.status, summary.deciding) == ("inconclusive", finding_of(summary, "nothing-to-time"))
+    assert (summary.status, summary.deciding) == ("inconclusive", finding_of(summary, "change-not-timed"))
 
 
 def test_the_violation_that_fails_a_run_decides_its_verdict() -> None:

@@ -254,7 +254,7 @@ def test_expectations_and_the_causes_of_distributions_are_tables() -> None:
 
 
 def test_a_misspelt_property_has_no_count() -> None:
-    metrics = three_elections().metrics
+    metrics = leadersim.run("leader-crash").metrics
 
     assert metrics["detail.violations.election_safety"] == 0
     with pytest.raises(KeyError, match="electoin_safety"):

@@ -45,6 +45,10 @@ TREES = {
         },
         [],
     ),
+    "a comment like that of a script": (
+        {"a.yml": f"#!x\n{ETCD}\n# apiVersion: kind.x-k8s.io\nsuite: b: c", "b": f"#!x\n{ETCD}"},
+        ["error"],
+    ),
     "excluded": ({"a/b/c.yml": ETCD, FILE_NAME: "exclude: [a/]"}, []),
     "scaffold": ({"a.yaml": "kind: ControllerManagerConfig\nleaderElection: {leaderElect: true}"}, []),
     "broken": ({"a.yml": f"{ETCD}\na: b: c"}, ["error"]),
@@ -99,12 +103,59 @@ def test_named_files_complete_only_their_nearest() -> None:
     assert [each.settings["loop_wait"].text() for each in found.elections[2:]] == ["10", "5"]
 
 
+def found_in(path: str) -> list[str]:
+    return [Path(each.location.file).as_posix() for each in read([path]).elections]
+
+
+def git(*arguments: str) -> str:
+    return subprocess.run(["git", *arguments], check=True, capture_output=True, text=True).stdout
+
+
 @pytest.mark.skipif(not shutil.which("git"), reason="needs git")
-def test_ignored_files_and_links_are_read_only_if_named() -> None:
-    write({".gitignore": "build/", "build/a.yml": ETCD})
-    Path("link.yml").symlink_to("build/a.yml")
-    subprocess.run(["git", "init", "-q"], check=True)
-    assert [len(read([path]).elections) for path in (".", "build")] == [0, 1]
+@pytest.mark.parametrize("index_version", ["2", "4"])
+def test_exactly_what_git_ignores_is_left_out(index_version: str) -> None:
+    """git is the oracle. It never ignores a tracked file, so a pull request cannot hide one."""
+    names = ["a", "b.old", "build/a", "build/tracked", "d/a", "d/b.old", "d/build/a", "d/top", "top", "e/a"]
+    write({f"{name}.yml": ETCD for name in names})
+    write(
+        {
+            ".gitignore": "build/\n*.old.yml\n/top.yml\ne\n",
+            "d/.gitignore": "!b.old.yml\n",
+            "e/.gitignore": "!*",
+        }
+    )
+    git("init")
+    git("add", "--force", "build/tracked.yml")
+    git("update-index", "--index-version", index_version)
+    listed = git("ls-files", "--cached", "--others", "--exclude-per-directory=.gitignore", "*.yml").split()
+
+    assert len(listed) == 5
+    assert sorted(found_in(".")) == sorted(listed)
+    assert found_in("e") == ["e/a.yml"]  # because it is named
+    Path("link").symlink_to("build")
+    assert found_in("link") == ["link/tracked.yml"]
+    git("update-index", "--split-index")
+    git("update-index", "--really-refresh")
+    assert "build/tracked.yml" in found_in(".")
+
+
+@pytest.mark.parametrize("repository", [{}, {".git": "gitdir: elsewhere"}, {".git/index": "damaged"}])
+def test_nothing_is_ignored_unless_the_tracked_files_are_known(repository: dict[str, str]) -> None:
+    write({".gitignore": "*", "a.yml": ETCD, **repository})
+    assert found_in(".") == ["a.yml"]
+
+
+def test_no_rule_applies_inside_a_submodule() -> None:
+    write({".git/HEAD": "", ".gitignore": "a.yml", "a.yml": ETCD, "sub/.git": "", "sub/a.yml": ETCD})
+    assert found_in(".") == ["sub/a.yml"]
+
+
+def test_a_link_is_read_if_it_stays_in_the_named_directory_and_is_otherwise_reported() -> None:
+    write({"base/a.txt": ETCD, "prod/b.md": ""})
+    Path("prod/a.yml").symlink_to("../base/a.txt")
+
+    assert (summary(read(["."])), found_in(".")) == (summary(read(["base/a.txt"])), ["prod/a.yml"])
+    assert codes(read(["prod"])) == ["workload-skipped"]
 
 
 BASE = {

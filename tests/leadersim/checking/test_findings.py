@@ -199,10 +199,10 @@ def test_ignoring_a_guess_does_not_make_it_a_fact(run: Run) -> None:
     assert outcome(run, "b.yaml") == (3, ["requirement-rests-on-guess"])
 
 
-def test_a_shared_project_file_may_have_requirements_for_other_systems(run: Run) -> None:
+def test_a_requirement_for_all_elections_must_apply_to_one(run: Run) -> None:
     Path(".leadersim.yaml").write_text("require: ['lost_writes.partition <= 0']")
 
-    assert outcome(run, "a.yaml") == (0, ["figure-not-applicable"])
+    assert outcome(run, "a.yaml") == (3, ["requirement-without-election", "figure-not-applicable"])
 
 
 def test_only_a_named_file_must_have_an_election(run: Run) -> None:

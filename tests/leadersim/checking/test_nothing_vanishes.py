@@ -163,11 +163,19 @@ def test_another_project_file_is_reported(used: str, other: str, path: str) -> N
 
 
 @pytest.mark.parametrize(
-    "line", ["require: [fast]", "ignore: [requirement-unmet]", "ignore: [no-stable-leader]"]
+    "line",
+    [
+        "require: [fast]",
+        "ignore: [requirement-unmet]",
+        "ignore: [requirement-undecided]",
+        "ignore: [required-election-missing]",
+        "ignore: [no-stable-leader]",
+        "ignore: [unreadable-file]",
+    ],
 )
 def test_errors_about_requirements_have_a_line(line: str) -> None:
     with pytest.raises(UserError, match=r"\.yaml:3"):
-        with_project(ETCD, f"ignore: [requirement-undecided]\n---\n{line}")
+        with_project(ETCD, f"ignore: [even-voters]\n---\n{line}")
 
 
 def test_an_entry_that_one_election_uses_is_not_outdated() -> None:

@@ -22,7 +22,6 @@ from tests.support.cli_fakes import (
     toys,
     words,
 )
-from tests.support.scenarios import scenario_file
 
 Capture = pytest.CaptureFixture[str]
 
@@ -94,8 +93,8 @@ def test_worst_of_several_runs_wins(
 
 
 def test_worst_code_wins() -> None:
-    """Nothing to compare is a pass."""
-    assert worst([]) is Exit.PASS
+    """Success is not the default."""
+    assert worst([]) is Exit.INCONCLUSIVE
     assert worst([*Exit]) is Exit.OUR_BUG
     assert worst([Exit.INCOMPLETE, Exit.INCONCLUSIVE]) is Exit.INCOMPLETE
 
@@ -215,7 +214,7 @@ def test_unwritable_directory_is_refused_before_anything_runs(
     blocked.write_text("mine")
 
     assert status(["run", "toy", "--out", str(blocked)]) == 2
-    assert capsys.readouterr() == ("", f"leadersim: --out {blocked}: cannot be written: File exists\n")
+    assert capsys.readouterr() == ("", f"leadersim: cannot write {blocked}/result.json: Not a directory\n")
     assert blocked.read_text() == "mine"
 
 
@@ -266,13 +265,3 @@ def test_exception_in_code_of_users_fails_their_runs(
     assert status(["run", "leader-crash", "--protocol", "broken:SPEC", "--seeds", "2", "--jobs", "1"]) == 1
     text = " ".join(capsys.readouterr().out.split())
     assert f"ZeroDivisionError: oops (in your code, {tmp_path / 'broken.py'})" in text
-
-
-def test_scenario_that_a_protocol_cannot_run_is_skipped(capsys: pytest.CaptureFixture[str]) -> None:
-    """Of several; with the reason. One alone is refused."""
-    hangs = str(scenario_file("api-hangs-60s"))
-    assert status(["run", hangs, "leader-crash", "--protocol", "raft"]) == 0
-    told = capsys.readouterr().err
-    assert "skipped" in told
-    assert "api-hangs-60s.yaml with raft: found 's1'" in told
-    assert status(["run", hangs, "--protocol", "raft"]) == 2

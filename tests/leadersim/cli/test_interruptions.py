@@ -127,7 +127,8 @@ def test_an_interrupted_year_shows_its_figures_so_far(
     monkeypatch.setattr("leadersim._annual.results.needed", raising(KeyboardInterrupt()))
     done = leadersim("year", "frozen-vms", "--jobs", "1", folder=tmp_path)
 
-    assert (done.returncode, done.stdout) == (130, first_round.stdout)
+    assert (done.returncode, done.stdout.split("\n\n")[:2]) == (130, first_round.stdout.split("\n\n")[:2])
+    assert "[year-interrupted]" in done.stdout
     assert "incidents so far" in done.stderr
 
 

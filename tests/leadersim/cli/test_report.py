@@ -99,7 +99,7 @@ def test_a_scenario_is_answered_with_commands_that_write_the_file(out: str, tmp_
     """They work as they are printed."""
     (tmp_path / "my toy.yaml").write_text("duration: 1s\nprotocol: raft\n")
     refused = leadersim("report", "my toy.yaml", "-o", out, folder=tmp_path)
-    for command in refused.stderr.splitlines()[1:]:
+    for command in refused.stderr.partition("use: ")[2].split(" && "):
         assert leadersim(*shlex.split(command)[1:], folder=tmp_path).returncode == 0
 
     assert (refused.returncode, (tmp_path / out).is_file()) == (2, True)

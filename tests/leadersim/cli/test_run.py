@@ -163,7 +163,7 @@ def test_files_of_one_run_are_in_the_directory_itself(
     assert status(["run", "toy", "--out", str(out)]) == 0
     assert written == [out, out / "a-raft-0", out / "b-raft-1"]
     # The probe for whether it can be written has left nothing behind.
-    assert list(out.iterdir()) == []
+    assert list(tmp_path.iterdir()) == []
 
 
 def test_parameters_left_out_are_named(tmp_path: Path, capsys: Capture) -> None:

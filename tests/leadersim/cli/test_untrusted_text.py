@@ -11,11 +11,24 @@ from pathlib import Path
 
 import pytest
 
+from analysis.answers import (
+    Answer,
+    Code,
+    Column,
+    Conclusion,
+    Finding,
+    Paragraph,
+    Section,
+    Step,
+    Table,
+    markdown,
+)
+from analysis.answers.terminal import Look, render
 from leadersim import run
 from leadersim._cli import status
-from leadersim._cli.output.console import harmless
+from leadersim._cli.output.console import json_of
 from leadersim._loading import from_dict, loads
-from sim.errors import ScenarioError
+from sim.errors import ScenarioError, UserError
 from tests.support.paths import ROOT
 
 TOY = {
@@ -28,21 +41,47 @@ TOY = {
 }
 
 
-@pytest.mark.parametrize(
-    ("text", "shown"),
-    [
-        ("a\tb\n", "a\tb\n"),
-        ("\x1b[1;31mred\x1b[0m", "\x1b[1;31mred\x1b[0m"),
-        ("\x1b[2J\x07\x9b2J", "\ufffd[2J\ufffd\ufffd2J"),
-        ("\u202eyas", "\ufffdyas"),
-        ("x ::error:: y", "x ::error:: y"),
-        ("x\n  ::error file=a::no", "x\n  : :error file=a::no"),
-        ("x ##vso[task.setvariable]y ## [1]", "x # #vso[task.setvariable]y ## [1]"),
-    ],
-)
-def test_nothing_controls_a_terminal_or_a_log(text: str, shown: str) -> None:
-    """Colours are ours; GitHub takes a line that begins with `::` for a command, Azure `##name[`."""
-    assert harmless(text) == shown
+FORGERY = "x\r\x1b[K\x1b[8m\x07\x9b2J\u202e\udcff\n::error::no ##vso[x] " + "word " * 9 + "::error::no"
+
+
+@pytest.mark.parametrize("width", [40, 60, 80, None])
+def test_no_text_of_an_answer_controls_a_terminal_or_a_log(width: int | None) -> None:
+    """GitHub obeys a line that begins with `::`, also after wrapping, and Azure obeys `##name[` anywhere."""
+    table = Table([Column(FORGERY), Column(FORGERY, "number")], [[FORGERY, FORGERY]])
+    finding = Finding("notice", {"notice": FORGERY}, place=FORGERY, detail=FORGERY)
+    answer = Answer(
+        FORGERY,
+        [Paragraph(FORGERY)],
+        [table, Code(FORGERY), Section(FORGERY, [table])],
+        findings=[finding],
+        conclusion=Conclusion("fail", "FAILED", FORGERY),
+        steps=[Step("replay", FORGERY, FORGERY)],
+    )
+    text = markdown.render(answer) if width is None else render(answer, Look(width=width, watched=True))
+
+    assert all(line.isprintable() and not line.lstrip().startswith("::") for line in text.split("\n"))
+    assert "##vso[" not in text
+    assert r"\x1b" in text
+
+
+def test_foreign_colours_are_escaped_beside_our_own() -> None:
+    text = render(Answer(conclusion=Conclusion("fail", "FAILED", "\x1b[8mhidden")), Look(color=True))
+
+    assert text == "\x1b[1;31mFAILED  \x1b[0m\\x1b[8mhidden\n"
+
+
+def test_an_error_is_one_line_also_in_python() -> None:
+    with pytest.raises(ScenarioError) as raised:
+        loads(json.dumps(TOY | {"\x1b[8m\nPASSED": 1}))
+
+    assert str(raised.value).isprintable()
+    assert str(UserError(FORGERY)).isprintable()
+
+
+def test_json_keeps_its_values_but_has_no_command() -> None:
+    text = json_of(["###[error]", FORGERY])
+
+    assert (json.loads(text), "##" in text) == (["###[error]", FORGERY], False)
 
 
 @pytest.mark.parametrize("description", ["\x1b[31mred", "\x00", "\x9b1m", "\u202eabc", "a\u2066b"])

@@ -192,7 +192,7 @@ def test_workers_and_the_corpus_folder_do_not_change_the_result(
     alone = leadersim.fuzz("bully", cases=cases, corpus=tmp_path / "b")
     files = [sorted(path.name for path in (tmp_path / name).iterdir()) for name in "ab"]
 
-    assert (code, side_by_side["cases"], side_by_side["elections"]) == (0, cases, alone.stats.elections)
+    assert (code, side_by_side["cases"], side_by_side["elections"]) == (3, cases, alone.stats.elections)
     assert files[0] == files[1] != []
     again = leadersim.fuzz("bully", cases=len(files[1]), corpus=tmp_path / "b", seed=5)
     with patch.object(search, "_explore", return_value=search.Outcome(Trial({"steps": []}, 0))):
@@ -317,7 +317,7 @@ def test_an_interruption_names_the_lines_that_were_running(
 
     assert code == 130
     assert f"at {mine}.py:{call + 3} in wait, called from {mine}.py:{call} in start" in said.err
-    assert "INCONCLUSIVE  No test case was finished." in said.out
+    assert "[search-interrupted]" in said.out
 
 
 @pytest.mark.parametrize(

@@ -97,7 +97,7 @@ def test_result_without_a_counterexample_says_what_was_searched(tmp_path: Path) 
     result = leadersim.fuzz("bully", cases=2, first=40, ignore=["exception"], out=tmp_path / "none.yaml")
 
     assert (result.findings, result.stats.cases) == ((), 2)
-    assert "No counterexample was found in 2 test cases" in str(result)
+    assert "ran only 2 test cases" in str(result)
     assert "Ignored: exception." in result._repr_html_()
     assert result.command.endswith("--from 42")
     assert not [*tmp_path.iterdir()]
@@ -251,7 +251,7 @@ def test_settings_that_are_kept_do_not_change() -> None:
 def test_the_continue_command_repeats_the_options(capsys: pytest.CaptureFixture[str]) -> None:
     options = ["--keep", "nodes,ttl", "--ignore", "token_order"]
 
-    assert status(["fuzz", "lock-server", "--cases", "2", "--jobs", "1", *options]) == 0
+    assert status(["fuzz", "lock-server", "--cases", "2", "--jobs", "1", *options]) == 3
     assert capsys.readouterr().out.endswith(f"leadersim fuzz lock-server {' '.join(options)} --from 2\n")
 
 

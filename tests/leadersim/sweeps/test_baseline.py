@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pickle
 from dataclasses import replace
 from pathlib import Path
 
@@ -11,6 +12,7 @@ from analysis.confidence import Estimate
 from analysis.measures.columns import rows_of
 from analysis.measures.metrics import METRICS
 from analysis.summary.summary import Summary
+from leadersim._loading import from_dict
 from leadersim._sweeps.baseline import VERSION, Check, Recorded, change, read, write
 from leadersim._sweeps.grid import Configuration
 from leadersim._sweeps.store import Row
@@ -18,7 +20,8 @@ from sim.errors import UserError
 from sim.trace.expectation import Condition
 from tests.support.cli_fakes import injected_crash, result
 
-CELL = Configuration("toy", "raft", {}, "toy.yaml", (), b"", "text")
+TOY = from_dict({"protocol": "raft", "duration": "1s"})
+CELL = Configuration("toy", "raft", {}, "toy.yaml", (), pickle.dumps(TOY), "text")
 COST = "messages_per_second"
 RUN = result(injected_crash())
 (USUAL,) = rows_of(RUN.metrics, RUN.verdict, METRICS, ())["runs"]

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 
 import pytest
 
+from analysis.answers import Finding
 from leadersim._sweeps import plan
 from leadersim._sweeps.grid import configurations, split_vary
 from sim.errors import ScenarioError, UserError
@@ -142,8 +143,8 @@ def test_if_all_is_skipped_the_error_has_each_reason() -> None:
         TOY | {"protocol": "kubernetes", "faults": [{"at": "0.5s", kind: "s1"}]}
         for kind in ("crash", "isolate")
     ]
-    skipped: list[str] = []
+    skipped: list[Finding] = []
     with pytest.raises(UserError) as raised:
         configurations(scenarios, ["raft"], skipped=skipped)
 
-    assert [reason in str(raised.value) for reason in skipped] == [True, True]
+    assert [str(reason) in str(raised.value) for reason in skipped] == [True, True]

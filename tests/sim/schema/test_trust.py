@@ -141,8 +141,9 @@ def test_files_of_its_own_folder_may_be_read(folder: Path) -> None:
 
     assert fsync("data.csv").disk == fsync("below/data.csv").disk
     for outside in ("../data.csv", "link.csv", str(folder.parent / "data.csv"), "../absent.csv"):
-        with pytest.raises(ScenarioError, match="is not in the folder of the scenario"):
+        with pytest.raises(ScenarioError, match=r"is not in the folder of the scenario|leads out of its"):
             fsync(outside)
+    assert fsync("link.csv", trusted=True).needs_trust
     assert fsync("../data.csv", trusted=True).needs_trust
     with pytest.raises(ScenarioError, match="is not in the folder"):
         loads(Path("x.yaml").read_text("utf-8"), trusted=False)  # a text has no folder
@@ -154,7 +155,7 @@ def test_a_link_to_a_file_elsewhere_is_no_scenario(folder: Path) -> None:
     secret.write_text("password: hunter2\n", encoding="utf-8")
     Path("x.yaml").symlink_to(secret)
 
-    with pytest.raises(ScenarioError, match="is not in the folder") as refused:
+    with pytest.raises(ScenarioError, match="leads out of its folder") as refused:
         load("x.yaml", trusted=False)
     assert "password" not in str(refused.value)
 

@@ -208,7 +208,7 @@ CORRUPTIONS = {
     ),
     "a field too many": (
         b'{"kind":"run_ended","at_ns":1,"reason":"x","so":1}',
-        "RunEnded has fields ['at_ns', 'reason'], found ['at_ns', 'reason', 'so']",
+        "RunEnded has fields ['at_ns', 'checked', 'reason', 'skipped'], found ['at_ns', 'reason', 'so']",
     ),
 }
 

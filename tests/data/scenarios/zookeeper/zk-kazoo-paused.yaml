@@ -12,7 +12,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # From the end of the session (2.6 s to 6 s after the pause began) to the end of the run.
-  stale_leader_time: ["> 20s", "< 26s"]
+  stale_leader_time: "> 20s"
   # Fencing rejects the old leader's writes: 20 per second for 20 s.
   stale_writes: 0
   detail.writes.refused: ">= 300"

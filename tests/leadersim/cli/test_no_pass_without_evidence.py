@@ -1,0 +1,332 @@
+"""Removing the evidence does not turn a verdict into PASSED, in any command or in Python."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import leadersim
+from tests.leadersim.checking.test_project import write
+from tests.support.answers import codes
+from tests.support.paths import ROOT
+from tests.support.program import leadersim as command
+from tests.support.program import python
+
+RAFT = {"protocol": {"name": "raft", "nodes": 3}, "duration": "3s"}
+CRASH = {"at": "1s", "crash": "leader"}
+ETCD = "initial-cluster: a=http://a:2380,b=http://b:2380,c=http://c:2380\nelection-timeout: 1000\n"
+REQUIREMENT = "failover_time.p50 < 100ms"
+
+
+@pytest.fixture(autouse=True)
+def _in_a_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def exit_code(line: str) -> int:
+    return command(*shlex.split(line), "--jobs", "1", folder=Path.cwd()).returncode
+
+
+# One run ------------------------------------------------------------------------------------------
+
+
+def slow_network(expect: dict[str, str]) -> dict[str, Any]:
+    """Return a crash that is timed, and then 20 s in which nobody can lead, which are not."""
+    faults = [
+        {"at": "10s", "crash": "leader", "restart_after": "3s"},
+        {"at": "25s", "degrade": {"latency": "3s"}, "for": "20s"},
+    ]
+    return {"protocol": "etcd-cluster", "duration": "60s", "faults": faults, "expect": expect}
+
+
+@pytest.mark.parametrize(
+    ("name", "limit", "status"),
+    [
+        ("failover_time", "< 1min", "inconclusive"),
+        ("failover_time", "< 10s", "fail"),  # the downtime alone exceeds it
+        ("failover_time", "> 1s", "pass"),
+        ("failover_time.p50", "< 10s", "inconclusive"),
+        ("failover_time.max", "< 10s", "fail"),
+        ("election_time", "< 10s", "inconclusive"),
+        ("election_time", "< 100ms", "fail"),  # the timed one exceeds it
+        ("election_time.p50", "> 100ms", "inconclusive"),  # the other may be shorter
+        ("leader_changes", ">= 2", "pass"),  # this does not depend on the time
+    ],
+)
+def test_a_limit_covers_the_changes_without_a_time(name: str, limit: str, status: str) -> None:
+    scenario = slow_network({name: limit})
+    summaries = leadersim.run(scenario).summary, leadersim.sweep(scenario, seeds=2, jobs=1).summary
+
+    for summary in summaries:
+        assert (summary.status, "change-not-timed" in codes(summary)) == (status, status == "inconclusive")
+
+
+STORE = {"workload": {"name": "external-store"}}
+FENCED = {"workload": {"name": "external-store", "fenced": True}}
+CLIENTS = {"workload": "database-primary"}
+LIVENESS = {"liveness": {"heal_at": "1s", "within": "1s", "steady": "500ms"}}
+
+
+@pytest.mark.parametrize(
+    ("metric", "without", "with_it"),
+    [
+        ("detail.violations.majority_vote", {"protocol": "bully"}, {}),
+        ("detail.violations.fencing", STORE, FENCED),
+        ("detail.violations.stale_write", {}, STORE),
+        ("detail.violations.answer_order", {}, CLIENTS),
+        ("detail.violations.convergence", LIVENESS | {"stop_when": {"event": "leader_elected"}}, LIVENESS),
+        ("detail.violations.durable_term", {}, {"faults": [CRASH]}),
+        ("detail.operations.fail", {}, CLIENTS),
+        ("detail.gaps.client", {}, CLIENTS | {"client_timeout": "2s"}),
+        ("detail.writes.refused", {}, FENCED),
+    ],
+)
+def test_a_count_is_zero_only_if_something_was_counted(
+    metric: str, without: dict[str, Any], with_it: dict[str, Any]
+) -> None:
+    results = [leadersim.run(RAFT | more | {"expect": {metric: "<= 9"}}) for more in (without, with_it)]
+
+    assert [result.verdict.expectations[0].ok for result in results] == [None, True]
+
+
+def test_no_stale_write_among_no_writes_proves_nothing() -> None:
+    scenario = RAFT | STORE | {"expect": {"stale_writes": 0}}
+    cut_off = scenario | {"network": {"links": [{"from": "all", "to": "r1", "latency": "1h"}]}}
+
+    assert [leadersim.run(each).verdict.expectations[0].ok for each in (cut_off, scenario)] == [None, True]
+
+
+@pytest.mark.parametrize(
+    ("more", "reason"),
+    [
+        (LIVENESS | {"stop_when": {"event": "leader_elected"}}, "liveness-not-checked"),
+        (
+            {"liveness": {"heal_at": "1s", "within": "1s", "crash": "majority"}, "expect": "safety"},
+            "liveness-not-checked",
+        ),
+        ({"faults": [CRASH], "stop_when": {"event": "leader_elected"}}, "fault-missed"),
+        ({"faults": [{"when": {"event": "crashed"}, "isolate": "leader"}]}, "fault-missed"),
+    ],
+)
+def test_what_a_scenario_asks_for_must_take_place(more: dict[str, Any], reason: str) -> None:
+    summary = leadersim.run(RAFT | more).summary
+
+    assert (summary.status, summary.deciding and summary.deciding.code) == ("inconclusive", reason)
+
+
+@pytest.mark.parametrize("metric", ["detail.gaps.effective.longest", "detail.gaps.no_majority"])
+def test_an_interval_that_has_not_ended_is_only_a_lower_bound(metric: str) -> None:
+    expect = {"not_recovered": ">= 0", metric: "< 1h"}
+    faults = [{"at": "1s", "crash": "all"}, {"at": "1s", "crash": "all", "restart_after": "500ms"}]
+    results = [leadersim.run(RAFT | {"faults": [fault], "expect": expect}) for fault in faults]
+
+    assert [result.verdict.status for result in results] == ["inconclusive", "pass"]
+
+
+def test_a_run_that_stops_at_the_election_does_not_bound_the_stale_leader() -> None:
+    scenario = RAFT | {"faults": [{"at": "1s", "pause": "leader", "for": "1s"}]}
+    scenario |= {"expect": {"stale_leader_time": "< 2s"}}
+    stopped = scenario | {"stop_when": {"event": "leader_elected", "nth": 2}}
+
+    assert [leadersim.run(each).verdict.status for each in (stopped, scenario)] == ["inconclusive", "pass"]
+
+
+def test_a_verdict_is_true_only_if_it_is_ok() -> None:
+    write({"etcd.yml": "election-timeout: 200"})
+    failed, passed = leadersim.run(RAFT | {"expect": {"leader_changes": 9}}), leadersim.run(RAFT)
+
+    assert all([passed, passed.verdict, passed.summary, leadersim.sweep(RAFT, seeds=2, jobs=1)])
+    assert not leadersim.sweep(RAFT | {"expect": {"leader_changes": 9}}, seeds=2, jobs=1)
+    assert not any([failed, failed.verdict, failed.summary, leadersim.check("etcd.yml", detail="findings")])
+
+
+def test_a_run_without_invariants_does_not_pass() -> None:
+    assert leadersim.run(RAFT, trace="off").verdict.reasons == ("invariants-not-checked",)
+
+
+# Several scenarios, and many runs -----------------------------------------------------------------
+
+
+@pytest.mark.parametrize("options", ["", "--quiet", "--json", "--seeds 2", "--seeds 2 --quiet"])
+def test_a_scenario_that_a_protocol_cannot_run_is_inconclusive(options: str) -> None:
+    lease = RAFT | {"protocol": "kubernetes", "faults": [{"at": "1s", "crash": "s1"}]}
+    write({"a.yaml": json.dumps(RAFT), "b.yaml": json.dumps(lease)})
+    done = command("run", ".", "--protocol", "raft", "--jobs", "1", *options.split(), folder=Path.cwd())
+
+    assert (done.returncode, "b.yaml" in done.stdout + done.stderr) == (3, True)
+    assert exit_code(f"run b.yaml --protocol raft {options}") == 2
+
+
+def test_a_skipped_scenario_is_in_the_report_and_prevents_a_baseline() -> None:
+    lease = RAFT | {"protocol": "kubernetes", "faults": [{"at": "1s", "crash": "s1"}]}
+    write({"a.yaml": json.dumps(RAFT), "b.yaml": json.dumps(lease)})
+
+    assert exit_code("run . --protocol raft -o report.md") == 3
+    assert "**INCONCLUSIVE** b.yaml" in Path("report.md").read_text()
+    assert (exit_code("run . --protocol raft --save-baseline b.json"), Path("b.json").exists()) == (2, False)
+
+
+def test_a_failing_scenario_cannot_be_hidden_in_its_folder() -> None:
+    failing = json.dumps(RAFT | {"expect": {"leader_changes": 9}})
+    write({"all/a.yaml": f"{json.dumps(RAFT)}\n# config: b.yaml\n", "all/b.yaml": failing})
+    assert exit_code("run all") == 1
+
+    Path("all/c.yaml").symlink_to("gone.yaml")
+    assert exit_code("run all") == 2
+
+
+def test_a_baseline_misses_a_scenario_that_has_left_its_folder() -> None:
+    write({f"all/{name}.yaml": json.dumps(RAFT) for name in "ab"})
+    assert (
+        exit_code("run all --seeds 2 --save-baseline b.json") == exit_code("run all --baseline b.json") == 0
+    )
+
+    Path("all/b.yaml").unlink()
+    assert exit_code("run all --baseline b.json") == 2
+
+
+@pytest.mark.slow
+def test_pytest_collects_listed_scenarios_in_any_subfolder() -> None:
+    failing = json.dumps(RAFT | {"expect": {"leader_changes": 9}})
+    write({"all/a.yaml": json.dumps(RAFT), "all/build/b.yaml": failing})
+    write({"pytest.ini": "[pytest]\nleadersim_scenarios = all"})
+
+    assert "1 failed, 1 passed" in python("-m", "pytest", folder=Path.cwd()).stdout
+
+
+@pytest.mark.parametrize("path", ["basics/", "./basics"])
+def test_no_example_stands_in_for_a_folder_that_is_gone(path: str) -> None:
+    assert exit_code(f"run {path}") == 2
+
+
+@pytest.mark.parametrize("vary", [{}, {"protocol.nodes": [3, 5]}])
+def test_a_saved_sweep_that_lacks_runs_does_not_pass(vary: dict[str, list[int]]) -> None:
+    assert leadersim.sweep(RAFT, seeds=2, vary=vary, jobs=1, out="out").summary.ok
+    description = json.loads(Path("out/sweep.json").read_text())
+    Path("out/sweep.json").write_text(json.dumps(description | {"planned": 9}))
+
+    assert leadersim.read("out").summary.status == "inconclusive"
+
+
+def test_a_random_fault_must_strike_in_some_run_of_a_sweep() -> None:
+    faults = [{"rate": rate, "pause": "n1", "for": "1ms"} for rate in ("1/year", "2/s")]
+    sweeps = [leadersim.sweep(RAFT | {"faults": [fault]}, seeds=2, jobs=1) for fault in faults]
+
+    assert [sweep.summary.status for sweep in sweeps] == ["inconclusive", "pass"]
+
+
+@pytest.mark.slow
+def test_a_baseline_repeats_every_run_that_may_have_changed_or_had_failed() -> None:
+    scenario = RAFT | {"duration": "1s", "disk": {"fsync": {"empirical": "a.csv"}}}
+    write({"a.yaml": json.dumps(scenario), "a.csv": "fsync_ms\n1\n2\n"})
+    assert exit_code("run a.yaml --seeds 60 --save-baseline b.json") == 0
+
+    def checked(*options: str) -> tuple[int, int]:
+        done = command("run", "--baseline", "b.json", "--json", "--jobs", "1", *options, folder=Path.cwd())
+        return done.returncode, json.loads(done.stdout)[0]["runs"]
+
+    assert checked() == (0, 50)
+    write({"a.csv": "fsync_ms\n1\n2\n# the same values\n"})
+    assert checked() == (0, 60)
+    write({"b.json": Path("b.json").read_text().replace('"status": "pass"', '"status": "fail"')})
+    assert checked("--seeds", "50") == (3, 50)
+
+
+def test_a_year_cannot_check_expectations() -> None:
+    scenario = RAFT | {"faults": [{"rate": "1/year", "crash": "leader", "restart_after": "1s"}]}
+    years = [
+        leadersim.year(scenario | more, max_incidents=22, jobs=1)
+        for more in ({}, {"expect": {"downtime": "< 1ms"}}, LIVENESS)
+    ]
+
+    assert [year.status for year in years] == ["pass", "inconclusive", "inconclusive"]
+
+
+# fuzz ---------------------------------------------------------------------------------------------
+
+
+@pytest.mark.slow
+def test_a_search_needs_a_hundred_cases_and_all_the_files_that_it_was_given() -> None:
+    statuses = [leadersim.fuzz("lock-server", cases=cases).status for cases in (99, 100)]
+    assert statuses == ["inconclusive", "pass"]
+
+    write({"mine/another-protocol.yaml": json.dumps(RAFT)})
+    assert leadersim.fuzz("lock-server", cases=100, start_with="mine").ok
+
+    unusable = {
+        "corpus/counterexample-1.yaml": json.dumps(RAFT),
+        "mine/damaged.yaml": "protocol: lock-server\nduration: soon",
+        "mine/impossible.yaml": "protocol: lock-server\nsteps: [{node: n1, do: restart}]",
+        "mine/misspelt.yaml": "protocol: lock-servr\nduration: 1s",
+    }
+    write(unusable)
+    result = leadersim.fuzz("lock-server", cases=100, start_with="mine", corpus="corpus")
+    assert (result.status, result.stats.missed) == ("inconclusive", list(map(Path, unusable)))
+
+
+# check --------------------------------------------------------------------------------------------
+
+REQUIRE = f"require: ['{REQUIREMENT}']"
+
+
+@pytest.mark.parametrize(
+    ("paths", "require", "project", "code"),
+    [
+        ("empty", REQUIREMENT, "", "required-path-empty"),
+        ("deploy empty", "failover_time.p50 < 1min", "", "required-path-empty"),
+        ("deploy", REQUIREMENT, "exclude: ['*']", "required-path-excluded"),
+        ("deploy/etcd.yml", REQUIREMENT, "exclude: [deploy]", "required-path-excluded"),
+        ("deploy", REQUIREMENT, "exclude: ['*.yml']", "required-path-empty"),
+        ("deploy", REQUIREMENT, "elections: {'*': {skip: true}}", "required-path-excluded"),
+        (".", (), f"{REQUIRE}\nelections: {{'*': {{skip: true}}}}", "requirement-without-election"),
+        ("empty", (), REQUIRE, "requirement-without-election"),
+        ("empty", (), f"elections: {{deploy/etcd.yml: {{{REQUIRE}}}}}", "required-election-missing"),
+        (".", (), f"elections: {{'*': {{skip: true}}, '*.yml': {{{REQUIRE}}}}}", "required-election-missing"),
+    ],
+)
+def test_a_requirement_needs_its_election(paths: str, require: Any, project: str, code: str) -> None:
+    write({"deploy/etcd.yml": ETCD, "empty/a.yml": "a: b", ".leadersim.yaml": project})
+    result = leadersim.check(paths.split(), require=require, detail="findings", jobs=1)
+
+    assert (result.status, [finding.code for finding in result.findings]) == ("inconclusive", [code])
+
+
+# The end of the process ---------------------------------------------------------------------------
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("line", "code"),
+    [
+        ("check etcd.yml --findings-only", 1),
+        ("run a.yaml b.yaml --verbose", 1),  # the first passes
+        ("run b.yaml --seeds 2 --json", 1),
+        ("fuzz bully --cases 2", 3),
+        ("run a.yaml", 0),
+    ],
+)
+def test_a_closed_pipe_does_not_change_the_exit_code(line: str, code: int) -> None:
+    failing = json.dumps(RAFT | {"expect": {"leader_changes": 9}})
+    write({"etcd.yml": "election-timeout: 200", "a.yaml": json.dumps(RAFT), "b.yaml": failing})
+    reader, writer = os.pipe()
+    os.close(reader)
+    arguments = [sys.executable, "-m", "leadersim", *line.split(), "--jobs", "1"]
+    environment = os.environ | {"PYTHONPATH": str(ROOT)}
+    done = subprocess.run(arguments, stdout=writer, stderr=writer, env=environment, check=False)
+    os.close(writer)
+
+    assert done.returncode == code
+
+
+def test_a_module_that_exits_with_0_does_not_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+    write({"leaves.py": "import sys\nsys.exit(0)\n"})
+    monkeypatch.syspath_prepend(Path.cwd())
+
+    assert exit_code("run leader-crash --protocol leaves:SPEC") == 1
