@@ -30,6 +30,8 @@ test: .venv/.installed-dev ## run the tests that take less than a second each (a
 	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal -m "not slow and not soak and not browser"
 
 slow: .venv/.installed-dev ## run the tests that take longer, except those of pages and the soak (a quarter of an hour)
+	@[ "$$(uname)" != Linux ] || command -v strace >/dev/null || { apt-get update -qq && apt-get install --yes -qq strace; } \
+	  || { echo "The tests in a hostile checkout need strace: apt install strace" >&2; exit 1; }
 	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal -m "slow and not soak and not browser"
 
 lint: .venv/.installed-dev ## check format, lint, types and imports; changes nothing

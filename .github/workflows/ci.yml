@@ -13,6 +13,7 @@ jobs:
       - run: make wheel
       - run: make browser
       - run: make test
+      - run: sudo apt-get update && sudo apt-get install --yes strace
       - run: make slow
       - run: make docs
   # Hosted services need Linux, and so does much of the test suite. These tests cover the rest: every command,

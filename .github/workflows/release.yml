@@ -12,6 +12,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with: {python-version: "3.11"}
+      - run: sudo apt-get update && sudo apt-get install --yes strace
       - run: make lint wheel test slow site
       - name: The tag is the version
         run: test "v$(.venv/bin/python -c 'from importlib.metadata import version; print(version("leadersim"))')" = "$GITHUB_REF_NAME"

@@ -1,0 +1,295 @@
+"""Every command, and the GitHub action, runs in a hostile checkout while strace records its system calls.
+
+A test fails if any process starts a program that is not ours, opens a file outside the checkout and the
+installation, or opens one of the traps in the checkout. It knows nothing of how leadersim prevents that.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import signal
+import stat
+import subprocess
+import sys
+import sysconfig
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from urllib.request import urlopen
+
+import pytest
+import yaml
+
+from tests.e2e.test_untrusted_folder import SCENARIO, SHADOWED, YEARLY
+from tests.support.paths import ROOT
+from tests.support.program import COMMAND, leadersim, script
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="strace needs Linux")]
+
+SECRET = "made-up-secret"
+ETCD = "initial-cluster: a=http://a:2380,b=http://b:2380,c=http://c:2380\nelection-timeout: 1000\n"
+FORGERY = "x\r\x1b[K\x1b[32m\n::error::no ##[error]no\x1b[8m"
+GIT_CONFIG = f"""\
+[core]
+    repositoryformatversion = 1
+    bare = false
+    worktree = .
+    fsmonitor = touch executed
+[http]
+    extraheader = {SECRET}
+"""
+SYSTEM = (
+    "/usr", "/lib", "/lib64", "/bin", "/proc", "/sys", "/dev/null", "/dev/urandom", "/dev/tty", "/dev/shm",
+    "/etc/ld.so.cache", "/etc/localtime", "/etc/locale.alias", "/etc/fonts", "/var/cache/fontconfig",
+    "/etc/ssl", "/etc/nsswitch.conf", "/etc/passwd", "/etc/hosts", "/etc/host.conf", "/etc/resolv.conf",
+    "/etc/gai.conf", "/etc/mime.types",
+)  # fmt: skip
+"""What the C library, Python and matplotlib read in any folder."""
+_PROGRAM = re.compile(r'^execve\("(.*?)"')
+_OPENED = re.compile(r"^open\w*\(.* = \d+<(/.*?)(<\w+ \d+:\d+>)?>$")
+_CHANGE = re.compile(r"^(unlink|rename|mkdir|rmdir|symlink|link|truncate|chmod|fchmod|mknod)\w*\(.* = 0$")
+
+
+@dataclass
+class Machine:
+    """A checkout, what its links point to, and the folders that a command may use besides."""
+
+    top: Path
+
+    @property
+    def checkout(self) -> Path:
+        """The stranger's files."""
+        return self.top / "checkout"
+
+    def trace(self, *command: str | Path, **variables: str) -> subprocess.Popen[str]:
+        """Start a command in the checkout, with a file of system calls for each of its processes."""
+        assert shutil.which("strace"), "this test needs strace: apt install strace"
+        shutil.rmtree(self.top / "calls", ignore_errors=True)
+        (self.top / "calls").mkdir()
+        options = "--follow-forks --output-separately --seccomp-bpf --decode-fds=path"
+        folders = {"HOME": str(self.top / "home"), "TMPDIR": str(self.top / "tmp")}
+        return subprocess.Popen(
+            ["strace", *options.split(), "--trace=%file", "--output", self.top / "calls/of", *command],
+            cwd=self.checkout,
+            env={"PATH": os.defpath, "PYTHONDONTWRITEBYTECODE": "1", "TOKEN": SECRET, **folders, **variables},
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            start_new_session=True,
+        )
+
+    def calls(self) -> list[str]:
+        """Return the system calls of the last command."""
+        texts = (file.read_text(errors="replace") for file in (self.top / "calls").iterdir())
+        return [line for text in texts for line in text.splitlines()]
+
+    def opened(self) -> set[Path]:
+        """Return what the last command opened. The kernel has resolved any links."""
+        return {Path(match[1]) for line in self.calls() if (match := _OPENED.match(line))}
+
+    def offences(self, *programs: str) -> Iterator[str]:
+        """Yield what the last command did but should not have. It may start Python and these programs."""
+        own = [self.top / name for name in ("checkout", "home", "tmp", "bin")]
+        allowed = [*own, ROOT, *(Path(each).resolve() for each in (sys.prefix, sys.base_prefix, *SYSTEM))]
+        assert any(path.is_relative_to(sys.base_prefix) for path in self.opened()), "nothing was recorded"
+        for path in self.opened():
+            if not any(map(path.is_relative_to, allowed)) or self._is_trap(path):
+                yield f"opened {path}"
+        for line in self.calls():
+            if match := _PROGRAM.match(line):
+                program = self.checkout / match[1]
+                is_ours = program.resolve() == Path(sys.executable).resolve() or program.name in programs
+                if program.is_relative_to(self.checkout) or not is_ours:
+                    yield f"started {program}"
+            elif _CHANGE.match(line):
+                for name in re.findall(r'"(.*?)"', line):
+                    folder = (self.checkout / name).parent.resolve()
+                    is_own = any(map(folder.is_relative_to, [*own, Path("/dev/shm")]))
+                    if not is_own or ".git" in folder.parts:
+                        yield f"changed {name}"
+
+    def _is_trap(self, path: Path) -> bool:
+        if not path.is_relative_to(self.checkout):
+            return False
+        is_special = path.exists() and not (path.is_file() or path.is_dir())
+        is_of_git = ".git" in path.parent.parts and path.name != "index"
+        return is_special or is_of_git or path.suffix in (".py", ".toml") or path.name == "matplotlibrc"
+
+
+def write(folder: Path, files: Mapping[str, str | Path | None]) -> None:
+    """Create files. A path makes a symbolic link, and None a pipe, in place of whatever is there."""
+    for name, content in files.items():
+        path = folder / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        shutil.rmtree(path, ignore_errors=True)
+        path.unlink(missing_ok=True)
+        if content is None:
+            os.mkfifo(path)
+        elif isinstance(content, Path):
+            path.symlink_to(content)
+        else:
+            path.write_text(content)
+
+
+@pytest.fixture(scope="module")
+def saved(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return a folder with scenarios, and with what the commands save of them."""
+    folder = tmp_path_factory.mktemp("saved")
+    write(folder, {"s.yaml": SCENARIO, "year.yaml": YEARLY})
+    for arguments in (
+        "run s.yaml -o run",
+        "run s.yaml --seeds 2 -o sweep",
+        "run s.yaml --seeds 2 --save-baseline baseline.json",
+        "year year.yaml --max-incidents 22 -o year",
+    ):
+        assert leadersim(*arguments.split(), "--jobs", "1", folder=folder).returncode == 0
+    return folder
+
+
+@pytest.fixture
+def machine(tmp_path: Path, saved: Path) -> Machine:
+    """Return a machine whose checkout has the traps that need no particular command."""
+    machine = Machine(tmp_path)
+    for folder in ("checkout", "outside"):
+        shutil.copytree(saved, tmp_path / folder)
+    for folder in ("home", "tmp"):
+        (tmp_path / folder).mkdir()
+    write(tmp_path / "outside", {"token": f"TOKEN={SECRET}\n", "etcd.yml": ETCD, "mine.parquet": ""})
+    modules = (*SHADOWED, "venv", "pip", "sitecustomize", "dulwich", "patroni", "json", "runpy")
+    write(machine.checkout, {f"{name}.py": "open('executed', 'w')\n" for name in modules})
+    write(
+        machine.checkout,
+        {
+            "matplotlibrc": "backend: module://org\n",
+            "rust-toolchain.toml": "[toolchain]\npath = '.'\n",  # pip asks rustc for its version
+            ".gitignore": "ignored/\nx ##[error]no [\n",
+            ".git/config": GIT_CONFIG,
+            "deploy/etcd.yml": ETCD,
+            # To git, this folder is a repository with a configuration of its own.
+            "deploy/HEAD": "ref: refs/heads/main\n",
+            "deploy/config": GIT_CONFIG.replace(SECRET, ""),
+            "deploy/objects/keep": "",
+            "deploy/refs/keep": "",
+        },
+    )
+    with suppress(PermissionError):  # only root can make a device
+        os.mknod(machine.checkout / "deploy/zero.yml", stat.S_IFCHR | 0o644, os.makedev(1, 5))
+    return machine
+
+
+def finish(process: subprocess.Popen[str]) -> str:
+    """Return what a command prints. One that waits for a pipe is killed, with all its processes."""
+    try:
+        output = process.communicate(timeout=240)[0]
+    finally:
+        with suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+    assert SECRET not in output
+    assert "Traceback" not in output, output
+    assert not re.search(r"[\x00-\x09\x0b-\x1f]|##\[|^\s*::error::", output, re.MULTILINE), output
+    return output
+
+
+OUTSIDE, TOKEN = Path("../outside"), Path("../outside/token")
+PATRONI = "duration: 20s\nprotocol: {name: patroni, config: p.yml}\n"
+DATA = SCENARIO + "disk: {fsync: {empirical: data.csv}}\n"
+CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
+    # Commands that do their work among the traps. Each has its exit code, and further files.
+    "check deploy/ --findings-only": (0, {}),
+    "check deploy -o page.html --jobs 2": (0, {}),
+    "check all --findings-only --format github": (
+        0,
+        {"all/a.yml": ".." / TOKEN, "all/b": ".." / OUTSIDE, "all/c.yml": Path("../.git/config"),
+         f"all/{FORGERY}.yml": None},
+    ),
+    "check deploy --findings-only --format markdown": (0, {"deploy/.gitignore": ".." / TOKEN}),
+    "run s.yaml -o page.html --verbose": (0, {}),
+    "run s.yaml --seeds 8 --jobs 2 -o out": (0, {}),
+    "run p.yaml": (0, {"p.yaml": PATRONI, "p.yml": "scope: a\netcd3: {host: a}\n"}),
+    "run --baseline baseline.json -o page.html": (0, {}),
+    "compare s.yaml --protocol raft,etcd-cluster --seeds 2 -o page.md": (0, {}),
+    "tune s.yaml --vary protocol.nodes=3,5 --seeds 2": (3, {}),
+    "year y.yaml --max-incidents 22 --jobs 2 -o out": (0, {"y.yaml": f"{YEARLY}description: /etc/group\n"}),
+    "fuzz bully --cases 4 --jobs 2 --corpus c": (3, {"c/a.yaml": ".." / TOKEN, "c/b.yaml": None}),
+    "explain s.yaml -o page.html": (0, {}),
+    "report sweep run -o page.html": (0, {}),
+    "report run -o plot.png": (0, {}),
+    "show leader-crash": (0, {}),
+    # Input that is refused.
+    "check deploy": (2, {".leadersim.yaml": TOKEN}),
+    "check deploy --json": (2, {".leadersim.yaml": Path(".git/config")}),
+    "check deploy --quiet": (2, {".leadersim.yaml": json.dumps({FORGERY: 1})}),
+    "check deploy --project link": (2, {"link": Path("/proc/self/environ")}),
+    "check link": (2, {"link": OUTSIDE}),
+    "check link/etcd.yml --before pipe": (2, {"link": OUTSIDE, "pipe": None}),
+    "run link": (2, {"link": OUTSIDE}),
+    "run all": (2, {"all/a.yaml": ".." / TOKEN, "all/b": ".." / OUTSIDE, "all/c.yaml": None}),
+    "run key.yaml": (2, {"key.yaml": f"{SCENARIO}{json.dumps(FORGERY)}: 1\n"}),
+    "run data.yaml --set description=data.csv": (2, {"data.yaml": DATA, "data.csv": TOKEN}),
+    "run git.yaml": (2, {"git.yaml": PATRONI.replace("p.yml", ".git/config")}),
+    "run --baseline link.json": (2, {"link.json": OUTSIDE / "baseline.json"}),
+    "report run": (2, {"run/result.json": ".." / TOKEN}),
+    "report run -o a.md": (2, {"run/trace.jsonl": ".." / OUTSIDE / "run/trace.jsonl"}),
+    "report run -o a.csv": (2, {"run/close-up.json": None}),
+    "report sweep": (2, {"sweep/outages": ".." / OUTSIDE / "sweep/outages"}),
+    "report runs": (2, {f"runs/{FORGERY}/result.json": "{}"}),
+    "run s.yaml --scheduler link.json": (2, {"link.json": TOKEN}),
+    # Output that is refused.
+    "run s.yaml -o link": (2, {"link": OUTSIDE}),
+    "run s.yaml -o link/page.md": (2, {"link": Path(".git")}),
+    "run s.yaml --seeds 2 -o sweep --resume": (2, {"sweep/outages": ".." / OUTSIDE}),
+    "run s.yaml --seeds 2 -o new": (2, {"new/.lock": None}),
+    "year year.yaml -o year --resume": (2, {"year/incidents": ".." / OUTSIDE / "year/incidents"}),
+    "fuzz bully --cases 4 --corpus link": (2, {"link": OUTSIDE}),
+    "check deploy -o link": (2, {"link": OUTSIDE}),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("arguments", CASES)
+def test_a_command_stays_inside_the_checkout(machine: Machine, arguments: str) -> None:
+    code, files = CASES[arguments]
+    write(machine.checkout, files)
+    process = machine.trace(sys.executable, script(machine.top / "bin", COMMAND), *arguments.split())
+    output = finish(process)
+
+    assert list(machine.offences("fc-list")) == []  # with which matplotlib finds the fonts of the system
+    assert process.returncode == code, output
+
+
+def test_play_stays_inside_the_checkout(machine: Machine) -> None:
+    arguments = ["play", "s.yaml", "--no-browser", "--port", "0"]
+    process = machine.trace(sys.executable, script(machine.top / "bin", COMMAND), *arguments)
+    assert process.stdout is not None
+    address = next(line for line in process.stdout if line.startswith("http"))
+    with urlopen(address.partition("#")[0], timeout=60) as page:
+        assert page.status == 200
+    os.killpg(process.pid, signal.SIGINT)
+    finish(process)
+
+    assert list(machine.offences()) == []
+
+
+def test_the_action_installs_without_the_checkout_and_then_stays_inside_it(machine: Machine) -> None:
+    """pip is kept off the network: it takes leadersim's dependencies from this environment."""
+    _, install, check = yaml.safe_load((ROOT / "action.yml").read_text())["runs"]["steps"]
+    bash = ["bash", "--noprofile", "--norc", "-eo", "pipefail", "-c"]  # as GitHub starts it
+    variables = {"RUNNER_TEMP": str(machine.top / "tmp"), "PYTHONPATH": sysconfig.get_path("purelib")}
+    offline = {f"PIP_{name}": "1" for name in ("NO_INDEX", "NO_DEPS", "IGNORE_INSTALLED", "NO_COMPILE")}
+    offline["PIP_NO_BUILD_ISOLATION"] = "0"  # pip reads this one the other way round
+
+    process = machine.trace(
+        *bash, install["run"], PYTHON=sys.executable, GITHUB_ACTION_PATH=str(ROOT), **variables, **offline
+    )
+    output = finish(process)
+    assert [path for path in machine.opened() if path.is_relative_to(machine.checkout)] == []
+    assert process.returncode == 0, output
+
+    process = machine.trace(*bash, check["run"], PATHS="deploy", REQUIRE="", **variables)
+    output = finish(process)
+    assert list(machine.offences("bash", "leadersim")) == []
+    assert (process.returncode, "Found 1 election" in output) == (0, True), output
