@@ -64,6 +64,7 @@ from protocols.lease.base import (
     server_role,
     shortened,
 )
+from protocols.quorum_rules import ClusterView, IndependentServers, NoQuorum, Obstacle, QuorumRules
 from protocols.registry import get, names, register
 from protocols.script import Call, Gather, Script, ScriptRunner, Sleep
 from sim.workloads.client import Client, workload
@@ -76,6 +77,7 @@ __all__ = [
     "Call",
     "ChangeMembers",
     "Client",
+    "ClusterView",
     "Contender",
     "EmptyStorage",
     "Entry",
@@ -85,14 +87,18 @@ __all__ = [
     "Hazard",
     "Host",
     "Image",
+    "IndependentServers",
     "KeepsLog",
     "LeaseReader",
     "MayLagBehind",
+    "NoQuorum",
     "NodeId",
+    "Obstacle",
     "PreloadableStorage",
     "Preset",
     "Process",
     "ProtocolSpec",
+    "QuorumRules",
     "Random",
     "Refused",
     "Remark",

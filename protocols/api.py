@@ -26,6 +26,8 @@ from typing import (
     get_args,
 )
 
+from protocols.quorum_rules import QuorumRules
+
 MS = 1_000_000
 """One millisecond. All times and durations are integer nanoseconds."""
 SECOND = 1000 * MS
@@ -669,8 +671,6 @@ class Hosting(Protocol):
         """Return `run(scenario, seed)`, called in such a process. `echo` shows the program's output."""
 
 
-Quorum = Literal["to_serve", "to_elect", "none"]
-"""What a protocol needs a majority of its servers for; see `ProtocolSpec`."""
 RELEASED = ("released", "resigned")
 """The reasons for `Host.follow` that mean that a leader gave up its leadership on purpose."""
 
@@ -724,24 +724,10 @@ class ProtocolSpec:
         releases_lock: Whether `SupportsResign.resign` frees a lock that any contender, including this one,
             can then acquire. Only then does the workload distributed-lock resign after each critical
             section. A leadership transfer, an exit and a lease that is left to expire are not releases.
-        independent_servers: Whether the servers are unaware of each other, so that a contender must reach a
-            majority of them itself, as in Redlock.
-        quorum: What a majority of the servers is needed for. "to_serve": a leader can do nothing without one,
-            as in Zab, so a replaced leader is harmless unless the workload writes to an external store.
-            "to_elect": only for becoming leader, as with a lease. "none": for neither, as in Bully. In the
-            last two cases, two running leaders are split brain. A replicated log implies "to_serve".
-        servers_needed: A function from the parameters to the number of servers that a leader needs, if that
-            is not a majority.
-        standby_servers: Whether the servers are a primary and its standbys, if there are several. A leader
-            then needs no majority, but the one that has reported `Host.lead`.
-        failsafe: A function from the parameters to whether a leader needs no server while it reaches all
-            other contenders, as in Patroni's failsafe mode.
+        quorum_rules: A function from the parameters to what a leader needs in order to be elected, to remain
+            leader and to serve. The default is a majority of the servers; see `QuorumRules`.
         replication: Whether the contenders are a primary and its replicas, which store the clients' writes
             themselves and may lose confirmed ones in a failover, as PostgreSQL and Redis do.
-        monitors: For servers that only watch a primary, which needs no lease from them, as with Sentinel. A
-            function from the parameters to the number of servers that a failover needs.
-        never_promoted: A function from the parameters to the setting that keeps contenders from being
-            elected, such as "priority 0", and those contenders.
         schedule: For a protocol whose leader runs a scheduled job, as with ShedLock. A function from the
             parameters to the interval between runs and the duration of the job, in nanoseconds. The first
             run is due at the start, and a duration of 0 means until the next one. A run for which no node
@@ -790,14 +776,8 @@ class ProtocolSpec:
     exclusive_leadership: bool = False
     ordered_terms: bool = True
     releases_lock: bool = False
-    independent_servers: bool = False
-    quorum: Quorum = "to_elect"
-    servers_needed: Callable[[Any], int] | None = None
-    standby_servers: bool = False
-    failsafe: Callable[[Any], bool] = lambda parameters: False
+    quorum_rules: Callable[[Any], QuorumRules] = lambda parameters: QuorumRules()
     replication: bool = False
-    monitors: Callable[[Any], int] | None = None
-    never_promoted: Callable[[Any], tuple[str, tuple[NodeId, ...]]] | None = None
     schedule: Callable[[Any], tuple[int, int]] | None = None
     daemons: tuple[Daemon, ...] = ()
     read_config: Callable[[str | Mapping[str, Any], Container[str]], Mapping[str, Any]] | None = None

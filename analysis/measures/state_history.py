@@ -89,7 +89,7 @@ class StateSpan:
 def state_spans(records: Sequence[Record]) -> list[StateSpan]:
     """Return the states of every contender and server, node by node, covering the whole run.
 
-    The state "partitioned" means that the node cannot reach a majority of the servers.
+    The state "partitioned" means that the node is cut off from the servers that it needs.
     """
     to_ns = end_ns(records)
     nodes = _Nodes(nodes_of(records), State(started(records)))
@@ -153,7 +153,7 @@ class _Nodes:
         if node not in cluster.running:
             return "paused"
         leads = node in cluster.leader_terms or node in cluster.service_leaders
-        if cluster.is_partitioned(node):
+        if cluster.nodes[node].is_partitioned:
             return "leader, partitioned" if leads else "partitioned"
         if leads:
             return "leader" if node in cluster.leader_terms else "service leader"

@@ -16,7 +16,7 @@ from typing import NamedTuple
 from analysis.measures.state_history import started
 from protocols.api import RELEASED
 from sim.trace.cluster_state import State
-from sim.trace.records import FaultStarted, Followed, Led, Record
+from sim.trace.records import FaultStarted, Followed, Led, NodeAssessed, Record
 
 USUAL_WAITS = 3
 """How many times the usual wait for a released lock is allowed, in addition to the acquire bound."""
@@ -142,7 +142,7 @@ class Succession:
         if leader is None or leader is not self._incumbent:
             return
         rivals = [rival for rival in self.leaders.values() if not cluster.is_impaired(rival.node)]
-        if rivals and cluster.quorum != "to_serve":  # a split brain ends without an election
+        if rivals and not cluster.start.needs_quorum_to_serve:  # a split brain ends without an election
             self._appoint(rivals[-1])
         elif release and self._has_freed_the_lock(node, release):
             self._appoint(None)
@@ -202,19 +202,18 @@ class Impairments:
     def __init__(self) -> None:
         self._by_node: defaultdict[str, list[Impairment]] = defaultdict(list)
 
-    def update(self, at_ns: int, cluster: State, fault: FaultStarted | None, exited: str | None) -> None:
-        """Record the effect of an event, which `fault` caused, or in which the node `exited` by itself."""
-        for node in cluster.contenders:
-            spans = self._by_node[node]
-            was_impaired = bool(spans) and spans[-1].to_ns is None
-            if was_impaired == cluster.is_impaired(node):
-                continue
-            if was_impaired:
-                spans[-1].to_ns = at_ns
-            elif spans and spans[-1].to_ns == at_ns and spans[-1].fault is not None:
-                spans[-1].to_ns = None  # a recovery that lasts no time does not count
-            else:
-                spans.append(Impairment(at_ns, fault, node == exited))
+    def update(self, record: NodeAssessed, fault: FaultStarted | None, is_exit: bool) -> None:
+        """Record an assessment, which `fault` caused, or the node's own exit."""
+        spans, at_ns = self._by_node[record.node], record.at_ns
+        was_impaired = bool(spans) and spans[-1].to_ns is None
+        if was_impaired == (record.impairment is not None):
+            return
+        if was_impaired:
+            spans[-1].to_ns = at_ns
+        elif spans and spans[-1].to_ns == at_ns and spans[-1].fault is not None:
+            spans[-1].to_ns = None  # a recovery that lasts no time does not count
+        else:
+            spans.append(Impairment(at_ns, fault, is_exit))
 
     def latest(self, node: str, at_ns: int) -> Impairment | None:
         """Return the last impairment of a node that had begun by `at_ns`, other than its own exit."""

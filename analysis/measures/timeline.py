@@ -29,7 +29,16 @@ from analysis.measures.succession import (
     possible_releases,
 )
 from sim.trace.cluster_state import DISTURBANCES, State
-from sim.trace.records import Crashed, FaultContinued, FaultStarted, Followed, Led, Record, Stalled
+from sim.trace.records import (
+    Crashed,
+    FaultContinued,
+    FaultStarted,
+    Followed,
+    Led,
+    NodeAssessed,
+    Record,
+    Stalled,
+)
 
 Interval = tuple[int, int]
 _AT = attrgetter("at_ns")
@@ -97,7 +106,7 @@ class Timeline:
         rivals: The leaders that took part in each interval of `split_brain`, by its start.
         paused_leaders: The leaders that are paused at the end, if they can act alone when they resume.
         ends_split: Whether there is split brain at the end.
-        obstacle: `State.obstacle` at the end.
+        obstacle: Why nobody can be elected at the end, if a setting is responsible.
     """
 
     to_ns: int
@@ -211,6 +220,9 @@ class _Scan:
         self._stale: set[str] = set()
         self._faults: list[FaultStarted] = []  # those that have hit a node so far
         self._acting: tuple[int, FaultStarted | None] = -1, None  # when a fault last acted, and which
+        self._cause: FaultStarted | None = None  # of the latest disturbance, whose assessments follow it
+        self._exited = ""  # the node that ended its own process in that disturbance
+        self._served_before = 0.0  # just before `_cause` acted
 
     def apply(self, record: Record) -> bool:
         """Apply one event, and return whether it can change the timeline."""
@@ -219,7 +231,9 @@ class _Scan:
             self._stalls[record.node, record.term] += record.step
         if kind is _Stall or kind is _Deadline:
             return True
-        if kind is Led:
+        if kind is NodeAssessed:
+            self._line.impairments.update(record, self._cause, record.node == self._exited)
+        elif kind is Led:
             self._elected(record)
         elif kind is Followed or kind is Crashed:
             self._stale.discard(record.node)
@@ -231,10 +245,10 @@ class _Scan:
         elif kind is FaultContinued:
             self._acting = record.at_ns, self._continued(record)
         # A leader that crashes steps down first, and that is when its clients lose it.
-        if kind not in DISTURBANCES and not (kind is Followed and record.reason == "crashed"):
-            return self._cluster.apply(record)
-        self._apply_with_cause(record)
-        return True
+        if kind in DISTURBANCES or (kind is Followed and record.reason == "crashed"):
+            self._attribute_to(self._cause_of(record), record.at_ns)
+            self._exited = record.node if _is_own_exit(record) else ""
+        return self._cluster.apply(record)
 
     def _elected(self, led: Led) -> None:
         terms = self._cluster.leader_terms
@@ -254,15 +268,14 @@ class _Scan:
             return None
         return fault
 
-    def _apply_with_cause(self, record: Record) -> None:
-        """Apply an event that may impair contenders or leave clients unserved, and note its fault."""
-        at_ns, fault = record.at_ns, self._cause_of(record)
-        served = self._served(at_ns, self._cluster.effective_leaders()) if fault else 0
-        self._cluster.apply(record)
-        exited = record.node if _is_own_exit(record) else None
-        self._line.impairments.update(at_ns, self._cluster, fault, exited)
-        if fault and self._served(at_ns, self._cluster.effective_leaders()) < served:
-            self._line.setbacks.append((at_ns, fault))
+    def _attribute_to(self, fault: FaultStarted | None, at_ns: int) -> None:
+        """Attribute what follows to a fault, and note a setback if the one before left clients unserved."""
+        if fault is self._cause:
+            return
+        served = self._served(at_ns, self._cluster.effective_leaders())
+        if self._cause and served < self._served_before:
+            self._line.setbacks.append((at_ns, self._cause))
+        self._cause, self._served_before = fault, served
 
     def _cause_of(self, record: Record) -> FaultStarted | None:
         """Return the fault that directly brought an event about, if any.
@@ -283,6 +296,7 @@ class _Scan:
 
     def evaluate(self, at_ns: int) -> None:
         """Record the state that holds from `at_ns` on."""
+        self._attribute_to(None, at_ns)
         cluster, line = self._cluster, self._line
         stalled = [node for node, term in cluster.leader_terms.items() if self._stalls[node, term]]
         cluster.raise_fence(stalled)
@@ -298,7 +312,7 @@ class _Scan:
         line.unobstructed.update(at_ns, not effective and can_elect and not self._is_obstructed(leaders))
         line.stale_leader.update(at_ns, bool(self._stale))
         # Two leaders in one term can both commit, even where a leader needs a quorum.
-        is_split = len(leaders) > 1 and (cluster.leaders_act_alone or len(dict(leaders)) < len(leaders))
+        is_split = len(leaders) > 1 and (cluster.start.leaders_act_alone or len(dict(leaders)) < len(leaders))
         line.split_brain.update(at_ns, is_split)
         if line.split_brain.since is not None:
             line.rivals.setdefault(line.split_brain.since, {}).update(dict.fromkeys(leaders))
@@ -310,7 +324,7 @@ class _Scan:
         if effective:
             return Hindrance.UNREACHABLE
         if not can_elect:
-            return Hindrance.NO_QUORUM if cluster.lacks_quorum() else Hindrance.NO_ELECTION
+            return Hindrance.NO_QUORUM if cluster.election.obstacle == "no quorum" else Hindrance.NO_ELECTION
         newest = max(cluster.leader_terms, key=cluster.leader_terms.__getitem__, default=None)
         if newest is None or newest in self._stale or cluster.is_impaired(newest):
             return None
@@ -333,13 +347,13 @@ class _Scan:
         quorum but reaches no client or not the store. A primary may have to wait for its replicas.
         """
         cluster, start = self._cluster, self._cluster.start
-        sound = [(term, node) for term, node in leaders if cluster.has_quorum(node)]
+        sound = [(term, node) for term, node in leaders if cluster.nodes[node].has_quorum]
         if any(not cluster.share_reaching([node]) for _, node in sound):
             return True
         if start.replication and sound:
             return bool(cluster.cut) or not cluster.running >= {*start.contenders, *start.clients}
         if start.resources:
-            if not any(map(cluster.reaches_resource, cluster.running.intersection(cluster.contenders))):
+            if not any(map(cluster.reaches_resource, cluster.running.intersection(start.contenders))):
                 return True
             if any(not self._is_slow(node, term) for term, node in sound):
                 return True
@@ -358,8 +372,8 @@ class _Scan:
             spans.update(line.to_ns, False)
         self._succession.finish(line.to_ns, line.moments[-1].effective)
         line.replacements, line.releases = self._succession.replacements, self._succession.releases
-        line.obstacle = cluster.obstacle()
-        if cluster.leaders_act_alone:
+        line.obstacle = cluster.election.explanation
+        if cluster.start.leaders_act_alone:
             line.paused_leaders = tuple(node for node in cluster.leader_terms if node not in cluster.running)
         return line
 

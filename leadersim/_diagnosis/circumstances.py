@@ -106,11 +106,11 @@ def _obstacle(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
             state.apply(record)
         if at_ns >= from_ns:
             down -= state.running
-            lacks_quorum = lacks_quorum and not any(map(state.has_quorum, start.servers))
-            is_cut = is_cut and any(map(state.is_partitioned, state.running.intersection(start.servers)))
+            lacks_quorum = lacks_quorum and state.election.obstacle == "no quorum"
+            lacks_quorum = lacks_quorum and not any(state.nodes[node].has_quorum for node in start.servers)
+            is_cut = is_cut and any(state.nodes[node].is_partitioned for node in start.servers)
     fields = {"duration": (to_ns - from_ns) / SECOND, "down": sorted(down)}
-    has_majorities = len(start.servers) > 1 and not start.standby_servers and state.quorum != "none"
-    if not (lacks_quorum and has_majorities):
+    if not lacks_quorum:
         return step(from_ns, "chain-unelectable", **fields)
     if 2 * len(down) >= len(start.servers):
         return step(from_ns, "chain-no-quorum-down", **fields)

@@ -128,7 +128,7 @@ class Narrator:
         """Yield when sentinels first took a master for down, and first asked for votes to replace it."""
         seen = set()
         for message in between(self._traffic.delivered, self._from_ns, self._to_ns):
-            if message.type != IsMasterDown.__name__ or not self._start.monitors_needed:
+            if message.type != IsMasterDown.__name__:
                 continue
             master, wants_vote = message.fields["master"], message.fields["wants_vote"]
             if (master, wants_vote) not in seen:

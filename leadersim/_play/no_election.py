@@ -7,6 +7,7 @@ from typing import Any
 
 from protocols.api import Group, Handler, Host, ProtocolSpec, Role, parameter
 from protocols.classic.base import HighestStorage
+from protocols.quorum_rules import NoQuorum
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,5 +35,5 @@ SPEC = ProtocolSpec(
     parameters=Parameters,
     roles=(Role("contender", "n", lambda parameters: parameters.nodes, Replica, HighestStorage),),
     check=lambda parameters: (),
-    quorum="none",
+    quorum_rules=lambda parameters: NoQuorum(),
 )

@@ -279,7 +279,7 @@ def _store_note(topology: Topology) -> str:
     """Return why the store's stale writes are no fault of the protocol, or "" if there is no store."""
     if not topology.group.resources:
         return ""
-    has_log = topology.start_record.quorum == "to_serve"
+    has_log = topology.start_record.needs_quorum_to_serve
     store = topology.names.in_text(topology.group.resources[0])
     return say("store-outside-log" if has_log else "store-outside-election", store=store)
 

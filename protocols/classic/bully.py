@@ -14,6 +14,7 @@ from typing import Any
 
 from protocols.api import MS, Assumptions, Handler, NodeId, ProtocolSpec, message, parameter
 from protocols.classic.base import Alive, Highest, Member, roles
+from protocols.quorum_rules import NoQuorum
 
 
 @dataclass(frozen=True, slots=True)
@@ -224,7 +225,7 @@ SPEC = ProtocolSpec(
     summary="Bully: the highest-ranked live member leads; each side of a partition has its own leader",
     parameters=BullyParameters,
     roles=roles(Bully),
-    quorum="none",
+    quorum_rules=lambda parameters: NoQuorum(),
     check=check,
     assume=lambda parameters: Assumptions(
         pause_ns=parameters.answer_timeout // 2, delay_ns=parameters.answer_timeout // 2

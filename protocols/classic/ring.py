@@ -14,6 +14,7 @@ from typing import Any
 
 from protocols.api import MS, Assumptions, Handler, NodeId, ProtocolSpec, message, parameter
 from protocols.classic.base import Alive, Highest, Member, roles
+from protocols.quorum_rules import NoQuorum
 
 IDENTITIES = 1 << 48
 """The size of the space from which identities are drawn, large enough to make collisions negligible."""
@@ -240,7 +241,7 @@ SPEC = ProtocolSpec(
     summary="Chang-Roberts ring election: the member with the largest identity leads",
     parameters=RingParameters,
     roles=roles(RingMember),
-    quorum="none",
+    quorum_rules=lambda parameters: NoQuorum(),
     check=check,
     assume=lambda parameters: Assumptions(delay_ns=parameters.hop_timeout // 2),
     conditions=conditions,

@@ -9,7 +9,7 @@ Functions: Current Date/Time" and "High Availability: Log-Shipping Standby Serve
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Set
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -44,6 +44,7 @@ from protocols.lease.base import (
     unsafe_parameter,
 )
 from protocols.lease.connections import Listener, TcpContender
+from protocols.quorum_rules import ClusterView, IndependentServers, Obstacle, QuorumRules
 from protocols.script import Script, Sleep
 
 TIMES = ("statement", "transaction", "client")
@@ -666,6 +667,27 @@ class RowContender(TcpContender):
         return self.host.wall() if self.parameters.time == "client" else None
 
 
+class PrimaryAndStandby(IndependentServers):
+    """A contender needs the database that is the primary. Its standby answers no statement."""
+
+    def is_quorum(self, view: ClusterView, node: str, servers: Set[str]) -> bool:
+        """Return whether the primary is among the servers."""
+        return not servers.isdisjoint(view.primaries)
+
+    def is_partitioned(self, view: ClusterView, node: str) -> bool:
+        """Return whether there is a running primary, which the node must then be cut off from."""
+        return not view.running.isdisjoint(view.primaries)
+
+    def obstacle(self, view: ClusterView) -> Obstacle | None:
+        """Return why nobody can be elected. The databases do not vote, so they have no quorum to lose."""
+        obstacle = super().obstacle(view)
+        return Obstacle("no server") if obstacle and obstacle.reason == "no quorum" else obstacle
+
+    def must_recover(self, view: ClusterView) -> bool:
+        """Return whether a contender and both databases run. Either may have to wait for the other."""
+        return view.running >= set(view.servers) and not view.running.isdisjoint(view.contenders)
+
+
 SPEC = ProtocolSpec(
     name="database-row",
     summary="A lease in a database row (UPDATE ... WHERE expires_at < now), with a fencing token",
@@ -675,7 +697,7 @@ SPEC = ProtocolSpec(
     assume=assume,
     exclusive_leadership=True,
     releases_lock=True,
-    standby_servers=True,
+    quorum_rules=lambda parameters: PrimaryAndStandby(needed=1) if parameters.replicas else QuorumRules(),
     conditions=conditions,
     notices=notices,
     loss_notice=loss_notice,

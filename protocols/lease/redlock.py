@@ -43,6 +43,7 @@ from protocols.lease.base import (
     unsafe_parameter,
 )
 from protocols.lease.connections import Listener, TcpContender
+from protocols.quorum_rules import IndependentServers
 from protocols.script import Script, Sleep
 
 PRECISION = 2 * MS
@@ -470,6 +471,5 @@ SPEC = ProtocolSpec(
     conditions=conditions,
     notices=notices,
     ordered_terms=False,
-    independent_servers=True,
-    servers_needed=lambda parameters: parameters.quorum,
+    quorum_rules=lambda parameters: IndependentServers(needed=parameters.majority),
 )

@@ -10,7 +10,7 @@ from typing import Any
 from protocols.api import Group, Hazard, Host, Preset, ProtocolSpec, Role
 from protocols.client_sessions import KeyValue, StateMachine, with_sessions
 from protocols.raft.log import RaftStorage
-from protocols.raft.parameters import PYSYNCOBJ_0_3, RaftParameters, check, conditions, never_promoted
+from protocols.raft.parameters import PYSYNCOBJ_0_3, RaftParameters, check, conditions, quorum_rules
 from protocols.raft.server import Raft
 from protocols.raft.service import Member, NoService, Service
 
@@ -68,7 +68,7 @@ def make_spec(
         loss_notice=lambda raft: WITHOUT_TCP if raft.tick or raft.polled_contact or raft.idle_timeout else "",
         guarantees=("term_origin", "answer_origin", "needless_truncation", "durable_acknowledgement"),
         conditions=conditions,
-        never_promoted=never_promoted,
+        quorum_rules=quorum_rules,
     )
 
 
@@ -113,7 +113,7 @@ def product_spec(
         loss_notice=lambda settings: "",
         presets=presets,
         conditions=lambda settings: conditions(settings.raft),
-        never_promoted=lambda settings: never_promoted(settings.raft),
+        quorum_rules=lambda settings: quorum_rules(settings.raft),
     )
 
 

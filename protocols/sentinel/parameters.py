@@ -154,17 +154,6 @@ def check(parameters: SentinelParameters) -> Iterator[str]:
         yield f"replica_priority must be {parameters.replicas + 1} whole numbers, one for each Redis server"
 
 
-def monitors(parameters: SentinelParameters) -> int:
-    """Return how many sentinels a failover needs."""
-    return max(parameters.quorum, parameters.sentinels // 2 + 1)
-
-
-def never_promoted(parameters: SentinelParameters) -> tuple[str, tuple[str, ...]]:
-    """Return the setting that keeps a Redis server from being promoted, and the servers that have it."""
-    barred = tuple(f"n{number}" for number, priority in enumerate(parameters.priorities, 1) if not priority)
-    return "replica_priority 0", barred
-
-
 def notices(parameters: SentinelParameters) -> Iterator[str]:
     """Yield what the user should know about the parameters."""
     for name in ("min_replicas_max_lag", "repl_timeout", "repl_diskless_sync_delay"):

@@ -7,10 +7,9 @@ from protocols.sentinel.parameters import (
     NOT_MODELLED,
     SentinelParameters,
     check,
-    monitors,
-    never_promoted,
     notices,
 )
+from protocols.sentinel.quorum_rules import quorum_rules
 from protocols.sentinel.redis import Redis, RedisStorage
 from protocols.sentinel.sentinel import Sentinel, SentinelStorage
 
@@ -25,8 +24,7 @@ SPEC = ProtocolSpec(
     check=check,
     term_name="epoch",
     replication=True,
-    monitors=monitors,
-    never_promoted=never_promoted,
+    quorum_rules=quorum_rules,
     notices=notices,
     not_modelled=NOT_MODELLED,
 )

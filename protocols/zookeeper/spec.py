@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import partial
 
 from protocols.api import EmptyStorage, Hazard, Process, ProtocolSpec, Role
+from protocols.quorum_rules import QuorumRules
 from protocols.zookeeper.history import ZooKeeperStorage
 from protocols.zookeeper.parameters import (
     CURATOR,
@@ -32,7 +33,7 @@ ENSEMBLE = ProtocolSpec(
     parameters=ZabParameters,
     roles=(Role("contender", "n", lambda parameters: parameters.nodes, _ENSEMBLE_SERVER, ZooKeeperStorage),),
     check=check_ensemble,
-    quorum="to_serve",
+    quorum_rules=lambda parameters: QuorumRules(needed_to_serve=True),
     guarantees=("primary_order", "step_down"),
     conditions=lambda parameters: ensemble_conditions(parameters, parameters.nodes),
 )

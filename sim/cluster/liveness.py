@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from protocols.api import RELEASED
+from protocols.quorum_rules import ClusterView
 from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults.network import around
@@ -86,11 +87,16 @@ class LivenessPhase:
             self._check_stability(world.now + liveness.steady_ns)
 
     def _can_recover(self) -> bool:
-        """Return whether a contender and a majority of every known set of voters are available."""
-        world, unavailable = self._world, set(self._unavailable)
-        sets = [voters for known in self._voters.values() for voters in known] or [world.servers]
-        return not set(world.contenders) <= unavailable and all(
-            2 * len({*voters} - unavailable) > len(voters) for voters in sets
+        """Return whether the protocol promises a leader without the nodes that are not healed.
+
+        All others count as running, even if they have ended by themselves. Every set of voters that a server
+        may still be using must have its majority.
+        """
+        world = self._world
+        voters = [set(each) for known in self._voters.values() for each in known] or [set(world.servers)]
+        available = set(world.nodes) - set(self._unavailable)
+        return world.quorum_rules.must_recover(
+            ClusterView(world.contenders, world.servers, voters, available)
         )
 
     def _resolve(self, selector: Selector | None, named: Nodes = ()) -> Nodes:

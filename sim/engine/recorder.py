@@ -99,7 +99,9 @@ class Trace:
     Trace events are kept at every level, and details only at "summary" and "full"; see `sim.trace.records`.
     """
 
-    __slots__ = ("_by_node", "codecs", "details", "digest", "events", "kernel", "level", "listeners")
+    __slots__ = (
+        "_by_node", "codecs", "details", "digest", "events", "kernel", "level", "listeners", "observer",
+    )  # fmt: skip
 
     def __init__(self, kernel: Kernel, level: Level, digest: bool = True) -> None:
         self.kernel = kernel
@@ -109,6 +111,7 @@ class Trace:
         self.events: list[Record] = []
         self.details: list[Record] | None = [] if level in ("summary", "full") else None
         self.listeners: Listeners = defaultdict(list)
+        self.observer: Callable[[Record], None] | None = None  # called after each trace event
         self._by_node: dict[str, Listeners] = {}
 
     @property
@@ -146,6 +149,12 @@ class Trace:
         if self.digest is not None:
             self.digest.add(_integers(record))
             self.digest.flush_if_large()
+        if self.observer is not None:
+            self.observer(record)
+
+    def add_observation(self, record: Record) -> None:
+        """Keep a record at every trace level, but not in the digest: it follows from what is there."""
+        self.events.append(record)
 
     def detail(self, record: Record) -> None:
         """Keep a record if the trace level includes details."""

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any, Protocol
 
 from protocols.api import Group, ProtocolSpec, ReplicatedLog, Role
+from protocols.quorum_rules import QuorumRules
 from sim.engine.kernel import Kernel
 from sim.engine.network.network import Network
 from sim.engine.node import Node
@@ -107,6 +108,7 @@ class World(Protocol):
     regions: dict[str, str]  # node -> region
     protocol: ProtocolSpec
     parameters: Any  # of the protocol
+    quorum_rules: QuorumRules
     roles: dict[str, Role]  # of each node of the protocol
     group: Group
     tally: OperationTally

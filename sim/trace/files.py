@@ -16,14 +16,14 @@ from dataclasses import MISSING, fields
 from functools import lru_cache
 from pathlib import Path
 from types import UnionType
-from typing import Any, BinaryIO, Literal, get_args, get_origin, get_type_hints
+from typing import Any, BinaryIO, Literal, Union, get_args, get_origin, get_type_hints
 
 from sim.errors import TraceError, one_line
 from sim.files import open_file, write_atomically
 from sim.trace.records import BY_KIND, Record, as_dict
 
 FORMAT = "leadersim-trace"
-VERSION = 3
+VERSION = 4
 _BATCH = 512
 _ROWS = 50_000
 _CONTROL = re.compile(rb"(?<!\\)(?:\\\\)*\\u00(?:[01]|7[fF]|[89])")  # as JSON writes it
@@ -209,7 +209,9 @@ def _check_types(cls: type, names: tuple[str, ...], types: tuple[type, ...]) -> 
 def _alternatives(hint: Any) -> tuple[Any, ...]:
     if get_origin(hint) is Literal:
         return tuple(map(type, get_args(hint)))
-    return get_args(hint) if isinstance(hint, UnionType) else (hint,)
+    if get_origin(hint) in (Union, UnionType):
+        return tuple(each for part in get_args(hint) for each in _alternatives(part))
+    return (hint,)
 
 
 @lru_cache(maxsize=256)

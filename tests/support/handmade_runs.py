@@ -9,7 +9,8 @@ from collections.abc import Sequence
 from typing import Any
 
 from analysis.result import Result
-from protocols.api import Quorum
+from protocols.quorum_rules import QuorumRules
+from sim.cluster.assessment import Assessor
 from sim.faults import FAULTS
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
@@ -33,6 +34,8 @@ BOUND = 5
 END = 100
 RECOVERY = 50
 """The recovery bound."""
+TO_SERVE, TO_ELECT = QuorumRules(needed_to_serve=True), QuorumRules()
+"""The rules of a leader that needs its majority for every write, and of one that acts alone."""
 
 
 def run(records: list[Record], details: Sequence[Record] = (), **others: Any) -> Result:
@@ -51,9 +54,8 @@ def recorded(
     servers: Sequence[str] = ("a", "b", "c"),
     contenders: Sequence[str] = (),
     resources: Sequence[str] = (),
-    independent: bool = False,
     end: int = END,
-    quorum: Quorum = "to_serve",
+    rules: QuorumRules = TO_SERVE,
     clients: Sequence[str] = (),
     **start: Any,
 ) -> list[Record]:
@@ -70,15 +72,24 @@ def recorded(
         tuple(clients),
         tuple(resources),
         BOUND,
-        independent,
-        quorum=quorum,
+        needs_quorum_to_serve=rules.needed_to_serve and candidates == tuple(servers),
         recovery_bound_ns=RECOVERY,
         acquire_bound_ns=BOUND,
         **start,
     )
     nodes = dict.fromkeys([*servers, *candidates, *resources, *clients])
     last = RunEnded(end, "duration", checked=("election_safety",))
-    return [first, *(Started(0, node, 0) for node in nodes), *events, last]
+    return assessed([first, *(Started(0, node, 0) for node in nodes), *events, last], rules)
+
+
+def assessed(records: Sequence[Record], rules: QuorumRules = TO_SERVE) -> list[Record]:
+    """Return trace events with the answers of the `rules` among them, as a run would have recorded them."""
+    assessor, result = Assessor(records[0], rules), []
+    for record in records:
+        result.append(record)
+        if assessor.apply(record):
+            result += assessor.changes(record.at_ns)
+    return result
 
 
 def elected(at: int, node: str, term: int) -> list[Record]:

@@ -15,6 +15,7 @@ from protocols.api import Group, Host, ProtocolSpec, Role, parameter
 from protocols.etcd.cluster import ClusterParameters, check_timers
 from protocols.lease import kubernetes
 from protocols.lease.kubernetes import KubernetesParameters
+from protocols.quorum_rules import QuorumRules
 from protocols.raft.hashicorp import LIBRARY, LibraryParameters
 from protocols.raft.parameters import inherited
 from sim.errors import UserError
@@ -112,6 +113,10 @@ def _check_client_go(settings: ClientGo) -> Iterator[str]:
     return kubernetes.check(KubernetesParameters(settings.nodes, *timers))
 
 
+def _quorum_rules(parameters: object) -> QuorumRules:
+    return QuorumRules(needed_to_serve=True)
+
+
 def _protocol(
     program: str, parameters: type, rules: Callable[[Any], Iterable[str]], server: str = "", **traits: Any
 ) -> ProtocolSpec:
@@ -140,8 +145,8 @@ def _protocol(
 
 
 clientgo = _protocol("clientgo", ClientGo, _check_client_go, "apiserver", restart="kubelet")
-etcdraft = _protocol("etcdraft", Etcd, _check_etcd, quorum="to_serve", restart="never")
-hashicorp = _protocol("hashicorp", Hashicorp, _check_hashicorp, quorum="to_serve", restart="never")
+etcdraft = _protocol("etcdraft", Etcd, _check_etcd, quorum_rules=_quorum_rules, restart="never")
+hashicorp = _protocol("hashicorp", Hashicorp, _check_hashicorp, quorum_rules=_quorum_rules, restart="never")
 
 
 @dataclass(frozen=True, slots=True)

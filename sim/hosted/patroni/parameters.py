@@ -11,6 +11,7 @@ from functools import cache
 from typing import Any
 
 from protocols.api import MS, SECOND, parameter
+from protocols.quorum_rules import ClusterView, QuorumRules
 
 TIMERS = ("ttl", "loop_wait", "retry_timeout")
 STORES = ("etcd", "zookeeper")
@@ -159,13 +160,27 @@ def check(parameters: PatroniParameters) -> Iterator[str]:
             yield f"{name} must be one of {', '.join(choices)}."
 
 
-def never_promoted(parameters: PatroniParameters) -> tuple[str, tuple[str, ...]]:
-    """Return the tag that forbids a promotion, and the member that has it. See `Tags._bool_tag`."""
+@dataclass(frozen=True, kw_only=True)
+class PatroniRules(QuorumRules):
+    """A primary needs its DCS, unless it is in failsafe mode and reaches all members."""
+
+    failsafe_mode: bool
+
+    _CANDIDATE = "replica that may be promoted"
+
+    def can_remain_leader(self, view: ClusterView, node: str) -> bool:
+        """Return whether the primary can update the leader key, or need not."""
+        reaches_all = all(each in view.running and view.is_connected(node, each) for each in view.contenders)
+        return (self.failsafe_mode and reaches_all) or self.has_quorum(view, node)
+
+
+def quorum_rules(parameters: PatroniParameters) -> PatroniRules:
+    """Return the rules for these settings. A tag may forbid a promotion; see `Tags._bool_tag`."""
     tags = parameters.config.written.get("tags", {}) if parameters.config else {}
     is_barred = tags.get("nofailover", tags.get("failover_priority", 1) <= 0)
     tag = "nofailover" if "nofailover" in tags else "failover_priority 0"
     members = (f"n{parameters.nodes}",) if is_barred else ()
-    return tag, members
+    return PatroniRules(never_elected=members, setting=tag, failsafe_mode=parameters.failsafe_mode)
 
 
 def notices(parameters: PatroniParameters) -> Iterator[str]:

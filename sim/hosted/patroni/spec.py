@@ -11,7 +11,7 @@ from protocols.api import SECOND, Daemon, EmptyStorage, Group, ProtocolSpec, Rol
 from sim.errors import UserError, install_command
 from sim.hosted import fork_server, servers
 from sim.hosted.patroni.config import read_config
-from sim.hosted.patroni.parameters import PatroniParameters, check, never_promoted, notices
+from sim.hosted.patroni.parameters import PatroniParameters, check, notices, quorum_rules
 
 T = TypeVar("T")
 _MODULES = ("greenlet", "h11", "patroni", "etcd", "kazoo")
@@ -70,9 +70,8 @@ SPEC = ProtocolSpec(
     ),
     check=check,
     term_name="timeline",
-    failsafe=lambda parameters: parameters.failsafe_mode,
     replication=True,
-    never_promoted=never_promoted,
+    quorum_rules=quorum_rules,
     daemons=(Daemon("patroni", "Patroni"), Daemon("postgres", "PostgreSQL", restarted_by="Patroni")),
     read_config=read_config,
     times_ns=(SECOND, 20 * SECOND),

@@ -27,6 +27,7 @@ from sim.trace.records import (
 from tests.support.handmade_runs import (
     END,
     RECOVERY,
+    TO_ELECT,
     crash_fault,
     elected,
     fault,
@@ -82,7 +83,7 @@ def test_the_election_time_ends_with_the_election_and_the_failover_time_with_an_
 def test_a_holder_that_goes_on_serving_is_timed_from_its_fault() -> None:
     """It is cut off from the lock servers at 20, and serves its client until 45."""
     events = [*isolate_fault(20, "a"), Followed(45, "a", 1, "lease lost"), *SUCCESSOR]
-    metrics = measured(*events, clients="k", quorum="to_elect")
+    metrics = measured(*events, clients="k", rules=TO_ELECT)
 
     assert (times(metrics), metrics["downtime"]) == ((30e-9, 33e-9, None), 8e-9)
 

@@ -9,6 +9,7 @@ import pytest
 
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
+from protocols.quorum_rules import NoQuorum, QuorumRules
 from sim.trace.records import (
     FaultEnded,
     Followed,
@@ -26,6 +27,8 @@ from tests.support.handmade_runs import (
     BOUND,
     END,
     RECOVERY,
+    TO_ELECT,
+    TO_SERVE,
     crash,
     crash_fault,
     elected,
@@ -131,13 +134,13 @@ def test_an_outage_is_weighted_by_the_share_of_the_clients_that_it_affects() -> 
     assert metrics["availability"] == pytest.approx(1 - 14 / 92)
 
 
-@pytest.mark.parametrize(("quorum", "downtime"), [("to_serve", 28 + 12 * 3 / 4), ("to_elect", 28 / 4)])
+@pytest.mark.parametrize(("rules", "downtime"), [(TO_SERVE, 28 + 12 * 3 / 4), (TO_ELECT, 28 / 4)])
 def test_clients_that_stay_with_the_old_leader_are_served_only_if_it_can_act_alone(
-    quorum: str, downtime: float
+    rules: QuorumRules, downtime: float
 ) -> None:
     """From 20 to 60, a and three clients of four are on one side of a partition. b is effective from 48."""
     sides = tuple(link for node in "aklm" for link in isolation(node, "bcn"))
-    metrics = measured(LinksCut(20, sides), *elected(48, "b", 2), clients="klmn", quorum=quorum, end=60)
+    metrics = measured(LinksCut(20, sides), *elected(48, "b", 2), clients="klmn", rules=rules, end=60)
 
     assert metrics["downtime"] == downtime / 1e9
 
@@ -232,7 +235,7 @@ def test_an_outage_is_caused_by_the_fault_that_began_it() -> None:
 def test_the_crash_of_a_replaced_leader_is_the_cause_of_the_outage_of_its_clients() -> None:
     """The client k reaches only a, which goes on serving it beside b. The crash begins no leader change."""
     split = [*isolate_fault(20, "a"), *isolate_fault(20, "k", "bc", number=1), *elected(30, "b", 2)]
-    (outage,) = outages(*split, *crash_fault(60, "a", 1, number=2), clients="kl", quorum="to_elect")
+    (outage,) = outages(*split, *crash_fault(60, "a", 1, number=2), clients="kl", rules=TO_ELECT)
 
     assert (outage.from_ns, outage.unserved, outage.fault) == (60, 0.5, fault(60, 2, "crash", "a"))
 
@@ -247,7 +250,7 @@ def test_a_fault_that_adds_to_an_outage_is_not_its_cause() -> None:
 def test_an_outage_during_a_leader_change_has_the_fault_of_that_change() -> None:
     """The holder is cut off from the lock servers at 20, and serves its client until it steps down."""
     events = [UNRELATED, *isolate_fault(20, "a"), STEPS_DOWN, *SUCCESSOR]
-    (outage,) = outages(*events, clients="k", quorum="to_elect")
+    (outage,) = outages(*events, clients="k", rules=TO_ELECT)
 
     assert (outage.from_ns, outage.to_ns, outage.cause, outage.leader_change) == (40, 47, "isolate", True)
 
@@ -320,5 +323,5 @@ def test_the_recovery_bound_runs_only_while_no_fault_prevents_a_leader(
 
 def test_a_bully_coordinator_needs_no_majority() -> None:
     """The last node serves on, and could be elected alone."""
-    assert outages(*crash(20, "b"), *crash(20, "c"), quorum="none") == []
-    assert measured(*DEAD, *crash(20, "b"), quorum="none")["recovery_timeouts"] == 1
+    assert outages(*crash(20, "b"), *crash(20, "c"), rules=NoQuorum()) == []
+    assert measured(*DEAD, *crash(20, "b"), rules=NoQuorum())["recovery_timeouts"] == 1

@@ -18,6 +18,7 @@ from sim.trace.records import (
 )
 from tests.support.handmade_runs import (
     END,
+    TO_ELECT,
     crash,
     crash_fault,
     fault,
@@ -74,7 +75,7 @@ def test_a_leader_that_leaves_the_other_way_round_is_no_crash() -> None:
 
 def incidents(*events: Record) -> list[SplitBrain]:
     """Return the incidents of a run of lease holders, after checking that the metric counts the same."""
-    result = run(recorded(*events, quorum="to_elect"))
+    result = run(recorded(*events, rules=TO_ELECT))
     assert result.metrics["split_brain_incidents"] == len(result.split_brain)
     return result.metrics.facts.split_brain
 

@@ -8,9 +8,12 @@ import pytest
 
 from analysis.measures.succession import Impairment, Leader, Release, Replacement
 from analysis.measures.timeline import Timeline, timeline
+from protocols.quorum_rules import QuorumRules
 from sim.trace.records import Crashed, Followed, Paused, Record, Resumed, Started
 from tests.support.handmade_runs import (
     END,
+    TO_ELECT,
+    TO_SERVE,
     crash,
     crash_fault,
     elected,
@@ -27,7 +30,7 @@ B_IS_ELECTED = elected(30, "b", 2)
 
 def replayed(*events: Record, **cluster: Any) -> Timeline:
     """Return the timeline of a run whose leaders can act alone, unless `cluster` says otherwise."""
-    cluster.setdefault("quorum", "to_elect")
+    cluster.setdefault("rules", TO_ELECT)
     return timeline(recorded(*elected(5, "a", 1), *events, **cluster))
 
 
@@ -86,12 +89,14 @@ def test_a_split_brain_can_end_without_an_election() -> None:
     ]
 
 
-@pytest.mark.parametrize(("stale", "quorum"), [([Paused(20, "a")], "to_elect"), ([], "to_serve")])
-def test_a_stale_leader_that_cannot_act_does_not_take_over_again(stale: list[Record], quorum: str) -> None:
+@pytest.mark.parametrize(("stale", "rules"), [([Paused(20, "a")], TO_ELECT), ([], TO_SERVE)])
+def test_a_stale_leader_that_cannot_act_does_not_take_over_again(
+    stale: list[Record], rules: QuorumRules
+) -> None:
     """a still considers itself leader when b steps down, but it is paused or has lost its quorum to b."""
     events = [*stale, *B_IS_ELECTED, Followed(40, "b", 2, "x"), *elected(50, "c", 3)]
 
-    assert replacements(*events, quorum=quorum) == [
+    assert replacements(*events, rules=rules) == [
         Replacement(A, B, 30),
         Replacement(B, Leader("c", 3, 50), 40),
     ]
@@ -116,7 +121,7 @@ def test_a_replaced_leader_that_steps_down_is_no_second_loss() -> None:
     """b is lost at 50, and not at 40."""
     events = [*B_IS_ELECTED, Followed(40, "a", 1, "higher term"), *elected(50, "c", 3)]
 
-    assert replacements(*events, quorum="to_serve")[1] == Replacement(B, Leader("c", 3, 50), 50)
+    assert replacements(*events, rules=TO_SERVE)[1] == Replacement(B, Leader("c", 3, 50), 50)
 
 
 def test_a_replaced_holder_has_nothing_to_release() -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from analysis.measures.timeline import overlaps_ns, timeline, total_ns
+from protocols.quorum_rules import IndependentServers, QuorumRules
 from sim.trace.records import (
     Followed,
     Led,
@@ -18,7 +19,7 @@ from sim.trace.records import (
     Stalled,
     Started,
 )
-from tests.support.handmade_runs import END, crash, isolation, recorded
+from tests.support.handmade_runs import END, TO_ELECT, crash, isolation, recorded
 
 SERVICE: list[Record] = [Led(5, "a", 1), Served(8, "a", 1)]
 
@@ -141,11 +142,11 @@ def test_a_contender_could_lead_while_it_reaches_a_service_with_a_quorum() -> No
     """x reaches one server of three, which has a quorum until c is gone too; independent ones do not do."""
     events = [LinksCut(20, isolation("x", "bc")), *crash(30, "b"), *crash(40, "c"), Paused(50, "x")]
 
-    def quorum(independent: bool) -> list[tuple[int, int]]:
-        return timeline(recorded(*events, contenders=("x",), independent=independent)).electable
+    def quorum(rules: QuorumRules) -> list[tuple[int, int]]:
+        return timeline(recorded(*events, contenders=("x",), rules=rules)).electable
 
-    assert quorum(independent=False) == [(0, 40)]
-    assert quorum(independent=True) == [(0, 20)]
+    assert quorum(TO_ELECT) == [(0, 40)]
+    assert quorum(IndependentServers(needed=2)) == [(0, 20)]
 
 
 def test_interval_arithmetic() -> None:
@@ -170,7 +171,7 @@ def test_split_brain_needs_two_running_leaders_that_act_alone() -> None:
 
     assert (consensus.split_brain, consensus.stale_leader) == ([], [(25, 60)])
     assert timeline(recorded(*SERVICE, *OVERLAP, resources=["r"])).split_brain == [(40, 60)]
-    assert timeline(recorded(*SERVICE, *OVERLAP, quorum="to_elect")).split_brain == [(40, 60)]
+    assert timeline(recorded(*SERVICE, *OVERLAP, rules=TO_ELECT)).split_brain == [(40, 60)]
 
 
 def test_two_leaders_in_one_term_are_split_brain_in_any_protocol() -> None:

@@ -28,7 +28,7 @@ from sim.trace.records import (
 )
 from tests.support.answers import codes, figures_of, finding_of, main_table, serious_codes
 from tests.support.cli_fakes import S
-from tests.support.handmade_runs import crash, crash_fault, elected, fault
+from tests.support.handmade_runs import TO_ELECT, crash, crash_fault, elected, fault
 from tests.support.handmade_summaries import failover, summary_of, ten_seconds
 
 PAUSE = [fault(2 * S, 0, "pause", "n1"), Paused(2 * S, "n1"), *elected(4 * S, "n2", 2), Resumed(5 * S, "n1")]
@@ -107,7 +107,7 @@ def test_fenced_split_brain_is_reported_but_passes() -> None:
     assert fenced.deciding == finding_of(fenced, "fenced-split-brain")
     assert fenced.deciding.fields == {"duration": 2, "incidents": 1, "rejected": 1}
     assert (fenced.status, fenced.objection) == ("pass", None)
-    assert ten_seconds(*SPLIT, quorum="to_elect").summary.status == "fail"
+    assert ten_seconds(*SPLIT, rules=TO_ELECT).summary.status == "fail"
 
 
 def test_a_stale_raft_leader_is_not_split_brain() -> None:

@@ -9,7 +9,7 @@ from sim.invariants.log import CommitOnQuorum
 from sim.trace.cluster_state import State
 from sim.trace.records import MembersChanged, Started
 from tests.support.faults import at, of, world
-from tests.support.handmade_runs import recorded
+from tests.support.handmade_runs import assessed, recorded
 from tests.support.invariant_replay import Replay
 
 SERVERS = ("n1", "n2", "n3", "n4", "n5")
@@ -27,12 +27,11 @@ def test_the_first_configuration_and_the_leaders_become_trace_events() -> None:
 
 
 def quorate(*running: str, changed: MembersChanged | None = None) -> list[str]:
-    state = State(recorded(servers=SERVERS)[0])
-    for node in running:
-        state.apply(Started(0, node, 0))
-    if changed is not None:
-        state.apply(changed)
-    return [node for node in SERVERS if state.has_quorum(node)]
+    records = [recorded(servers=SERVERS)[0], *(Started(0, node, 0) for node in running), changed]
+    state = State(records[0])
+    for record in assessed([record for record in records if record]):
+        state.apply(record)
+    return [node for node in SERVERS if state.nodes[node].has_quorum]
 
 
 def test_members_decide_who_has_a_quorum() -> None:

@@ -7,9 +7,12 @@ from typing import Any
 
 import pytest
 
+from protocols.quorum_rules import IndependentServers, NoQuorum
+from protocols.sentinel.quorum_rules import SentinelRules
+from sim.hosted.patroni.parameters import PatroniRules
 from sim.trace.cluster_state import State
 from sim.trace.records import FaultEnded, Led, LinksCut, Paused, Record, Resumed, Served, Started
-from tests.support.handmade_runs import crash, elected, fault, isolation, recorded
+from tests.support.handmade_runs import TO_ELECT, crash, elected, fault, isolation, recorded
 
 
 def state_after(*events: Record, **cluster: Any) -> State:
@@ -58,16 +61,16 @@ def test_a_leader_needs_to_run_and_to_have_its_quorum(events: list[Record], is_i
 
 def test_without_quorums_only_cut_links_impair_a_leader() -> None:
     """As in Bully: dead peers elect nobody else, and those that miss the leader do."""
-    assert not state_after(*PEERS_DOWN, quorum="none").is_impaired("a")
-    assert not state_after(cut("a", "b"), quorum="none").is_impaired("a")
-    assert state_after(cut("a", "bc"), quorum="none").is_impaired("a")
+    assert not state_after(*PEERS_DOWN, rules=NoQuorum()).is_impaired("a")
+    assert not state_after(cut("a", "b"), rules=NoQuorum()).is_impaired("a")
+    assert state_after(cut("a", "bc"), rules=NoQuorum()).is_impaired("a")
 
 
 def test_a_primary_is_impaired_if_enough_monitors_miss_it() -> None:
     """As with Sentinel. Dead monitors miss nobody."""
 
     def is_impaired(*events: Record, needed: int) -> bool:
-        return state_after(*events, contenders="xy", monitors_needed=needed).is_impaired("x")
+        return state_after(*events, contenders="xy", rules=SentinelRules(needed=needed)).is_impaired("x")
 
     assert is_impaired(Paused(2, "x"), needed=2)
     assert not is_impaired(*PEERS_DOWN, needed=2)
@@ -77,14 +80,16 @@ def test_a_primary_is_impaired_if_enough_monitors_miss_it() -> None:
 
 
 def test_a_holder_may_need_fewer_servers_than_a_majority() -> None:
-    """As with a row in a database."""
-    assert state_after(*PEERS_DOWN, contenders="x", independent=True).is_impaired("x")
-    assert not state_after(*PEERS_DOWN, contenders="x", independent=True, servers_needed=1).is_impaired("x")
+    """As with Redlock and a `quorum` of its own."""
+    assert state_after(*PEERS_DOWN, contenders="x", rules=IndependentServers(needed=2)).is_impaired("x")
+    assert not state_after(*PEERS_DOWN, contenders="x", rules=IndependentServers(needed=1)).is_impaired("x")
 
 
 def test_a_failsafe_primary_needs_no_coordinator_while_it_reaches_all_members() -> None:
     def is_impaired(*events: Record, failsafe: bool = True) -> bool:
-        return state_after(*events, contenders="xyz", failsafe=failsafe).is_impaired("x")
+        return state_after(*events, contenders="xyz", rules=PatroniRules(failsafe_mode=failsafe)).is_impaired(
+            "x"
+        )
 
     assert is_impaired(*PEERS_DOWN, failsafe=False)
     assert not is_impaired(*PEERS_DOWN)
@@ -110,7 +115,7 @@ def test_a_leader_is_effective_once_it_is_ready_in_its_term() -> None:
 
 
 def test_a_paused_or_stalled_leader_is_not_effective() -> None:
-    assert state_after(*LEADS, Paused(2, "a"), quorum="to_elect").effective_leaders() == []
+    assert state_after(*LEADS, Paused(2, "a"), rules=TO_ELECT).effective_leaders() == []
     assert state_after(*LEADS).effective_leaders(stalled=["a"]) == []
     assert state_after(*LEADS).effective_leaders(stalled=["b"]) == ["a"]
 
@@ -120,8 +125,8 @@ def test_a_paused_or_stalled_leader_is_not_effective() -> None:
     [
         pytest.param([cut("a", "bc")], {}, [], id="needs its quorum"),
         pytest.param([Led(2, "b", 2)], {}, [], id="lost its quorum to a successor"),
-        pytest.param([cut("a", "bc")], {"quorum": "to_elect"}, ["a"], id="acts alone"),
-        pytest.param(elected(2, "b", 2), {"quorum": "to_elect"}, ["a", "b"], id="split brain"),
+        pytest.param([cut("a", "bc")], {"rules": TO_ELECT}, ["a"], id="acts alone"),
+        pytest.param(elected(2, "b", 2), {"rules": TO_ELECT}, ["a", "b"], id="split brain"),
         pytest.param([cut("a", "bc")], {"resources": "r"}, ["a"], id="needs only its store"),
         pytest.param([cut("a", "r")], {"resources": "r"}, [], id="cut from its store"),
         pytest.param(crash(2, "r"), {"resources": "r"}, [], id="store down"),

@@ -17,7 +17,7 @@ from leadersim._loading import from_dict, loads
 from leadersim.errors import ScenarioError, UserError
 from protocols.api import SECOND
 from sim.hosted.patroni.config import read_config
-from sim.hosted.patroni.parameters import TIMERS, PatroniParameters, never_promoted
+from sim.hosted.patroni.parameters import TIMERS, PatroniParameters, quorum_rules
 from sim.scenario import Scenario
 from tests.sim.hosted.patroni.support import needs_patroni, scenario
 from tests.support.paths import ROOT
@@ -258,4 +258,4 @@ def test_the_protocol_is_listed_without_importing_patroni() -> None:
 def test_the_tags_that_forbid_a_promotion(tags: str, nodes: tuple[str, ...]) -> None:
     """As in `Tags._bool_tag`."""
     config = read_config(f"tags: {tags}")["config"]
-    assert never_promoted(PatroniParameters(nodes=3, config=config))[1] == nodes
+    assert quorum_rules(PatroniParameters(nodes=3, config=config)).never_elected == nodes

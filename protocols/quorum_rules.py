@@ -1,0 +1,264 @@
+"""What a leader needs in order to be elected, to remain leader and to serve.
+
+The simulator asks the `QuorumRules` of a protocol whenever a process, a disk or a link changes, and records
+the answers. Election times, availability, the liveness check and `explain` all rest on those answers.
+
+The rules see only a `ClusterView`, and never a variable of a process. Otherwise a protocol with a bug could
+declare that no election was possible, and so excuse itself.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Set
+from dataclasses import dataclass, field, replace
+from typing import ClassVar, Literal, NamedTuple
+
+from protocols.quorum import majority
+
+ObstacleReason = Literal["no candidate", "no quorum", "no server"]
+
+
+class Obstacle(NamedTuple):
+    """Why nobody can be elected.
+
+    Attributes:
+        reason: "no candidate" if no contender that may be elected is running, "no quorum" if none reaches a
+            majority of several servers, and "no server" if another server that it needs is missing.
+        explanation: A sentence for the user, if a setting is responsible.
+
+    Example:
+        >>> from leadersim.protocol import Obstacle
+        >>> Obstacle("no server", "The witness is down.").reason
+        'no server'
+    """
+
+    reason: ObstacleReason
+    explanation: str = ""
+
+
+@dataclass(slots=True)
+class ClusterView:
+    """The true state of the processes, disks and links of a cluster.
+
+    Attributes:
+        contenders: The nodes that compete for the leadership.
+        servers: The nodes that decide who leads. They may be the contenders themselves.
+        voters: The sets of servers of which a majority is needed. There are two during a membership change.
+        running: The nodes whose process is neither down nor paused.
+        blocked: The nodes that wait for a stalled disk.
+        without_daemon: The nodes on which one of several programs is down or paused.
+        cut: The directed links that deliver nothing, as pairs of source and target.
+        primaries: The servers that lead their own service, if they are not contenders.
+
+    Example:
+        >>> from leadersim.protocol import ClusterView
+        >>> nodes = ("n1", "n2", "n3")
+        >>> view = ClusterView(nodes, nodes, [set(nodes)], running=set(nodes), cut={("n1", "n2")})
+        >>> sorted(view.connected_servers("n2"))
+        ['n2', 'n3']
+    """
+
+    contenders: tuple[str, ...]
+    servers: tuple[str, ...]
+    voters: Collection[Set[str]]
+    running: Set[str]
+    blocked: Set[str] = field(default_factory=set)
+    without_daemon: Collection[str] = ()
+    cut: Set[tuple[str, str]] = field(default_factory=set)
+    primaries: Collection[str] = ()
+
+    def is_connected(self, node: str, peer: str) -> bool:
+        """Return whether the link between two nodes is cut in neither direction.
+
+        Args:
+            node: One node.
+            peer: The other node. A node is always connected to itself.
+        """
+        return (node, peer) not in self.cut and (peer, node) not in self.cut
+
+    def connected_servers(self, node: str) -> set[str]:
+        """Return the servers to which a node is connected, whether or not they are running.
+
+        Args:
+            node: Any node. A server counts itself.
+        """
+        if not self.cut:
+            return set(self.servers)
+        return {server for server in self.servers if self.is_connected(node, server)}
+
+
+@dataclass(frozen=True)
+class QuorumRules:
+    """The default rules: a leader needs a majority of the servers. Subclass it to say something else.
+
+    A contender that is not a server only has to reach one server that has such a majority.
+
+    Attributes:
+        needed_to_serve: Whether a leader can do nothing without its quorum, as in Zab, so that a replaced
+            leader is harmless unless it writes to an external store. A replicated log implies this. Otherwise
+            a leader acts alone, as the holder of a lease does, and two running leaders are split brain.
+        never_elected: The contenders that a setting keeps from being elected.
+        setting: That setting, such as "priority 0".
+
+    Example:
+        >>> from leadersim.protocol import ClusterView, QuorumRules
+        >>> nodes = ("n1", "n2", "n3")
+        >>> QuorumRules().obstacle(ClusterView(nodes, nodes, [set(nodes)], running={"n1"})).reason
+        'no quorum'
+    """
+
+    needed_to_serve: bool = False
+    never_elected: tuple[str, ...] = ()
+    setting: str = ""
+
+    _CANDIDATE: ClassVar[str] = "server that may lead"
+
+    def is_quorum(self, view: ClusterView, node: str, servers: Set[str]) -> bool:
+        """Return whether it is enough for a node to be in direct contact with these servers.
+
+        Args:
+            view: The state of the cluster.
+            node: Any contender or server. A server is among `servers` itself.
+            servers: The servers.
+        """
+        if node not in view.servers:
+            return bool(servers)
+        return all(len(servers & voters) >= majority(len(voters)) for voters in view.voters)
+
+    def has_quorum(self, view: ClusterView, node: str) -> bool:
+        """Return whether a running node reaches the working servers that it needs to be elected or to serve.
+
+        Args:
+            view: The state of the cluster.
+            node: Any contender or server.
+        """
+        reached = view.connected_servers(node) & view.running
+        if node not in view.servers:
+            return any(self.has_quorum(view, server) for server in reached)
+        return any(node in voters for voters in view.voters) and self.is_quorum(view, node, reached)
+
+    def is_partitioned(self, view: ClusterView, node: str) -> bool:
+        """Return whether a node that has no quorum lacks it because of cut links, and not of failed servers.
+
+        Args:
+            view: The state of the cluster.
+            node: Any contender or server.
+        """
+        if node not in view.servers:
+            return any(self.has_quorum(view, server) for server in view.servers if server in view.running)
+        return not self.is_quorum(view, node, view.connected_servers(node))
+
+    def can_remain_leader(self, view: ClusterView, node: str) -> bool:
+        """Return whether a running leader has what it needs in order not to be replaced.
+
+        Args:
+            view: The state of the cluster.
+            node: A contender.
+        """
+        return self.has_quorum(view, node)
+
+    def obstacle(self, view: ClusterView) -> Obstacle | None:
+        """Return why nobody can be elected, or None if somebody can.
+
+        Args:
+            view: The state of the cluster.
+        """
+        running = [node for node in view.contenders if node in view.running]
+        eligible = [node for node in running if node not in self.never_elected]
+        if self.never_elected:
+            barred = f"({self.setting}: {', '.join(self.never_elected)})"
+            quorate = {node for node in running if self.has_quorum(view, node)}
+            if not eligible:
+                return Obstacle("no candidate", f"No {self._CANDIDATE} is running {barred}.")
+            if quorate and quorate.isdisjoint(eligible):
+                return Obstacle("no candidate", f"No {self._CANDIDATE} reaches a majority {barred}.")
+        candidates = [node for node in eligible if node not in view.without_daemon]
+        if not candidates:
+            return Obstacle("no candidate")
+        # A save is a barrier, so a node that waits for its disk takes no part in an election.
+        working = replace(view, running=view.running - view.blocked) if view.blocked else view
+        if any(self.has_quorum(working, node) for node in candidates if node in working.running):
+            return None
+        return Obstacle("no quorum" if len(view.servers) > 1 else "no server")
+
+    def must_recover(self, view: ClusterView) -> bool:
+        """Return whether the protocol promises a leader if the cluster stays in this state.
+
+        Args:
+            view: The state of the cluster. It has no `primaries`, since choosing one is part of the recovery.
+        """
+        return self.obstacle(view) is None
+
+
+@dataclass(frozen=True)
+class NoQuorum(QuorumRules):
+    """The rules of a protocol in which any running contender can elect itself, as in Bully.
+
+    Example:
+        >>> from leadersim.protocol import ClusterView, NoQuorum
+        >>> nodes = ("n1", "n2", "n3")
+        >>> print(NoQuorum().obstacle(ClusterView(nodes, nodes, [set(nodes)], running={"n1"})))
+        None
+    """
+
+    def can_remain_leader(self, view: ClusterView, node: str) -> bool:
+        """Return whether most nodes are connected to the leader. One that is down deposes nobody.
+
+        Args:
+            view: The state of the cluster.
+            node: A contender.
+        """
+        return self.is_quorum(view, node, view.connected_servers(node))
+
+    def obstacle(self, view: ClusterView) -> Obstacle | None:
+        """Return an obstacle only if no contender is working.
+
+        Args:
+            view: The state of the cluster.
+        """
+        if (view.running - view.blocked).isdisjoint(view.contenders):
+            return Obstacle("no candidate")
+        return None
+
+
+@dataclass(frozen=True, kw_only=True)
+class IndependentServers(QuorumRules):
+    """The rules for servers that are unaware of each other, so that a contender must reach `needed` itself.
+
+    Example:
+        >>> from leadersim.protocol import ClusterView, IndependentServers
+        >>> servers = ("s1", "s2", "s3")
+        >>> view = ClusterView(("n1",), servers, [set(servers)], running={"n1", "s1", "s2"})
+        >>> [IndependentServers(needed=count).has_quorum(view, "n1") for count in (2, 3)]
+        [True, False]
+    """
+
+    needed: int
+
+    def is_quorum(self, view: ClusterView, node: str, servers: Set[str]) -> bool:
+        """Return whether there are `needed` servers.
+
+        Args:
+            view: The state of the cluster.
+            node: Any contender or server.
+            servers: The servers.
+        """
+        return len(servers) >= self.needed
+
+    def has_quorum(self, view: ClusterView, node: str) -> bool:
+        """Return whether the node itself reaches enough running servers.
+
+        Args:
+            view: The state of the cluster.
+            node: Any contender or server.
+        """
+        return self.is_quorum(view, node, view.connected_servers(node) & view.running)
+
+    def is_partitioned(self, view: ClusterView, node: str) -> bool:
+        """Return whether it is connected to too few servers.
+
+        Args:
+            view: The state of the cluster.
+            node: Any contender or server.
+        """
+        return not self.is_quorum(view, node, view.connected_servers(node))

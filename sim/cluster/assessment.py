@@ -1,0 +1,90 @@
+"""Asks the protocol's `QuorumRules` after each change of the cluster, and records the answers that differ."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from protocols.quorum_rules import ClusterView, Obstacle, QuorumRules
+from sim.trace.cluster_state import DISTURBANCES, State
+from sim.trace.records import (
+    Crashed,
+    DiskBlocked,
+    ElectionAssessed,
+    FaultEnded,
+    FaultStarted,
+    ImpairmentReason,
+    MembersChanged,
+    NodeAssessed,
+    Record,
+    RunStarted,
+)
+
+
+class Assessor:
+    """Follows the trace events of a run, and derives its `NodeAssessed` and `ElectionAssessed` records."""
+
+    def __init__(self, start: RunStarted, rules: QuorumRules) -> None:
+        self._rules = rules
+        self._state = state = State(start)
+        self._blocked: set[str] = set()
+        self._daemon_faults: Counter[tuple[int, tuple[str, ...]]] = Counter()  # by (index, targets)
+        self._answers: dict[str, tuple[ImpairmentReason | None, bool, bool]] = {}
+        self._obstacle: Obstacle | None = None
+        # The view shares the collections that `apply` updates.
+        self.view = ClusterView(
+            start.contenders,
+            start.servers,
+            [set(start.servers)],
+            state.running,
+            self._blocked,
+            cut=state.cut,
+            primaries=state.service_leaders,
+        )
+
+    def apply(self, record: Record) -> bool:
+        """Apply one trace event, and return whether it can change an answer."""
+        if type(record) not in DISTURBANCES:
+            return False
+        self._state.apply(record)
+        match record:
+            case MembersChanged():
+                self.view.voters = [set(voters) for voters in (record.voters, record.outgoing) if voters]
+            case DiskBlocked(blocked=True):
+                self._blocked.add(record.node)
+            case DiskBlocked() | Crashed():
+                self._blocked.discard(record.node)
+            case FaultStarted(category="daemon", at_once=False):
+                self._daemon_faults[record.fault, record.targets] += 1
+            case FaultEnded():
+                self._daemon_faults -= Counter([(record.fault, record.targets)])
+        self.view.without_daemon = [node for _, targets in self._daemon_faults for node in targets]
+        return True
+
+    def changes(self, at_ns: int) -> list[Record]:
+        """Return a record for each answer that has changed since the last call."""
+        rules, view = self._rules, self.view
+        records: list[Record] = []
+        for node in self._state.peers:
+            has_quorum = node in view.running and rules.has_quorum(view, node)
+            is_partitioned = node in view.running and not has_quorum and rules.is_partitioned(view, node)
+            answer = self._impairment(node), has_quorum, is_partitioned
+            if answer != self._answers.get(node):
+                self._answers[node] = answer
+                records.append(NodeAssessed(at_ns, node, *answer))
+        obstacle = rules.obstacle(view)
+        if obstacle != self._obstacle:
+            self._obstacle = obstacle
+            records.append(ElectionAssessed(at_ns, *(obstacle or (None, ""))))
+        return records
+
+    def _impairment(self, node: str) -> ImpairmentReason | None:
+        state = self._state
+        if node not in state.start.contenders:
+            return None
+        if node not in state.running:
+            return "paused" if node in state.live else "down"
+        if node in state.stopping:
+            return "stopping"
+        if node in self.view.without_daemon:
+            return "daemon down"
+        return None if self._rules.can_remain_leader(self.view, node) else "no quorum"
