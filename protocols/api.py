@@ -52,6 +52,9 @@ def message(cls: type[T]) -> type[T]:
     "request vote". It is a class attribute without an annotation, or a property if it depends on the
     content. Without one, the name of the class is put into words.
 
+    A leader that loses its role for no visible reason is timed from its last contact with its servers. An
+    error reply, or a ping that only tests a connection, may set `is_contact` to False in the same way.
+
     Args:
         cls: A class with annotated fields.
 
@@ -891,6 +894,7 @@ class Refused:
 
     kind: ClassVar[str] = "refused"
     label = "connection refused"
+    is_contact = False
 
 
 # Events that protocols report -------------------------------------------------------------------

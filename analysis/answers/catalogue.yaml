@@ -186,17 +186,18 @@ findings:
       Whether {name} is {expected} cannot be decided in {runs:,} of {total:,} runs, because no change of
       leader had such a time.
     about: >-
-      Election time and failover time run from a fault of the leader, and handover time from a graceful stop or
-      a transfer. If the leader did not change, or changed for no known reason, there is no such time. To bound
+      Election time and failover time run from the failure of a leader, and handover time from a graceful stop or
+      a transfer. If the leader did not change in that way, there is no such time. To bound
       every interruption, expect `longest_outage` instead.
-  change-not-timed:
+  needs-workload:
     severity: inconclusive
-    title: leader changes without a time
-    one: Whether {name} is {expected} cannot be decided, because a change of leader has no known cause, and so no time.
-    many: Whether {name} is {expected} cannot be decided in {runs:,} of {total:,} runs, because a change of leader has no known cause, and so no time.
+    title: limits that need a workload
+    one: >-
+      Whether {name} is {expected} cannot be decided, because only a workload shows what packet loss, latency
+      and slow machines do to clients.
     about: >-
-      A limit covers every change of leader, and one without a time may have taken any time. A limit on the maximum still
-      fails if another change, or the downtime of this one, exceeds it. To bound every interruption, expect `longest_outage` instead.
+      Without a workload, downtime counts only the time without a leader, and the true figure may be worse. Add a
+      `workload:`, such as `database-primary`, or put the limit on `no_leader_share`.
   too-few-runs:
     severity: inconclusive
     title: too few runs
@@ -370,19 +371,6 @@ findings:
     one: The workload counted {count:anomaly|anomalies}.
     many: The workload counted anomalies in {runs:,} of {total:,} runs, at most {count:,} in a run.
     about: A workload of your own counted anomalies of its own kinds. `Result.anomalies` lists them.
-  requests-failed:
-    severity: warning
-    title: failed requests
-    one: >-
-      Of the clients' requests, {share:share} failed or took over {timeout:seconds}. That is more than the
-      downtime explains.
-    many: >-
-      In {runs:,} of {total:,} runs, {share:share} of the clients' requests failed or took over {timeout:seconds}.
-      That is more than the downtime explains.
-    about: >-
-      There was a leader, but clients were not served well, for example because the network lost their requests
-      or they did not find it. Availability then overstates the service, and configurations are ranked by their
-      failed requests instead.
   subscriber-outdated:
     severity: warning
     title: outdated subscribers
@@ -566,16 +554,23 @@ findings:
     about: >-
       A leader that is suspended or restarted, and then regains its role, counts as a change of leader. Its
       clients were not served in between.
-  onset-assumed:
+  only-leadership-measured:
     severity: note
-    title: an assumed onset
-    one: The fault did not stop the leader at once, so the election time may include time in which it still served.
-    many: >-
-      In {runs:,} of {total:,} runs the fault did not stop the leader at once, so the election time may include time
-      in which it still served.
+    title: only leadership was measured
+    one: >-
+      Downtime counts only the time without a leader. To see what packet loss, latency or slow machines do to
+      clients, add a workload, such as database-primary.
     about: >-
-      Under packet loss or with a slow disk, no single moment ends a leadership. If only one fault can be the
-      cause, the clock starts with it. The leader may have served for much of that time; see the downtime.
+      A leader can keep its role while no request succeeds. Only the requests or writes of a `workload:` show that.
+  rare-requests:
+    severity: note
+    title: rare requests
+    one: >-
+      Each client sends a request only every {interval:seconds}, so an outage can be off by that much, or be
+      missed. Raise the workload's rate for a more precise figure.
+    about: >-
+      A client counts as failing from a failed request until its next timely success. With rare requests, that can be
+      much longer or shorter than the trouble itself. Compare downtimes only at equal rates.
   fault-never-struck:
     severity: note
     title: faults that never struck
@@ -636,7 +631,7 @@ findings:
   client-timeout:
     severity: detail
     title: the client timeout
-    one: A leader also counts as down while a write waits for over {timeout:seconds} (client_timeout).
+    one: A request or a write counts as failed after {timeout:seconds} (client_timeout).
     about: A leader that does not answer in time is of no use to its clients. Set `client_timeout` to theirs.
 
   # Reading configuration files -------------------------------------------------------------------------
@@ -1216,10 +1211,9 @@ phrases:
   none: none
   not-measured: not measured
   many-times: median {median}, longest {longest} ({count:,} changes of leader)
-  election-after-no-quorum: "{times}, not counting {blocked:seconds} of waiting for a quorum"
-  election-after-blocked: "{times}, not counting {blocked:seconds} in which no election was possible"
+  election-after-no-quorum: "{times}, of which {blocked:seconds} without a quorum"
+  election-after-blocked: "{times}, of which {blocked:seconds} with no election possible"
   handovers: "planned handover: {times}"
-  untimed-changes: "{count:change|changes} of leader, with no single fault to time from"
   no-successor: no new leader was elected before the run ended
   never-elected: no leader was ever elected
   no-leader-change: no change of leader
@@ -1233,17 +1227,19 @@ phrases:
   stale-and-wrote: none, but a leader that had been replaced wrote late
 
   downtime: "{downtime:seconds} of {period:seconds} (availability {availability:percent})"
+  downtime-of-leadership: "{downtime:seconds} of {period:seconds} (time with a leader {availability:percent})"
   downtime-no-quorum: "{part} of it for lack of a quorum"
   downtime-no-election: "{part} of it because no election was possible"
   downtime-leader-unreachable: "{part} of it with a leader that clients could not reach"
   downtime-store-unreachable: "{part} of it with a leader that could not reach the store"
   downtime-leader-stalled: "{part} of it with a leader whose writes stalled"
+  downtime-requests-failed: "{part} of it with a leader, but failing requests"
   downtime-ongoing: the last outage had lasted {duration:seconds} when the run ended
   downtime-extended: the last outage had lasted {duration:seconds} when the extended run was given up
   nearly-all: nearly all
   downtime-some-clients: this is the mean of all clients; some waited for {duration:seconds}
   downtime-beyond-duration: one outage outlasted the scenario's duration, and took {duration:seconds} in all
-  downtime-without-split-brain: split brain by itself does not count as downtime
+  leader-shares: "time with no leader {none:percent}, one {one:percent}, several {several:percent}"
 
   none-stale-or-lost: none stale or lost
   none-stale: none stale
@@ -1265,7 +1261,6 @@ phrases:
 
   # The figures of many runs -----------------------------------------------------------------------------
 
-  untimed: not timed
   only-planned-changes: only planned handovers
   unfenced-label: split brain, unfenced
   fenced-label: split brain, fenced
@@ -1275,13 +1270,18 @@ phrases:
   leader-unreachable-label: leader not reachable
   store-unreachable-label: store not reachable
   leader-stalled-label: writes stalled
+  requests-failed-label: requests failed
+  time-with-leader-label: time with a leader {availability:percent}
+  share-none-label: no leader {share:percent}
+  share-one-label: one leader {share:percent}
+  share-several-label: several leaders {share:percent}
   availability-label: availability {availability:percent}
   no-election-after: "no election after: {fault}"
   stale-leader-label: stale leader, in total
   changes-label: changes of leader in a run
   rejected-label: writes rejected by fencing
   outages-label: other outages
-  untimed-changes-label: downtime of an untimed change of leader
+  cause-blocked: "{cause}, blocked"
   cause-none: without a fault
   cause-unknown: no single known cause
   lost-write-period-label: period of lost writes (RPO)
@@ -1290,13 +1290,14 @@ phrases:
   latency-label: write latency, p99 of a run
 
   legend-runs: Each row covers only those of the {total:,} runs in which it occurred.
-  legend-blocked: Election times leave out the time in which no election was possible.
+  legend-blocked: '"Blocked" marks the changes that include time in which no election was possible.'
+  legend-includes-blocked: Some election times include time in which no election was possible.
   legend-censored: '">" marks a time that had not ended when its run did.'
   legend-split-brain: Split brain by itself does not count as downtime.
   legend-no-writes: Stale and lost writes were not checked, since no workload writes.
   legend-p99: From {needed} runs on, the table also shows p99.
   legend-mean: The mean downtime is {downtime:seconds}.
-  legend-some-clients: Downtime is that of the average client; some were cut off for longer.
+  legend-some-clients: Downtime is that of the average client; some were not served for longer.
 
   # Comparisons ------------------------------------------------------------------------------------------
 
@@ -1354,13 +1355,13 @@ phrases:
   event-lasting: "{event} for {duration:seconds}"
   event-down: "{event}, down for {duration:seconds}"
   event-leader-replaced: "{old} was replaced"
-  event-leader-joined: "{old} got a rival"
+  event-last-contact: "last contact with the leader {old}"
+  event-cause-unknown: cause unknown
   event-leader-lost: "{old} lost its role"
   event-elected: "{new} elected after {duration:seconds}"
   event-elected-again: "{new} elected again after {duration:seconds}"
   event-took-over: "{new} took over after {duration:seconds}"
   event-stepped-down: "{old} stopped leading after {duration:seconds}"
-  event-elected-untimed: "{new} elected"
   event-downtime: downtime {duration:seconds}
   event-shared-downtime: downtime {duration:seconds}, in the same outage
   event-blocked: no election was possible for {duration:seconds} of that
@@ -1375,6 +1376,7 @@ phrases:
   event-leader-unreachable: the leader was not reachable
   event-store-unreachable: the leader could not reach the store
   event-leader-stalled: the leader's writes stalled
+  event-requests-failed: requests failed although there was a leader
   event-exited: "{node} exited"
   event-restarted: restarted after {duration:seconds}
   event-not-restarted: not restarted
@@ -1842,7 +1844,6 @@ phrases:
   left-out-unmeasured: "Left out of {quantity}: {count:,} of {total:run|runs}, which did not measure it."
   left-out-unpaired: "Left out of the row \"{row}\": {count:run|runs} without a value of the same seed to compare with."
   left-out-of-curve: "{curve}: {count:,} of {total:run|runs} left out, which did not measure this"
-  left-out-untimed: "Left out: {count:leader change|leader changes} without an onset."
   cells-average: Each cell also averages over {setting}. To separate its values, filter the table of runs.
   left-out-later: Only the first {count:,} of {total:,} timed leader changes are shown.
   left-out-better: Only the worst of {total:run|runs} is shown.

@@ -33,8 +33,9 @@ class Distribution:
         fault: For leader changes and outages, the index in `faults:` of their cause. Otherwise None.
         metric: For leader changes, "election_time", "failover_time" or "handover_time". Otherwise empty.
         cause: For leader changes and outages, the name of that fault, or what is known of their cause.
-        name: What identifies the quantity, however `label` is worded: the name of a metric, "untimed_change",
-            "outage", "outage_without_fault" or "outage_of_unknown_cause".
+        name: What identifies the quantity, however `label` is worded: the name of a metric, "outage",
+            "outage_without_fault" or "outage_of_unknown_cause".
+        blocked: For leader changes, whether these are the ones with time in which nobody could be elected.
     """
 
     label: str
@@ -44,6 +45,7 @@ class Distribution:
     metric: str = ""
     cause: str = ""
     name: str = ""
+    blocked: bool = False
 
     def add(self, seed: int, observed: Observed) -> None:
         """Add an observation.
@@ -116,14 +118,23 @@ class Distribution:
             name: (observed := self.percentile(name)) and observed._asdict() for name in PERCENTILES
         }
         counts = {"runs": self.runs, "count": sum(map(len, self.by_seed.values()))}
-        subject = {"name": self.name, "unit": self.unit, "metric": self.metric, "fault": self.fault}
+        subject = {key: getattr(self, key) for key in ("name", "unit", "metric", "fault", "blocked")}
         return subject | counts | percentiles | {"text": {"label": self.label, "cause": self.cause}}
 
 
 def largest(distributions: Sequence[Distribution], percentile: str) -> Observed | None:
-    """Return the largest value that a percentile has in any distribution, or None if one has too few runs."""
-    values = [each.percentile(percentile) for each in distributions]
-    known = [value for value in values if value is not None]
-    if not known or len(known) < len(values):
+    """Return the largest value that a percentile has in any distribution, or None if one has too few runs.
+
+    Leader changes that were blocked, or have no known cause, may be rare however many runs there are. If
+    they are too few, their maximum stands in for the percentile.
+    """
+    if all(each.percentile(percentile) is None for each in distributions):
         return None
+    known = []
+    for each in distributions:
+        is_exception = each.blocked or each.fault is None
+        value = each.percentile(percentile) or (each.percentile("max") if is_exception else None)
+        if value is None:
+            return None
+        known.append(value)
     return Observed(max(known).value, any(value.censored for value in known))

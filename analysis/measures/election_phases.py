@@ -1,4 +1,4 @@
-"""Divide a timed leader change into phases.
+"""Divide a leader change into phases.
 
 Ongaro's dissertation (§9.4) measures "from when the old leader crashed until the other servers received the
 new leader's first heartbeat", which is `announced` here.
@@ -20,7 +20,8 @@ from sim.trace.records import Answered, Campaigned, LeaderKnown, Led, Record
 class Phases(NamedTuple):
     """The phases of one election. `analysis.measures.columns` describes the durations.
 
-    The first four add up to the election time. In a protocol without candidates, all of it is detection.
+    With the blocked time, the first four add up to the election time.
+    In a protocol without candidates, all of it is detection.
     `campaigned_ns` is the time at which the winner became a candidate.
     """
 

@@ -9,9 +9,12 @@ from analysis.measures.leader_changes import LeaderChange, leader_changes
 from analysis.measures.outages import Outage, outages
 from analysis.measures.split_brain import Leadership, SplitBrain, leaderships, split_brain
 from analysis.measures.state_history import FaultSpan, fault_spans, started
-from analysis.measures.timeline import Timeline, timeline
-from sim.trace.records import Record, RunEnded, WriteJudged
+from analysis.measures.timeline import Interval, Timeline, timeline, total_ns
+from sim.trace.records import FaultStarted, Record, RunEnded, WriteJudged
 from sim.trace.run_data import Run
+
+_VISIBLE = ("crash", "daemon", "pause", "partition", "clock", "admin", "heal", "restart")
+"""The categories of faults that harm clients only through processes, links and leaders that a run records."""
 
 
 class Facts:
@@ -59,13 +62,29 @@ class Facts:
         return next((moment.at_ns for moment in self.timeline.moments if moment.effective), None)
 
     @property
-    def period_ns(self) -> int:
+    def period(self) -> Interval:
         """The period of `availability`: from the first effective leader to the scenario's `duration`.
 
         If no leader became effective by then, it is the whole of that duration.
         """
         end_ns, first_ns = min(self.duration_ns, self.start.duration_ns), self.first_leader_ns
-        return end_ns if first_ns is None or first_ns > end_ns else end_ns - first_ns
+        return 0 if first_ns is None or first_ns > end_ns else first_ns, end_ns
+
+    @property
+    def period_ns(self) -> int:
+        """The length of `period`."""
+        return total_ns([self.period])
+
+    @property
+    def has_workload(self) -> bool:
+        """Whether requests or writes show how clients fare. Otherwise only leadership is measured."""
+        return bool(self.start.clients or self.start.resources)
+
+    @property
+    def may_miss_outages(self) -> bool:
+        """Whether a fault struck whose harm only a workload could have shown, such as loss or latency."""
+        unseen = any(not (each.missed or each.category in _VISIBLE) for each in self.of(FaultStarted))
+        return not self.has_workload and (unseen or self.start.background_faults)
 
     @cached_property
     def client_history(self) -> linearizability.Decision:

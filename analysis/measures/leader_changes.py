@@ -1,9 +1,9 @@
-"""Time each change of leader from the moment that the old leader was impaired.
+"""Time each change of leader.
 
 Every election that replaces a leader is a *change*, even if the same node wins. Its *onset* is when its clock
-starts; `_onset` has the three rules. The *election time* runs from there until the next leader is elected,
-without the *blocked* time in which nobody could be. The *failover time* runs until a new leader is effective,
-and includes the blocked time. A change without an onset is counted and has its downtime, but is not timed.
+starts: when a fault impaired the old leader, or it was asked to leave, or else at its last contact. The
+*election time* runs from there until the next leader is elected, and the *failover time* until a new leader
+is effective. Both include the *blocked* time, in which nobody could be elected.
 
 This is how Ongaro's dissertation (§9.4) and operators measure, and it does not depend on the workload.
 """
@@ -11,7 +11,7 @@ This is how Ongaro's dissertation (§9.4) and operators measure, and it does not
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass
 from typing import NamedTuple
 
 from analysis.measures.distribution import Observed
@@ -20,7 +20,7 @@ from analysis.measures.state_history import FaultHistory, FaultSpan, started
 from analysis.measures.succession import Impairment, Leader, Replacement
 from analysis.measures.timeline import Timeline
 from protocols.api import SECOND
-from sim.trace.records import FaultStarted, Record, RunStarted
+from sim.trace.records import FaultStarted, LastContact, Record, RunStarted, Stalled
 
 
 class Times(NamedTuple):
@@ -41,11 +41,10 @@ _IMPAIRING = ("crash", "pause", "partition", "daemon")
 
 
 class Onset(NamedTuple):
-    """When the clock of a change starts, and because of which fault."""
+    """When the clock of a change starts, and because of which fault, if that is known."""
 
     at_ns: int
-    fault: FaultStarted
-    assumed: bool = False
+    fault: FaultStarted | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,31 +55,24 @@ class LeaderChange:
         new: The next leader, or None if the run ended first.
         from_ns: The onset, or when `old` stopped being effective if that was earlier.
         to_ns: When `new` or a later leader was effective or, unless it `recovered`, when the run ended.
-        election: The election time in seconds, or None without an onset. Likewise `failover`.
+        election: The election time in seconds. Likewise `failover`.
     """
 
     old: Leader
     new: Leader | None
-    onset: Onset | None
+    onset_ns: int
+    last_contact_ns: int
+    fault: FaultStarted | None
     cause: str
+    planned: bool
     from_ns: int
     to_ns: int
     recovered: bool
     downtime_ns: int
-    election: Observed | None = None
-    failover: Observed | None = None
-    blocked_ns: int | None = None
-    phases: Phases = field(default_factory=Phases)
-
-    @property
-    def fault(self) -> FaultStarted | None:
-        """The fault that caused it, if that is known."""
-        return self.onset.fault if self.onset else None
-
-    @property
-    def planned(self) -> bool:
-        """Whether it is a handover. Stopping the servers on which a leader depends is not one."""
-        return self.fault is not None and self.fault.planned and self.old.node in self.fault.targets
+    election: Observed
+    failover: Observed
+    blocked_ns: int
+    phases: Phases
 
     def observed(self, metric: str) -> Observed | None:
         """Return its value of one of `TIMES`, or None if that metric does not apply to it."""
@@ -98,38 +90,45 @@ def leader_changes(
         return
     start, campaigns = started(records), Campaigns(records, line)
     history = FaultHistory(start, faults)
+    was_stable = history.has_hit(line.replacements[0].lost_ns)  # no leader was lost even without a fault
+    contacts = {(r.at_ns, r.node): r.contact_ns for r in records if type(r) is LastContact}
+    uses_log = not (start.resources or start.replication)
+    stalls = [record for record in records if type(record) is Stalled] if uses_log else []
     for replacement in line.replacements:
         old, new, lost_ns = replacement
-        onset = _onset(start, line, history, replacement)
-        from_ns = _last_effective_ns(line, old, onset.at_ns if onset else lost_ns)
-        if (onset.at_ns if onset else from_ns) > start.duration_ns:
+        contact_ns = contacts.get((lost_ns, old.node), lost_ns)
+        onset = _known_onset(start, line, history, replacement)
+        if onset is None:
+            silent_ns = min(contact_ns, _stalled_since(stalls, old, lost_ns))
+            onset = Onset(max(silent_ns, old.since_ns, lost_ns - start.recovery_bound_ns), None)
+        onset_ns, fault = onset
+        if onset_ns > start.duration_ns:
             continue
+        # Stopping the servers on which a leader depends is not a handover.
+        planned = fault is not None and fault.planned and old.node in fault.targets
+        if fault is None and was_stable:
+            fault = history.suspect(onset_ns, lost_ns)
+        from_ns = _last_effective_ns(line, old, onset_ns)
+        elected_ns = new.since_ns if new else line.to_ns
         effective_ns = _first_effective_ns(line, new) if new else None
         to_ns = line.to_ns if effective_ns is None else effective_ns
-        change = LeaderChange(
-            old,
-            new,
-            onset,
-            history.cause(onset.fault if onset else None, lost_ns),
-            from_ns,
-            to_ns,
+        yield LeaderChange(
+            old, new, onset_ns, contact_ns, fault, history.cause(fault, lost_ns), planned, from_ns, to_ns,
             recovered=effective_ns is not None,
             downtime_ns=line.downtime_ns(from_ns, to_ns),
-        )
-        yield _timed(change, onset, line, campaigns) if onset else change
+            election=Observed((elected_ns - onset_ns) / SECOND, censored=new is None),
+            failover=Observed((to_ns - onset_ns) / SECOND, censored=effective_ns is None),
+            blocked_ns=elected_ns - onset_ns - line.electable_ns(onset_ns, elected_ns),
+            phases=campaigns.phases(onset_ns, old, new) if new else Phases(),
+        )  # fmt: skip
 
 
-def _timed(change: LeaderChange, onset: Onset, line: Timeline, campaigns: Campaigns) -> LeaderChange:
-    new = change.new
-    elected_ns = new.since_ns if new else line.to_ns
-    election_ns = line.electable_ns(onset.at_ns, elected_ns)
-    return replace(
-        change,
-        election=Observed(election_ns / SECOND, censored=new is None),
-        failover=Observed((change.to_ns - onset.at_ns) / SECOND, censored=not change.recovered),
-        blocked_ns=elected_ns - onset.at_ns - election_ns,
-        phases=campaigns.phases(onset.at_ns, change.old, new) if new else Phases(),
-    )
+def _stalled_since(stalls: Sequence[Stalled], leader: Leader, at_ns: int) -> int:
+    """Return since when a leader had committed nothing in time, or `at_ns` if it was not stalled then."""
+    for stall in reversed(stalls):
+        if stall.node == leader.node and stall.since_ns < at_ns <= stall.until_ns:
+            at_ns = stall.since_ns
+    return at_ns
 
 
 def _last_effective_ns(line: Timeline, leader: Leader, at_ns: int) -> int:
@@ -152,44 +151,33 @@ def _first_effective_ns(line: Timeline, leader: Leader) -> int | None:
     return None
 
 
-def _onset(
+def _known_onset(
     start: RunStarted, line: Timeline, history: FaultHistory, replacement: Replacement
 ) -> Onset | None:
-    """Return the onset by the first rule that applies, or None if it is unknown."""
+    """Return when a fault impaired the leader, or else when it was asked to leave, or None."""
     old, new, lost_ns = replacement
     during = history.started(old.since_ns, lost_ns)
-
-    # 1. A fault had impaired the leader.
+    recent = history.started(max(old.since_ns, lost_ns - start.recovery_bound_ns), lost_ns)
+    request = next((span.start for span in reversed(recent) if _asks_to_leave(span.start, old)), None)
     impairment = line.impairments.latest(old.node, lost_ns)
-    if impairment and not _still_counts(impairment, replacement, during, start):
-        impairment = None
-    if impairment and impairment.fault:
+    if impairment and impairment.fault and _still_counts(impairment, replacement, request, start):
         onset = Onset(max(impairment.from_ns, old.since_ns), impairment.fault)
         return _without_short_prelude(onset, impairment, old, new.since_ns if new else line.to_ns, during)
+    return Onset(request.at_ns, request) if request else None
 
-    # 2. The leader had been asked to leave, or one of its programs had been restarted.
-    recent = [span for span in during if lost_ns - span.from_ns <= start.recovery_bound_ns]
-    for fault in (span.start for span in reversed(recent)):
-        if fault.at_once and (fault.planned or fault.category == "daemon") and old.node in fault.targets:
-            return Onset(fault.at_ns, fault)
 
-    # 3. Only one fault can be the cause, and it has not been undone.
-    was_stable = history.has_hit(line.replacements[0].lost_ns)  # no leader was lost even without it
-    if recent and impairment is None and was_stable:
-        span = recent[-1]
-        is_in_effect = span.to_ns == span.from_ns or span.to_ns >= lost_ns
-        if is_in_effect and not span.start.intermittent and history.only(span.from_ns, lost_ns):
-            return Onset(span.from_ns, span.start, assumed=True)
-    return None
+def _asks_to_leave(fault: FaultStarted, leader: Leader) -> bool:
+    """Return whether a fault is a request to a leader to leave, or restarts one of its programs."""
+    return fault.at_once and (fault.planned or fault.category == "daemon") and leader.node in fault.targets
 
 
 def _without_short_prelude(
     onset: Onset, impairment: Impairment, old: Leader, elected_ns: int, faults: Sequence[FaultSpan]
-) -> Onset | None:
+) -> Onset:
     """Return the onset of an impairment that a second fault may have kept up after the first had ended.
 
     As in `_still_counts`, the first explains an election for as long after its end as it lasted. If it was
-    too short for that, the onset is the start of the second, or unknown if there are several candidates.
+    too short for that, the onset is the start of the second, unless there are several candidates.
     """
     first = next((span for span in faults if span.start is onset.fault), None)
     if first is None or not impairment.lasts_until(first.to_ns + 1):
@@ -203,22 +191,22 @@ def _without_short_prelude(
     if len(candidates) > 1:
         candidates = [span for span in candidates if old.node in span.start.targets]
     if len(candidates) != 1 or candidates[0].start.intermittent:
-        return None
+        return Onset(onset.at_ns, None)
     second = Onset(candidates[0].from_ns, candidates[0].start)
     return _without_short_prelude(second, impairment, old, elected_ns, faults)
 
 
 def _still_counts(
-    impairment: Impairment, replacement: Replacement, faults: Sequence[FaultSpan], start: RunStarted
+    impairment: Impairment, replacement: Replacement, request: FaultStarted | None, start: RunStarted
 ) -> bool:
     """Return whether an impairment explains the end of a leadership.
 
     One that has ended still does for as long as it lasted, because a lease that was not renewed in time
-    expires afterwards. That ends with the recovery bound, and when another fault starts.
+    expires afterwards. That ends with the recovery bound, and with a request to leave.
     """
     to_ns = impairment.to_ns
     if to_ns is None:
         return True
-    if to_ns <= replacement.old.since_ns or any(span.from_ns > to_ns for span in faults):
+    if to_ns <= replacement.old.since_ns or (request and request.at_ns > to_ns):
         return False
     return replacement.lost_ns - to_ns <= min(to_ns - impairment.from_ns, start.recovery_bound_ns)

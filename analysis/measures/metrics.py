@@ -15,6 +15,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from math import inf
 from typing import TypeVar
 
 from analysis import linearizability
@@ -65,7 +66,9 @@ class Metric(MetricInfo):
 
 UNFINISHED = {"split_brain_time": "detail.at_end.split_brain"}
 """The metrics that keep their value when it is only a lower bound, each with the metric that says so."""
-INTERVALS: dict[str, Callable[[Facts], Sequence[Interval] | None]] = {
+NEEDS_WORKLOAD = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
+"""The metrics that are only a bound if a run `may_miss_outages`, each with its worst possible value."""
+INTERVALS: dict[str, Callable[[Facts], Sequence[Interval]]] = {
     "detail.gaps.with_majority": lambda facts: facts.timeline.gaps,
     "detail.gaps.no_majority": lambda facts: facts.timeline.gaps,
 }
@@ -189,8 +192,8 @@ def is_unfinished(metrics: Metrics, name: str) -> bool:
     if name in ("stale_leader_time", "detail.stale_leaders.longest"):
         # A run that stops at an election may have a stale leader that has had no time yet.
         return sum(each.ended_by == "end" for each in metrics.facts.leaderships) > 1
-    intervals = INTERVALS[name](metrics.facts) if name in INTERVALS else None
-    return any(to_ns == metrics.facts.duration_ns for _, to_ns in intervals or ())
+    intervals = INTERVALS[name](metrics.facts) if name in INTERVALS else ()
+    return any(to_ns == metrics.facts.duration_ns for _, to_ns in intervals)
 
 
 def _is_property(name: str) -> bool:
@@ -213,13 +216,13 @@ def _longest(observations: Iterable[Observed | None]) -> Measurement:
 
 @metric("election_time", unit="seconds", censored=True)
 def election_time(facts: Facts) -> Measurement:
-    """Longest time from a fault of the leader to the next election, while an election was possible."""
+    """Longest time from the failure of a leader until the next one was elected."""
     return _longest(change.observed("election_time") for change in facts.leader_changes)
 
 
 @metric("failover_time", unit="seconds", censored=True)
 def failover_time(facts: Facts) -> Measurement:
-    """Longest time from a fault of the leader until a new leader was effective."""
+    """Longest time from the failure of a leader until a new leader was effective."""
     return _longest(change.observed("failover_time") for change in facts.leader_changes)
 
 
@@ -250,7 +253,7 @@ def startup_time(facts: Facts) -> Measurement:
 
 @metric("outages", unit="count")
 def outages(facts: Facts) -> Value:
-    """Periods in which some client reached no effective leader, after the first one."""
+    """Periods in which some client reached no effective leader, or its requests failed."""
     return len(facts.outages)
 
 
@@ -264,29 +267,44 @@ def longest_outage(facts: Facts) -> Measurement:
 
 @metric("downtime", unit="seconds")
 def downtime(facts: Facts) -> Value:
-    """Time in which the average client reached no effective leader, from the first one to the duration.
+    """Time in which the average client was not served, from the first effective leader to the duration.
 
     If no leader came by the scenario's duration, it is all of that.
     """
-    first_ns = facts.first_leader_ns
-    if first_ns is None and facts.was_stopped:
+    if facts.first_leader_ns is None and facts.was_stopped:
         return None
-    if first_ns is None or first_ns > facts.start.duration_ns:
-        return facts.period_ns / SECOND
-    return sum(outage.downtime_ns for outage in facts.outages) / SECOND
+    return facts.timeline.downtime_ns(*facts.period) / SECOND
 
 
 @metric("availability", unit="fraction")
 def availability(facts: Facts) -> Value:
-    """Fraction of the time in which the average client reached an effective leader; see downtime."""
+    """Fraction of the time in which the average client was served; without a workload, had a leader."""
     down_s = downtime(facts)
     return 1 - down_s / (facts.period_ns / SECOND) if down_s is not None and facts.period_ns else None
+
+
+def _leader_share(leaders: str, facts: Facts) -> Value:
+    if availability(facts) is None:
+        return None
+    moments = facts.timeline.between(*facts.period)
+    time_ns = sum(until - since for moment, since, until in moments if moment.leaders == leaders)
+    return time_ns / facts.period_ns
+
+
+for _name, _leaders, _doc in (
+    ("no_leader_share", "none", "there was neither an effective leader nor split brain"),
+    ("one_leader_share", "one", "there was an effective leader, or a released lock, and no split brain"),
+    ("split_brain_share", "several", "there was split brain"),
+):
+    metric(_name, unit="fraction", doc=f"fraction of the period of availability in which {_doc}")(
+        partial(_leader_share, _leaders)
+    )
 
 
 @metric("not_recovered", unit="count")
 def not_recovered(facts: Facts) -> Value:
     """1 if the run ended without an effective leader even after its extension, and otherwise 0."""
-    return int(not facts.timeline.moments[-1].served and not facts.was_stopped)
+    return int(not facts.timeline.moments[-1].reached and not facts.was_stopped)
 
 
 @metric("recovery_timeouts", unit="count")
@@ -378,12 +396,6 @@ def messages_per_second(facts: Facts) -> Value:
 # Elections ---------------------------------------------------------------------------------------
 
 
-@metric("detail.untimed_changes", unit="count")
-def untimed_changes(facts: Facts) -> Value:
-    """Leader changes without an election time, because no fault is known to have begun them."""
-    return sum(change.onset is None for change in facts.leader_changes)
-
-
 @metric("detail.missed_faults", unit="count")
 def missed_faults(facts: Facts) -> Value:
     """Entries of `faults:` that never hit a node, such as `crash: leader` without a leader.
@@ -444,24 +456,21 @@ def highest_term(facts: Facts) -> Value:
 
 
 def _interval_metrics(
-    name: str, doc: str, intervals_of: Callable[[Facts], Sequence[Interval] | None], total: bool = True
+    name: str, doc: str, intervals_of: Callable[[Facts], Sequence[Interval]], total: bool = True
 ) -> None:
-    """Declare `name`, `name.longest` and `name.total`. `intervals_of` returns None if it cannot measure."""
+    """Declare `name`, `name.longest` and `name.total`."""
     INTERVALS.update(dict.fromkeys((f"{name}.longest", f"{name}.total"), intervals_of))
 
     @metric(name, unit="count", doc=f"intervals in which {doc}")
     def count(facts: Facts) -> Value:
-        intervals = intervals_of(facts)
-        return None if intervals is None else len(intervals)
+        return len(intervals_of(facts))
 
     @metric(f"{name}.longest", unit="seconds", doc="duration of the longest of these intervals")
     def longest(facts: Facts) -> Value:
-        intervals = intervals_of(facts)
-        return None if intervals is None else max((to - since for since, to in intervals), default=0) / SECOND
+        return max((to - since for since, to in intervals_of(facts)), default=0) / SECOND
 
     def summed(facts: Facts) -> Value:
-        intervals = intervals_of(facts)
-        return None if intervals is None else total_ns(intervals) / SECOND
+        return total_ns(intervals_of(facts)) / SECOND
 
     if total:
         metric(f"{name}.total", unit="seconds", doc="total duration of these intervals")(summed)
@@ -523,10 +532,6 @@ for _name, _info in ANOMALIES.items():
 # Gaps --------------------------------------------------------------------------------------------
 
 
-def _client_gaps(facts: Facts) -> Sequence[Interval] | None:
-    return facts.run.tally.outages if facts.run.tally.ended else None
-
-
 _interval_metrics(
     "detail.gaps.effective",
     "there was no effective leader, including at the start of the run and while a lock was free",
@@ -535,7 +540,6 @@ _interval_metrics(
 _interval_metrics(
     "detail.gaps.claimed", "no running node considered itself leader", lambda facts: facts.timeline.unclaimed
 )
-_interval_metrics("detail.gaps.client", "client commands were not answered in time", _client_gaps)
 
 
 @metric("detail.gaps.with_majority", unit="seconds")
@@ -568,21 +572,12 @@ for _name, _counter, _doc in (
     metric(_name, unit="count", doc=_doc)(partial(_tally, _counter))
 
 
-@metric("detail.operations.unexplained", unit="fraction")
-def unexplained_failures(facts: Facts) -> Value:
-    """Fraction of client commands that failed or timed out, beyond those that the outages account for."""
-    tally = facts.run.tally
-    failed = tally.failed_fraction()
-    if failed is None or not facts.period_ns:
+@metric("detail.operations.interval", unit="seconds")
+def request_interval(facts: Facts) -> Value:
+    """Mean time between two commands of one client, which is the resolution of downtime."""
+    if not facts.run.tally.ended:
         return None
-    # A command that is issued shortly before a gap, or while clients look for the new leader, fails too.
-    margins_ns = 2 * facts.start.client_timeout_ns * max(len(facts.timeline.gaps), len(facts.outages))
-    explained = min(1.0, ((downtime(facts) or 0) * SECOND + margins_ns) / facts.period_ns)
-    # Few commands sample the time coarsely. An excess of one, or within three standard deviations of the
-    # number that arrive during the gaps, is chance.
-    count = (tally.ended - tally.early) or tally.ended
-    chance = max(1.0, 3 * (count * explained * (1 - explained)) ** 0.5)
-    return failed - explained if (failed - explained) * count > chance else 0.0
+    return facts.period[1] * len(facts.start.clients) / facts.run.tally.ended / SECOND
 
 
 def _latency(percent: int, facts: Facts) -> Value:

@@ -1,8 +1,8 @@
 """Find the outages of a run, and whether the protocol recovered in time.
 
-An *outage* is a period in which some running client reaches no effective leader or, without clients, in which
-there is none. The time before the first effective leader is not an outage, and neither is the time in which a
-lock that was released on purpose can be acquired. Outages are never merged.
+An *outage* is a period after the first effective leader in which some running client is not served, as
+`timeline` defines that. Failed requests that are less than the client timeout apart belong to one outage.
+If there was a leader throughout, and the period is no longer than that timeout, it only adds downtime.
 """
 
 from __future__ import annotations
@@ -40,6 +40,11 @@ class Outage:
         return self.to_ns - self.from_ns
 
     @property
+    def is_partial(self) -> bool:
+        """Whether a notable part of the clients was served. They never all fail at the same instant."""
+        return self.unserved < 0.9
+
+    @property
     def main_hindrance(self) -> Hindrance | None:
         """The `hindrance`, if it accounts for most of the downtime."""
         return self.hindrance if 2 * self.hindered_ns > self.downtime_ns else None
@@ -53,7 +58,7 @@ def outages(
     margin_ns = start.client_timeout_ns
     history = FaultHistory(start, faults)
     was_healthy = True  # whether the run was free of outages until the first fault
-    for from_ns, end_ns in _unserved(line):
+    for from_ns, end_ns in _listed(line, start.client_timeout_ns):
         if from_ns > start.duration_ns:
             return
         to_ns = line.to_ns if end_ns is None else end_ns
@@ -65,7 +70,7 @@ def outages(
         fault = fault or line.first_setback(from_ns, latest_ns)
         was_healthy = was_healthy and history.has_hit(latest_ns)
         if fault is None and not during and was_healthy:
-            fault = history.only(from_ns - start.recovery_bound_ns, latest_ns)
+            fault = history.suspect(from_ns, latest_ns)
         if fault and during and not is_within:
             # It has outlasted the change, which another fault that began in the meantime may explain.
             meanwhile = history.started(from_ns, during[-1].to_ns)
@@ -87,17 +92,43 @@ def outages(
         )
 
 
-def _unserved(line: Timeline) -> Iterator[tuple[int, int | None]]:
-    """Yield the start of each outage, and its end or None."""
-    since_ns = None
+@dataclass(slots=True)
+class _Period:
+    """Consecutive moments in which some client is not served. `to_ns` is None if they last to the end."""
+
+    from_ns: int
+    to_ns: int | None = None
+    lacks_leader: bool = False
+    has_failures: bool = False
+
+
+def _unserved(line: Timeline) -> list[_Period]:
+    periods: list[_Period] = []
     for moment in dropwhile(lambda moment: not moment.effective, line.moments):
-        if moment.served < 1 and since_ns is None:
-            since_ns = moment.at_ns
-        elif moment.served == 1 and since_ns is not None:
-            yield since_ns, moment.at_ns
-            since_ns = None
-    if since_ns is not None:
-        yield since_ns, None
+        is_open = bool(periods) and periods[-1].to_ns is None
+        if moment.served < 1:
+            if not is_open:
+                periods.append(_Period(moment.at_ns))
+            periods[-1].lacks_leader |= moment.reached < 1
+            periods[-1].has_failures |= moment.served < moment.reached
+        elif is_open:
+            periods[-1].to_ns = moment.at_ns
+    return periods
+
+
+def _listed(line: Timeline, timeout_ns: int) -> Iterator[tuple[int, int | None]]:
+    """Yield the start of each outage, and its end or None."""
+    merged: list[_Period] = []
+    for period in _unserved(line):
+        last = merged[-1] if merged and merged[-1].has_failures and period.has_failures else None
+        if last and last.to_ns is not None and period.from_ns - last.to_ns < timeout_ns:
+            last.to_ns = period.to_ns
+            last.lacks_leader |= period.lacks_leader
+        else:
+            merged.append(period)
+    for period in merged:
+        if period.lacks_leader or period.to_ns is None or period.to_ns - period.from_ns > timeout_ns:
+            yield period.from_ns, period.to_ns
 
 
 _IN_TIMELINE = ("crash", "stop", "pause", "partition")

@@ -127,7 +127,7 @@ def split_brain(
     history = FaultHistory(start, faults)
     for index, (since, to) in enumerate(line.split_brain):
         terms, nodes = zip(*sorted(line.rivals[since]), strict=True)
-        fault = _fault_of(nodes, since, line, changes) or history.only(since, since)
+        fault = _fault_of(nodes, since, line, changes) or history.suspect(since, since)
         cause = history.cause(fault, since)
         recovered = to < line.to_ns or not line.ends_split
         yield SplitBrain(

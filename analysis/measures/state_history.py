@@ -6,7 +6,6 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
-from math import inf
 from operator import attrgetter
 
 from sim.trace.cluster_state import State
@@ -206,9 +205,7 @@ class FaultHistory:
     def __init__(self, start: RunStarted, faults: Sequence[FaultSpan]) -> None:
         self._spans = [span for span in faults if not span.start.missed]
         self._starts_ns = [span.from_ns for span in self._spans]
-        # From this time on, more than one thing may have disturbed the run.
-        others = (span.from_ns for span in self._spans if span.start.fault != self._spans[0].start.fault)
-        self._several_ns = 0 if start.background_faults else next(others, inf)
+        self._start = start
 
     def started(self, from_ns: int, to_ns: int) -> list[FaultSpan]:
         """Return those that started between two times, inclusive, in order."""
@@ -218,16 +215,18 @@ class FaultHistory:
         """Return whether any fault had hit a node by then."""
         return bool(self._starts_ns) and self._starts_ns[0] <= at_ns
 
-    def only(self, from_ns: int, to_ns: int) -> FaultStarted | None:
-        """Return the latest occurrence of the only fault so far, if it was active between two times.
+    def suspect(self, from_ns: int, to_ns: int) -> FaultStarted | None:
+        """Return the only entry of `faults:` that was in effect between two times, in its latest occurrence.
 
-        Nothing else can then have disturbed the run. It is None if several entries of `faults:` have hit a
-        node by `to_ns`, or if there are background faults.
+        If none was, it is the only one that had ended within the recovery bound before. Background faults can
+        strike at any time, so beside them a fault must be in effect, and have begun within that bound.
         """
-        count = bisect_right(self._starts_ns, to_ns)
-        if not count or to_ns >= self._several_ns or self._spans[count - 1].to_ns < from_ns:
-            return None
-        return self._spans[count - 1].start
+        recent_ns = from_ns - self._start.recovery_bound_ns
+        spans = self.started(recent_ns if self._start.background_faults else 0, to_ns)
+        suspects = [span.start for span in spans if span.to_ns >= from_ns]
+        if not suspects and not self._start.background_faults:
+            suspects = [span.start for span in spans if span.to_ns >= recent_ns]
+        return suspects[-1] if len({each.fault for each in suspects}) == 1 else None
 
     def cause(self, fault: FaultStarted | None, at_ns: int) -> str:
         """Return a fault's description or else its action; without a fault, "none" or "unknown"."""

@@ -1,7 +1,8 @@
 """Replay a trace to find which clients were served, and when there was a stale leader or split brain.
 
 `sim.trace.cluster_state` defines an *effective* and an *impaired* leader. A client is *served* while it
-reaches an effective leader, or while a lock that was released on purpose is not overdue.
+reaches an effective leader, or a lock that was released on purpose is not overdue, and it is not *failing*.
+It is failing from sending a request that does not succeed in time until its next timely success.
 
 *Split brain* is two running leaders, of which the older can act without anyone's consent. A *stale leader* is
 any node, paused or running, that still considers itself leader after a successor was elected.
@@ -17,7 +18,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 from operator import attrgetter, itemgetter
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from analysis.measures.state_history import instants, started
 from analysis.measures.succession import (
@@ -30,6 +31,7 @@ from analysis.measures.succession import (
 )
 from sim.trace.cluster_state import DISTURBANCES, State
 from sim.trace.records import (
+    ClientFailed,
     Crashed,
     FaultContinued,
     FaultStarted,
@@ -52,6 +54,7 @@ class Hindrance(StrEnum):
     UNREACHABLE = "leader unreachable"  # there is a leader, but clients do not reach it
     NO_STORE = "store unreachable"  # there is a leader, but it does not reach the store
     STALLED = "leader stalled"  # there is a leader, but its writes take longer than the client timeout
+    FAILING = "requests failed"  # clients reach an effective leader, but get no timely success
 
 
 class Moment(NamedTuple):
@@ -59,16 +62,27 @@ class Moment(NamedTuple):
 
     Attributes:
         effective: The effective leaders.
-        served: The fraction of the clients that are served. Without clients it is 0 or 1.
+        reached: The fraction of the clients that reach one of them. Without clients it is 0 or 1.
+        served: The part of `reached` that is not failing.
+        is_split: Whether there is split brain.
         can_elect: Whether any contender could be elected.
         hindrance: Why some clients are not served, if it is not merely for want of an election.
     """
 
     at_ns: int
     effective: tuple[Leader, ...]
+    reached: float
     served: float
+    is_split: bool
     can_elect: bool
     hindrance: Hindrance | None = None
+
+    @property
+    def leaders(self) -> Literal["none", "one", "several"]:
+        """How many leaders there are. A lock that was released on purpose, and is not overdue, is one."""
+        if self.is_split:
+            return "several"
+        return "one" if self.reached else "none"
 
 
 class Spans(list[Interval]):
@@ -181,11 +195,10 @@ def timeline(records: Sequence[Record]) -> Timeline:
 
 
 class _Stall(NamedTuple):
-    """The number of stalled writes of a leadership goes up or down by `step`."""
+    """The stalled writes of a leadership, or the failures of a client, go up or down by `step`."""
 
     at_ns: int
-    node: str
-    term: int
+    of: tuple[str, int] | str
     step: int
 
 
@@ -196,17 +209,21 @@ class _Deadline(NamedTuple):
 
 
 def _with_marks(records: Sequence[Record], releases: Iterable[Release]) -> Sequence[Record]:
-    """Insert the start and end of each stall, and the deadline for the acquisition of each released lock."""
+    """Insert the start and end of each stall and failure, and the deadline of each released lock."""
     end = records[-1]
     marks: list[_Stall | _Deadline] = [
         _Deadline(each.due_ns) for each in releases if each.due_ns <= end.at_ns
     ]
     for record in records:
         if type(record) is Stalled:
-            marks.append(_Stall(record.since_ns, record.node, record.term, 1))
+            marks.append(_Stall(record.since_ns, (record.node, record.term), 1))
             # Unless the run ended with an effective leader, its end has only cut the stall short.
             if record.until_ns < end.at_ns or getattr(end, "reason", "") == "duration":
-                marks.append(_Stall(record.until_ns, record.node, record.term, -1))
+                marks.append(_Stall(record.until_ns, (record.node, record.term), -1))
+        elif type(record) is ClientFailed:
+            marks.append(_Stall(record.since_ns, record.node, 1))
+            if record.until_ns < end.at_ns:
+                marks.append(_Stall(record.until_ns, record.node, -1))
     return sorted([*records, *marks], key=_AT) if marks else records
 
 
@@ -216,19 +233,19 @@ class _Scan:
     def __init__(self, cluster: State, line: Timeline, releases: Mapping[tuple[int, str], Release]) -> None:
         self._cluster, self._line, self._releases = cluster, line, releases
         self._succession = Succession(cluster)
-        self._stalls: Counter[tuple[str, int]] = Counter()  # stalled writes by (node, term)
+        self._stalls: Counter[tuple[str, int] | str] = Counter()  # by (node, term), or by client
         self._stale: set[str] = set()
         self._faults: list[FaultStarted] = []  # those that have hit a node so far
         self._acting: tuple[int, FaultStarted | None] = -1, None  # when a fault last acted, and which
         self._cause: FaultStarted | None = None  # of the latest disturbance, whose assessments follow it
         self._exited = ""  # the node that ended its own process in that disturbance
-        self._served_before = 0.0  # just before `_cause` acted
+        self._reached_before = 0.0  # just before `_cause` acted
 
     def apply(self, record: Record) -> bool:
         """Apply one event, and return whether it can change the timeline."""
         kind = type(record)
         if kind is _Stall:
-            self._stalls[record.node, record.term] += record.step
+            self._stalls[record.of] += record.step
         if kind is _Stall or kind is _Deadline:
             return True
         if kind is NodeAssessed:
@@ -272,10 +289,10 @@ class _Scan:
         """Attribute what follows to a fault, and note a setback if the one before left clients unserved."""
         if fault is self._cause:
             return
-        served = self._served(at_ns, self._cluster.effective_leaders())
-        if self._cause and served < self._served_before:
+        reached = self._reached(at_ns, self._cluster.effective_leaders())
+        if self._cause and reached < self._reached_before:
             self._line.setbacks.append((at_ns, self._cause))
-        self._cause, self._served_before = fault, served
+        self._cause, self._reached_before = fault, reached
 
     def _cause_of(self, record: Record) -> FaultStarted | None:
         """Return the fault that directly brought an event about, if any.
@@ -302,9 +319,9 @@ class _Scan:
         cluster.raise_fence(stalled)
         effective, can_elect = cluster.effective_leaders(stalled), cluster.can_elect()
         named = tuple(self._succession.leaders[node] for node in effective)
-        served = self._served(at_ns, effective)
-        hindrance = self._hindrance(effective, stalled, can_elect) if served < 1 else None
-        line.moments.append(Moment(at_ns, named, served, can_elect, hindrance))
+        reached = self._reached(at_ns, effective)
+        served = self._served(reached, effective)
+        hindrance = self._hindrance(reached, stalled) if served < 1 else None
         leaders = [(term, node) for node, term in cluster.leader_terms.items() if node in cluster.running]
         line.gaps.update(at_ns, not effective)
         line.unclaimed.update(at_ns, not leaders)
@@ -313,17 +330,23 @@ class _Scan:
         line.stale_leader.update(at_ns, bool(self._stale))
         # Two leaders in one term can both commit, even where a leader needs a quorum.
         is_split = len(leaders) > 1 and (cluster.start.leaders_act_alone or len(dict(leaders)) < len(leaders))
+        line.moments.append(Moment(at_ns, named, reached, served, is_split, can_elect, hindrance))
         line.split_brain.update(at_ns, is_split)
         if line.split_brain.since is not None:
             line.rivals.setdefault(line.split_brain.since, {}).update(dict.fromkeys(leaders))
 
-    def _hindrance(
-        self, effective: Collection[str], stalled: Collection[str], can_elect: bool
-    ) -> Hindrance | None:
+    def _served(self, reached: float, effective: Collection[str]) -> float:
+        clients = self._cluster.running_clients
+        if not any(self._stalls[client] for client in clients):
+            return reached
+        reaching = [each for each in clients if reached == 1 or self._cluster.reaches_any(each, effective)]
+        return sum(not self._stalls[client] for client in reaching) / len(clients)
+
+    def _hindrance(self, reached: float, stalled: Collection[str]) -> Hindrance | None:
         cluster = self._cluster
-        if effective:
-            return Hindrance.UNREACHABLE
-        if not can_elect:
+        if reached:
+            return Hindrance.FAILING if reached == 1 else Hindrance.UNREACHABLE
+        if not cluster.can_elect():
             return Hindrance.NO_QUORUM if cluster.election.obstacle == "no quorum" else Hindrance.NO_ELECTION
         newest = max(cluster.leader_terms, key=cluster.leader_terms.__getitem__, default=None)
         if newest is None or newest in self._stale or cluster.is_impaired(newest):
@@ -334,7 +357,7 @@ class _Scan:
             return Hindrance.UNREACHABLE
         return Hindrance.STALLED if newest in stalled else None
 
-    def _served(self, at_ns: int, effective: Collection[str]) -> float:
+    def _reached(self, at_ns: int, effective: Collection[str]) -> float:
         # Between two runs of a scheduled job, nobody tries to acquire the lock.
         if self._succession.is_free(at_ns) and (self._cluster.start.schedule_ns or self._cluster.can_elect()):
             return 1.0

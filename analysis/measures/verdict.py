@@ -14,8 +14,7 @@ from typing import Any, Literal, cast
 from analysis import linearizability
 from analysis.measures.distribution import Distribution, Observed, largest
 from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import LIVENESS, Metrics, is_unfinished
-from protocols.api import SECOND
+from analysis.measures.metrics import LIVENESS, NEEDS_WORKLOAD, Metrics, is_unfinished
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX, Condition
 from sim.trace.records import LOST_STATE, BoundMeasured, Record, Violated
 from sim.trace.run_data import Run
@@ -53,7 +52,7 @@ def decide(parts: Iterable[str | bool | None]) -> str:
 
     Args:
         parts: For everything that was asked, its verdict, or whether it holds. None means that this is
-            unknown, because the data is missing, was skipped or has no time.
+            unknown, because the data is missing or was skipped.
 
     >>> decide([True, "pass"]), decide([True, None]), decide([None, False]), decide([])
     ('pass', 'inconclusive', 'fail', 'inconclusive')
@@ -71,10 +70,9 @@ class Outcome:
         condition: The metric and what was required of it.
         measured: The metric's value in its unit, or None if it was not measured.
         ok: Whether the condition holds, or None if that cannot be decided.
-        at_least: A lower bound, if `measured` is None because the run ended too early or a leader change has
-            no time. The bound may be enough to decide the condition.
+        at_least: A lower bound, if `measured` is None because the run ended too early. The bound may be
+            enough to decide the condition.
         obstacle: Why a history of operations could not be checked for linearizability, or "".
-        untimed: The number of leader changes that the condition covers, but that have no time.
     """
 
     condition: Condition
@@ -82,7 +80,6 @@ class Outcome:
     ok: bool | None
     at_least: float | None = None
     obstacle: str = ""
-    untimed: int = 0
 
     def as_dict(self) -> dict[str, Any]:
         """Return the outcome as JSON values."""
@@ -295,14 +292,15 @@ def _outcome_in(values: Metrics, condition: Condition) -> Outcome:
     if condition.percentile and PERCENTILES[condition.percentile][1] > 1:
         return Outcome(condition, None, None)
     if condition.metric in TIMES:
-        timed = largest(_by_fault(values, condition.metric), condition.percentile or "max")
-        changes = values.facts.leader_changes
-        return outcome_of_times(condition, timed, [c.downtime_ns / SECOND for c in changes if not c.onset])
+        lines = _by_line(values, condition.metric)
+        return outcome_of_percentile(condition, largest(lines, condition.percentile or "max"))
     if condition.metric == "stale_writes" and not _has_judged_all_writes(values):
         return outcome_of(condition, None, values["stale_writes"] or None)
     if is_unfinished(values, condition.metric):
         return outcome_of(condition, None, values[condition.metric])
     outcome = outcome_of(condition, values[condition.metric], values.at_least(condition.metric))
+    if values.facts.may_miss_outages:
+        outcome = allowing_for_missed_outages(outcome)
     if outcome.ok is None and condition.metric == linearizability.METRIC:
         history = values.facts.client_history
         if isinstance(history, linearizability.Undecided):
@@ -310,13 +308,13 @@ def _outcome_in(values: Metrics, condition: Condition) -> Outcome:
     return outcome
 
 
-def _by_fault(values: Metrics, metric: str) -> list[Distribution]:
-    """Return the times of a run's leader changes, for each fault that caused any."""
-    times: dict[int, list[Observed]] = {}
+def _by_line(values: Metrics, metric: str) -> list[Distribution]:
+    """Return the times of a run's leader changes, apart for each cause and for those with blocked time."""
+    times: dict[tuple[object, ...], list[Observed]] = {}
     for change in values.facts.leader_changes:
-        observed = change.observed(metric)
-        if change.fault and observed:
-            times.setdefault(change.fault.fault, []).append(observed)
+        if observed := change.observed(metric):
+            line = change.fault and change.fault.fault, change.cause, change.blocked_ns > 0
+            times.setdefault(line, []).append(observed)
     return [Distribution(metric, "seconds", {values.facts.start.seed: each}) for each in times.values()]
 
 
@@ -326,23 +324,12 @@ def _has_judged_all_writes(values: Metrics) -> bool:
     return bool(has_writes) and not values["detail.at_end.pending_writes"]
 
 
-def outcome_of_times(condition: Condition, timed: Observed | None, untimed: Sequence[float]) -> Outcome:
-    """Check a condition on the times of leader changes, of which some may have no time.
-
-    Such a change may have taken any time. The maximum then has only a lower bound, and a percentile none.
-
-    Args:
-        condition: A condition on one of `TIMES`, or on a percentile of it.
-        timed: The value that the changes with a time give, or None.
-        untimed: The downtime of each other change in seconds. Its failover took at least that long.
-    """
-    if not untimed or TIMES[condition.metric].planned:  # a handover always has a time
-        return outcome_of_percentile(condition, timed)
-    bounds = []
-    if condition.percentile in ("", "max"):
-        bounds += [timed.value] if timed else []
-        bounds += untimed if condition.metric == "failover_time" else []
-    return replace(outcome_of(condition, None, max(bounds, default=None)), untimed=len(untimed))
+def allowing_for_missed_outages(outcome: Outcome) -> Outcome:
+    """Return an outcome as undecided if outages that only a workload would have shown could change it."""
+    condition, worst = outcome.condition, NEEDS_WORKLOAD.get(outcome.condition.metric)
+    if worst is None or outcome.measured is None:
+        return outcome
+    return replace(outcome, ok=_decided(condition, outcome.measured, worst))
 
 
 def outcome_of_percentile(condition: Condition, observed: Observed | None) -> Outcome:
@@ -362,12 +349,13 @@ def outcome_of(condition: Condition, measured: float | None, at_least: float | N
     return Outcome(condition, None, decided, at_least)
 
 
-def _decided(condition: Condition, at_least: float) -> bool | None:
-    """Return whether `condition` holds for values from `at_least` up, or None if only some satisfy it."""
-    if condition.operator in ("==", "!=") and condition.value >= at_least:
+def _decided(condition: Condition, known: float, extreme: float = math.inf) -> bool | None:
+    """Return whether `condition` holds for all values between two, or None if only some satisfy it."""
+    lowest, highest = sorted((known, extreme))
+    if condition.operator in ("==", "!=") and lowest <= condition.value <= highest and lowest < highest:
         return None
-    lowest = condition.holds(at_least)
-    return lowest if lowest == condition.holds(math.inf) else None
+    holds = condition.holds(lowest)
+    return holds if holds == condition.holds(highest) else None
 
 
 # Assumptions -------------------------------------------------------------------------------------

@@ -48,8 +48,7 @@ def failover_cdf(
     """Plot the empirical cumulative distribution of failover times, in seconds.
 
     A failover that had not ended with its run is never drawn as completed, so the curve stays below 100%. The
-    legend counts those and the leader changes that have no onset, and gives the median and the maximum as
-    the `Summary` does.
+    legend counts those, and gives the median and the maximum as the `Summary` does.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `leader_changes`.
@@ -113,11 +112,6 @@ def _plot_times(source: Source, metric: str, by: By, ax: Axes | None, tail: bool
     keys = group_columns(runs if by is None else table, by)
     of_run = [key for key in keys if key in run_columns(runs)]
 
-    # What the curves leave out is named in the legend.
-    notes = []
-    for key, rows in grouped(changes[changes["onset_s"].isna()], of_run):
-        count = "1 leader change" if len(rows) == 1 else f"{len(rows):,} leader changes"
-        notes.append(f"{captions.label(of_run, key)}: {count} without an onset, not timed")
     plotted = {captions.label(of_run, key) for key, _ in grouped(table, of_run)}
     absent = [
         captions.label(of_run, key)
@@ -125,7 +119,7 @@ def _plot_times(source: Source, metric: str, by: By, ax: Axes | None, tail: bool
         if captions.label(of_run, key) not in plotted
     ]
 
-    if by is None and table["fault"].nunique() > 1:
+    if by is None and table["fault"].nunique(dropna=False) > 1:
         keys.append("cause")
         if table.groupby("cause")["fault"].nunique().max() > 1:
             keys.append("fault")
@@ -137,7 +131,7 @@ def _plot_times(source: Source, metric: str, by: By, ax: Axes | None, tail: bool
         )
     if curves:
         curves |= {name: Distribution(metric, "seconds") for name in absent}
-    ax = cdf(curves, metric.replace("_", " "), ax, tail, notes)
+    ax = cdf(curves, metric.replace("_", " "), ax, tail)
     return footnote(ax, captions.left_out(runs, metric) if has_runs else ())
 
 
@@ -203,7 +197,7 @@ MAX_FAILOVERS = 30
 def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the phases of failovers as stacked bars, in seconds since the fault.
 
-    The phases are the columns of the `failover_phases` table, which has the timed leader changes. Only
+    The phases are the columns of the `failover_phases` table. Only
     finished phases are drawn. The text beside a bar counts the failovers that had not ended with their run.
 
     Args:
@@ -228,10 +222,8 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
     table = tables.failover_phases(loaded)
     captions = Captions(loaded)
     notes = list(captions.left_out(tables.runs(loaded), "failover_time", "handover_time"))
-    if untimed := int(tables.leader_changes(loaded)["onset_s"].isna().sum()):
-        notes.append(say("left-out-untimed", count=untimed))
     if not len(table):
-        return footnote(placeholder(axes_or_new(ax), "no timed leader changes"), notes)
+        return footnote(placeholder(axes_or_new(ax), "no leader changes"), notes)
     keys = phase_groups(table, by)
     if by is None and len(table[run_columns(table)].drop_duplicates()) <= 1:
         if len(table) > MAX_FAILOVERS:
@@ -249,7 +241,7 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
             drawn.add(row["phase"])
         annotate_row(ax, y, _phases_remark(left, count, lost))
     label_rows(ax, [captions.label(keys, key) for key, _ in groups])
-    ax.set(xlim=(0, None), xlabel="time since the fault (s)")
+    ax.set(xlim=(0, None), xlabel="time since the onset (s)")
     legend_below(ax, [swatch(name.replace("_", " "), *_PHASES[name]) for name in PHASES if name in drawn], 3)
     return footnote(ax, notes)
 

@@ -171,7 +171,7 @@ def _run(run: Result, settings: Sequence[Block] = ()) -> list[Block]:
         blocks.append(Section(say("heading-events"), events))
     blocks.append(Section(say("heading-lanes"), [Lanes(run.metrics, run.close_up)]))
     details: list[Block] = []
-    if any(change.onset and change.recovered for change in facts.leader_changes):
+    if any(change.recovered for change in facts.leader_changes):
         details.append(_folded(_plot(say("heading-phases"), plots.failover_phases(run))))
     if any(type(record) is Message for record in run.details):
         details.append(_folded(_plot(say("heading-messages"), plots.message_cost(run))))

@@ -58,8 +58,7 @@ class Comparison(Displayed):
         summaries: One summary for each configuration.
         purpose: "sweep" ranks nothing. "compare" ranks the protocols for each scenario and combination of
             varied settings. "tune" ranks all configurations, and recommends one given at least 100 runs.
-        goal: The metric whose mean is minimised, or a percentile such as "failover_time.p99". "downtime" is
-            replaced by "failed_writes" if clients were not served although there was a leader.
+        goal: The metric whose mean is minimised, or a percentile such as "failover_time.p99".
         notices: Findings on what was left out of the comparison, such as settings that were refused.
 
     Example:
@@ -78,8 +77,6 @@ class Comparison(Displayed):
     ) -> None:
         self._notices = notices
         self.summaries, self.purpose, self.goal = list(summaries), purpose, goal
-        if goal == "downtime" and any("requests-failed" in _serious(summary) for summary in summaries):
-            self.goal = "failed_writes"
         self._goal = Goal.named(self.goal)
         keys = [{"scenario": s.scenario, "protocol": s.protocol, **s.varied} for s in self.summaries]
         self._differing = [path for path in keys[0] if len({key[path] for key in keys}) > 1] or ["protocol"]

@@ -26,6 +26,7 @@ _OUTAGES = {
     Hindrance.UNREACHABLE: "event-leader-unreachable",
     Hindrance.NO_STORE: "event-store-unreachable",
     Hindrance.STALLED: "event-leader-stalled",
+    Hindrance.FAILING: "event-requests-failed",
 }
 
 
@@ -68,8 +69,8 @@ def events(facts: Facts) -> list[Event]:
         # If a successor is replaced before it has served, the downtime belongs to both changes.
         is_shared = change.downtime_ns > 0 and change.from_ns < previous_end_ns
         event, previous_end_ns = _leader_change(change, facts, is_shared), change.to_ns
-        if change.onset and change.onset.at_ns == change.onset.fault.at_ns:
-            by_fault[id(change.onset.fault)].append(event)
+        if change.fault and change.onset_ns <= change.fault.at_ns:
+            by_fault[id(change.fault)].append(event)
         else:
             listed.append(event)
     for outage in outages:
@@ -97,29 +98,27 @@ def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
 
 def _step_down(change: LeaderChange, facts: Facts) -> list[str]:
     """Return how long an impaired leader went on, if it gave up notably before it had a successor."""
-    old, onset = change.old, change.onset
+    old, onset_ns = change.old, change.onset_ns
     own = [each for each in facts.leaderships if (each.node, each.term) == (old.node, old.term)]
-    if onset is None or change.planned or not own or own[0].ended_by == "end":
+    if change.planned or not own or own[0].ended_by == "end":
         return []
-    went_on_ns = own[0].to_ns - onset.at_ns
-    elapsed_ns = (change.new.since_ns if change.new else facts.duration_ns) - onset.at_ns
+    went_on_ns = own[0].to_ns - onset_ns
+    elapsed_ns = (change.new.since_ns if change.new else facts.duration_ns) - onset_ns
     if not _NEGLIGIBLE * elapsed_ns < went_on_ns < (1 - _NEGLIGIBLE) * elapsed_ns:
         return []
     return [say("event-stepped-down", old=old.node, duration=went_on_ns / SECOND)]
 
 
 def _leader_change(change: LeaderChange, facts: Facts, is_shared: bool) -> Event:
-    old, new, onset = change.old.node, change.new, change.onset
+    old, new, onset_ns = change.old.node, change.new, change.onset_ns
     key = "event-shared-downtime" if is_shared else "event-downtime"
     downtime = say(key, duration=change.downtime_ns / SECOND)
     if new is None:
         effects = [say("event-no-successor")]
-    elif onset is None:
-        effects = [say("event-elected-untimed", new=new.node), downtime]
     elif change.planned and change.recovered:
-        effects = [say("event-took-over", new=new.node, duration=(change.to_ns - onset.at_ns) / SECOND)]
+        effects = [say("event-took-over", new=new.node, duration=(change.to_ns - onset_ns) / SECOND)]
     else:
-        elapsed_ns = new.since_ns - onset.at_ns
+        elapsed_ns = new.since_ns - onset_ns
         key = "event-elected-again" if new.node == old else "event-elected"
         effects = [say(key, new=new.node, duration=elapsed_ns / SECOND)]
         if change.blocked_ns:
@@ -127,17 +126,17 @@ def _leader_change(change: LeaderChange, facts: Facts, is_shared: bool) -> Event
         if not isclose(change.downtime_ns, elapsed_ns, rel_tol=_NEGLIGIBLE):
             effects.append(downtime)
     weight = change.to_ns - change.from_ns if change.recovered else inf
-    at_ns = onset.at_ns if onset else change.from_ns
     key = "event-leader-replaced" if new and new.node != old else "event-leader-lost"
-    leading_at_end = [(each.node, each.term) for each in facts.leaderships if each.ended_by == "end"]
-    if new and onset is None and (old, change.old.term) in leading_at_end:
-        key = "event-leader-joined"
-    return Event(at_ns, say(key, old=old), (*_step_down(change, facts), *effects), weight)
+    if onset_ns == change.last_contact_ns and not (change.fault and change.fault.at_ns == onset_ns):
+        key = "event-last-contact"
+    if change.cause == "unknown":
+        effects.append(say("event-cause-unknown"))
+    return Event(onset_ns, say(key, old=old), (*_step_down(change, facts), *effects), weight)
 
 
 def _outage(outage: Outage) -> Event:
     duration = outage.duration_ns / SECOND
-    if outage.unserved < 1:
+    if outage.is_partial:
         key = "event-partial-outage" if outage.recovered else "event-endless-partial-outage"
     else:
         key = "event-outage" if outage.recovered else "event-endless-outage"

@@ -24,6 +24,7 @@ _HINDRANCES = {
     Hindrance.UNREACHABLE: "leader-unreachable",
     Hindrance.NO_STORE: "store-unreachable",
     Hindrance.STALLED: "leader-stalled",
+    Hindrance.FAILING: "requests-failed",
 }
 _SECONDS = Distribution("", "seconds")
 
@@ -105,8 +106,6 @@ def _elections(run: Row, changes: Sequence[Row], runs: Runs) -> Iterator[str]:
         yield say(key, times=times, blocked=sum(row["blocked_s"] for row in delayed))
     for times in _listed(elected, "handover_time"):
         yield say("handovers", times=times)
-    if untimed := sum(row["onset_s"] is None for row in elected):
-        yield say("untimed-changes", count=untimed)
     if len(elected) < len(changes):
         yield say("no-successor")
     if not run["detail.leaderships"]:
@@ -138,7 +137,8 @@ def _downtime(run: Row, runs: Runs) -> Iterator[str]:
     if run["availability"] is None:
         yield say("not-measured")
         return
-    yield say("downtime", downtime=run["downtime"], period=run["period_s"], availability=run["availability"])
+    key = "downtime" if run["has_workload"] else "downtime-of-leadership"
+    yield say(key, downtime=run["downtime"], period=run["period_s"], availability=run["availability"])
     for key, hindered in _hindered(runs).items():
         (observed,) = hindered.observations
         is_nearly_all = _NOTABLE * observed.value >= run["downtime"]
@@ -146,14 +146,20 @@ def _downtime(run: Row, runs: Runs) -> Iterator[str]:
     outages = runs.rows("outages")
     longest = max(outages, key=lambda row: row["duration_s"], default=None)
     # A run that `stop_when` ends at an election is not known to have had a lasting outage.
-    if outages and not outages[-1]["recovered"] and (run["not_recovered"] or outages[-1]["unserved"] < 1):
+    if outages and not outages[-1]["recovered"] and (run["not_recovered"] or run["ends_with_leader"]):
         key = "downtime-extended" if run["not_recovered"] else "downtime-ongoing"
         yield say(key, duration=outages[-1]["duration_s"])
     elif longest is not None and longest["duration_s"] > _NOTABLE * longest["downtime_s"]:
         key = "downtime-some-clients" if longest["unserved"] < 1 else "downtime-beyond-duration"
         yield say(key, duration=longest["duration_s"])
-    if run["split_brain_time"] and run["fencing"] != "fenced":
-        yield say("downtime-without-split-brain")
+    if run["split_brain_time"]:
+        yield say("leader-shares", **_shares(runs))
+
+
+def _shares(runs: Runs) -> dict[str, float]:
+    """Return the mean shares of the time with no leader, with one, and with several."""
+    metrics = {"none": "no_leader_share", "one": "one_leader_share", "several": "split_brain_share"}
+    return {name: fmean(runs.values(metric).values()) for name, metric in metrics.items()}
 
 
 def _writes(run: Row) -> Iterator[str]:
@@ -251,13 +257,12 @@ def _by_cause(distributions: Sequence[Distribution]) -> Iterator[_Line]:
 def _election_lines(runs: Runs) -> Iterator[_Line]:
     elections = runs.times("election_time")
     yield from _by_cause(elections)
-    has_untimed = any(row["onset_s"] is None for row in runs.rows("leader_changes"))
-    if elections and not has_untimed:  # otherwise any fault may have had a part in those
+    if elections and all(
+        row.fault is not None for row in elections
+    ):  # otherwise any fault may have had a part in those
         yield from (
             ("  " + say("no-election-after", fault=name), "") for name in runs.faults_without_election
         )
-    elif has_untimed and not elections:
-        yield "election time", say("untimed")
     elif not elections:
         yield "election time", ""
         key = "only-planned-changes" if runs.rows("leader_changes") else "no-leader-change"
@@ -285,4 +290,8 @@ def _downtime_lines(runs: Runs) -> Iterator[_Line]:
     yield say("downtime-label", period=fmean(runs.values("period_s").values())), runs.distribution("downtime")
     for key, hindered in _hindered(runs).items():
         yield f"  {say(f'{key}-label')}", hindered
-    yield say("availability-label", availability=fmean(runs.values("availability").values())), ""
+    key = "availability-label" if runs.setting("has_workload") else "time-with-leader-label"
+    yield say(key, availability=fmean(runs.values("availability").values())), ""
+    if runs.runs_with("split_brain_time"):
+        for name, share in _shares(runs).items():
+            yield "  " + say(f"share-{name}-label", share=share), ""

@@ -12,7 +12,7 @@ from analysis.answers import Finding, Severity, by_severity, say
 from analysis.formatting import format_duration, format_value
 from analysis.measures.columns import Row
 from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import format_metric
+from analysis.measures.metrics import NEEDS_WORKLOAD, format_metric
 from analysis.measures.timeline import Hindrance
 from analysis.measures.verdict import violation_code
 from analysis.summary.runs import ANOMALY_CODES, Runs
@@ -23,8 +23,6 @@ UNTESTED = ("no-fault-struck", "first-leader-late", "ended-too-early", "nothing-
 """The warnings that the runs may not have tested what they were meant to."""
 _RULING_OUT = (*UNTESTED, "unsafe-settings", "stale-writes-pending")
 LATEST_START = "detail.anomalies.late_start.max"
-_UNEXPLAINED = 0.05
-"""From this fraction of failed requests beyond the outages on, downtime does not describe the service."""
 _STUCK = ("convergence", "lasting_split")
 """The liveness properties that a hosted program violates by waiting forever."""
 _BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
@@ -193,7 +191,7 @@ class _Finder:
             )
         else:
             yield self._found("split-brain", times, "split_brain_incidents", **fields)
-        if self._protocol == "shedlock":  # its leader is the node that runs the job
+        if runs.setting("is_scheduled"):
             yield self._found("job-overlap", times)
         if ongoing := runs.above_zero("detail.at_end.split_brain"):
             yield self._found("split-brain-at-end", ongoing)
@@ -239,12 +237,12 @@ class _Finder:
             yield self._found("quorum-lost", _seeds(no_quorum))
 
     def clients(self) -> Iterator[Finding]:
-        runs, metric = self._runs, "detail.operations.unexplained"
-        if worst := _highest({s: value for s, value in runs.values(metric).items() if value >= _UNEXPLAINED}):
-            share = fmean(runs.values("failed_writes")[seed] for seed in worst)
-            yield self._found(
-                "requests-failed", worst, metric, share=share, timeout=runs.setting("timeout_s")
-            )
+        runs = self._runs
+        if runs.runs_with("may_miss_outages"):
+            yield Finding("only-leadership-measured")
+        intervals = runs.values("detail.operations.interval").values()
+        if intervals and self._faults and fmean(intervals) > runs.setting("timeout_s"):
+            yield Finding("rare-requests", {"interval": fmean(intervals)})
         down, longest = runs.values("downtime"), runs.values("longest_outage")  # not if it is censored
         stale = runs.values("detail.anomalies.staleness.max")
         if waits := {s: t for s, t in stale.items() if s in longest and t > max(down[s], longest[s]) + 2}:
@@ -260,7 +258,7 @@ class _Finder:
             yield self._found(finding.code, _seeds(group), **finding.fields)
         for row in percentiles:
             metric, _ = split_percentile(row["name"])
-            has_no_changes = metric in TIMES and not (runs.times(metric) or row["untimed"])
+            has_no_changes = metric in TIMES and not runs.times(metric)
             if row["outcome"] == "undecided" and has_no_changes:
                 yield replace(_unmet(row), code="nothing-to-time")  # more runs would not help
             elif row["outcome"] != "met":
@@ -352,14 +350,6 @@ class _Finder:
         again = [row for row in changes if row["new_leader"] == row["old_leader"]]
         if again and runs.runs > 1:  # the events of a single run show it
             yield self._found("same-leader-again", _seeds(again))
-        if assumed := [row for row in changes if row["assumed"] and _went_on_serving(row)]:
-            yield self._found("onset-assumed", _seeds(assumed))
-
-
-def _went_on_serving(change: Row) -> bool:
-    """Return whether clients were served for a notable part of a change of leader."""
-    elapsed = change["failover_s"] or change["failover_at_least_s"] or 0
-    return bool(change["downtime_s"] < 0.9 * elapsed)
 
 
 def _unmet(row: Row) -> Finding:
@@ -371,8 +361,8 @@ def _unmet(row: Row) -> Finding:
         return replace(finding, code="precondition-failed")
     if row["outcome"] == "not met":
         return replace(finding, code="expectation-failed")
-    if row["untimed"]:
-        return replace(finding, code="change-not-timed")
+    if metric in NEEDS_WORKLOAD and row["measured"] is not None:
+        return replace(finding, code="needs-workload")
     if row["obstacle"]:
         return Finding("history-undecided", {"obstacle": row["obstacle"]})
     if row["at_least"] is None and percentile and PERCENTILES[percentile][1] > 1:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
+from itertools import product
 from typing import Any, Self
 
 from analysis.answers.catalogue import catalogue, say
@@ -182,7 +183,7 @@ class Runs:
         return largest(self.times(metric) if metric in TIMES else [self.distribution(metric)], name)
 
     def times(self, metric: str) -> list[Distribution]:
-        """Return the distribution of a time after each fault that led to a change of leader.
+        """Return the distributions of a time: for each cause, and apart for the changes with blocked time.
 
         Args:
             metric: "election_time", "failover_time" or "handover_time".
@@ -193,35 +194,37 @@ class Runs:
     def by_fault(self) -> list[Distribution]:
         """The times of the leader changes after each fault, and the durations of the other outages."""
         faults = {row["fault"]: row for row in self._rows["faults"] if row["hits"]}
-        distributions = []
+        distributions: list[Distribution] = []
         for index, fault in sorted(faults.items()):
-            changes = [row for row in self._rows["leader_changes"] if row["fault"] == index]
-            distributions += [_times_after(fault, metric, changes) for metric in TIMES]
-            distributions.append(self._outages(index, fault["name"]))
-        untimed = Distribution(
-            say("untimed-changes-label"), "seconds", cause=say("cause-unknown"), name="untimed_change"
-        )
-        for row in self._rows["leader_changes"]:
-            if row["onset_s"] is None:
-                untimed.add(row["seed"], Observed(row["downtime_s"], not row["recovered"]))
-        distributions.append(untimed)
-        distributions.append(self._outages(None, say("cause-none"), "none"))
-        distributions.append(self._outages(None, say("cause-unknown"), "unknown"))
+            distributions += self._lines(index, fault["name"])
+        distributions += self._lines(None, say("cause-none"), "none")
+        distributions += self._lines(None, say("cause-unknown"), "unknown")
         return [row for row in distributions if row.runs]
 
-    def _outages(self, fault: int | None, name: str, cause: str = "") -> Distribution:
-        """Return the durations of the outages that no leader change accounts for, and that have one cause.
+    def _lines(self, fault: int | None, name: str, cause: str = "") -> Iterator[Distribution]:
+        """Yield the times of the leader changes with one cause, and then the durations of its other outages.
 
-        That is the index of a `fault` or, if this is None, the `cause` "none" or "unknown".
+        The cause is the index of a `fault` or, if this is None, the `cause` "none" or "unknown".
         """
-        durations = Distribution(
-            say("outages-label"), "seconds", fault=fault, cause=name, name=_OUTAGES[cause]
-        )
-        for row in self._rows["outages"]:
-            has_cause = row["fault"] == fault and (fault is not None or row["cause"] == cause)
-            if has_cause and not row["leader_change"]:
-                durations.add(row["seed"], Observed(row["duration_s"], not row["recovered"]))
-        return durations
+
+        def of_cause(table: str) -> list[Row]:
+            rows = self._rows[table]
+            return [row for row in rows if row["fault"] == fault and (not cause or row["cause"] == cause)]
+
+        changes = of_cause("leader_changes")
+        # A change that waited for a repair says little about the timers.
+        for blocked, metric in product((False, True), TIMES):
+            label, title = metric.replace("_", " "), say("cause-blocked", cause=name) if blocked else name
+            times = Distribution(label, "seconds", {}, fault, metric, title, metric, blocked)
+            for row in changes:
+                if (row["blocked_s"] > 0) == blocked and (observed := observed_in(row, metric)):
+                    times.add(row["seed"], observed)
+            yield times
+        outages = Distribution(say("outages-label"), "seconds", fault=fault, cause=name, name=_OUTAGES[cause])
+        for row in of_cause("outages"):
+            if not row["leader_change"]:
+                outages.add(row["seed"], Observed(row["duration_s"], not row["recovered"]))
+        yield outages
 
     @property
     def faults_without_election(self) -> list[str]:
@@ -253,14 +256,3 @@ class Runs:
             self.distribution("detail.latency.p99", say("latency-label")),
         ]
         return [row for row in rows if row.runs]
-
-
-def _times_after(fault: Row, metric: str, changes: Sequence[Row]) -> Distribution:
-    """Return the distribution of one of `TIMES` over the leader changes that a fault caused."""
-    times = Distribution(
-        metric.replace("_", " "), "seconds", {}, fault["fault"], metric, fault["name"], metric
-    )
-    for row in changes:
-        if observed := observed_in(row, metric):
-            times.add(row["seed"], observed)
-    return times

@@ -56,7 +56,7 @@ def _legend(summaries: Sequence[Summary]) -> Iterator[str]:
     if any(len(summary.times("election_time")) > 1 for summary in summaries):
         yield say("legend-slowest-fault")
     if any(row["blocked_s"] for summary in summaries for row in summary.rows("leader_changes")):
-        yield say("legend-blocked")
+        yield say("legend-includes-blocked")
     if any(s.runs_with("split_brain_time") and s.setting("fencing") != "fenced" for s in summaries):
         yield say("legend-split-brain")
     if not any(summary.checks_writes for summary in summaries):
@@ -72,7 +72,11 @@ def _columns(summaries: Sequence[Summary], goals: Sequence[Goal]) -> Iterator[tu
         yield f"election\ntime {name}", partial(_time, "election_time", name)
     yield "runs with\nsplit brain", _split_brain
     yield "downtime", Goal("downtime").text
-    yield "availability", Goal("availability").text
+    has_workload = any(summary.setting("has_workload") for summary in summaries)
+    yield "availability" if has_workload else "time with\na leader", Goal("availability").text
+    if any(summary.runs_with("split_brain_time") for summary in summaries):
+        shown.add(Goal("one_leader_share"))
+        yield "exactly\none leader", Goal("one_leader_share").text
 
     if any(map(has_slow_failover, summaries)):
         shown.add(Goal("failover_time", "p50"))
@@ -89,6 +93,11 @@ def _columns(summaries: Sequence[Summary], goals: Sequence[Goal]) -> Iterator[tu
     for goal in goals:
         if goal not in shown:
             yield "\n".join(wrap(goal.label, _TITLE_WIDTH, break_long_words=False)), goal.text
+    yield from _counted_columns(summaries)
+
+
+def _counted_columns(summaries: Sequence[Summary]) -> Iterator[tuple[str, _Cell]]:
+    """Yield a column for each harm that any run had."""
     counted = {"not_recovered": "no recovery"} | {metric: anomaly_title(metric) for metric in ANOMALY_CODES}
     for metric, title in counted.items():
         if any(summary.runs_with(metric) for summary in summaries):

@@ -24,9 +24,14 @@ from analysis.answers import (
 )
 from analysis.confidence import Estimate
 from analysis.measures.columns import expectation_row
-from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import headlines
-from analysis.measures.verdict import ACCEPTED, Outcome, decide, outcome_of_percentile, outcome_of_times
+from analysis.measures.verdict import (
+    ACCEPTED,
+    Outcome,
+    allowing_for_missed_outages,
+    decide,
+    outcome_of_percentile,
+)
 from analysis.summary.details import of_many_runs
 from analysis.summary.figures import figures
 from analysis.summary.findings import LATEST_START, findings, missed_in_every_run, objection
@@ -38,7 +43,7 @@ SUMMARY_METRICS = tuple(
         *headlines(), *ANOMALY_CODES, "detail.anomalies", "detail.early_faults", "detail.missed_faults",
         "detail.writes.refused", "detail.latency.p50", "detail.latency.p99", "detail.leaderships",
         "detail.at_end.paused_leaders", "detail.at_end.pending_writes", "detail.at_end.split_brain",
-        "detail.operations.unexplained", "detail.writes.accepted",
+        "detail.operations.interval", "detail.writes.accepted",
         "detail.anomalies.staleness.max", LATEST_START,
     ))
 )  # fmt: skip
@@ -47,7 +52,7 @@ _UNDECIDED = (
     "expectation-undecided",
     "too-few-runs",
     "nothing-to-time",
-    "change-not-timed",
+    "needs-workload",
     "history-undecided",
 )
 
@@ -114,11 +119,8 @@ class Summary(Runs, Displayed):
         return list(map(self._outcome, self._expect))
 
     def _outcome(self, condition: Condition) -> Outcome:
-        observed = self.percentile(condition.metric, condition.percentile)
-        if condition.metric not in TIMES:
-            return outcome_of_percentile(condition, observed)
-        untimed = [row["downtime_s"] for row in self.rows("leader_changes") if row["onset_s"] is None]
-        return outcome_of_times(condition, observed, untimed)
+        outcome = outcome_of_percentile(condition, self.percentile(condition.metric, condition.percentile))
+        return allowing_for_missed_outages(outcome) if self.runs_with("may_miss_outages") else outcome
 
     def _with_notices(self, notices: Iterable[Finding]) -> Summary:
         """Return a copy that also has these findings."""

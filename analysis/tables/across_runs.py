@@ -78,8 +78,6 @@ def empty(columns: dict[str, str]) -> pd.DataFrame:
 def durations(source: Source, metric: str = "failover_time") -> pd.DataFrame:
     """Return the single leader changes behind a metric, for example to plot their distribution.
 
-    Changes without an onset have no such time, and are left out. `leader_changes` has them.
-
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `leader_changes`.
         metric: "election_time", "failover_time" or "handover_time".
@@ -109,13 +107,13 @@ def durations(source: Source, metric: str = "failover_time") -> pd.DataFrame:
         raise UserError(f"metric {metric!r} is not one of {', '.join(TIMES)}")
     which, planned = TIMES[metric]
     rows = table(source, "leader_changes")
-    rows = rows[rows["onset_s"].notna() & (rows["planned"] == planned)].reset_index(drop=True)
+    rows = rows[rows["planned"] == planned].reset_index(drop=True)
     return rows.assign(value_s=rows[f"{which}_s"], at_least_s=rows[f"{which}_at_least_s"])
 
 
 _DISTRIBUTIONS = {
     "quantity": "string", "unit": "string", "metric": "string", "fault": "Int64", "cause": "string",
-    "runs": "int64", "count": "int64", "censored": "int64",
+    "blocked": "bool", "runs": "int64", "count": "int64", "censored": "int64",
     **{name + bound: "float64" for bound in ("", AT_LEAST) for name in PERCENTILES},
 }  # fmt: skip
 
@@ -134,6 +132,7 @@ def distributions(source: Source) -> pd.DataFrame:
         - `metric` (string): for leader changes, "election_time", "failover_time" or "handover_time".
         - `fault` (integer): for leader changes and outages, the index of their cause in `faults:`.
         - `cause` (string): the description or name of that fault, or why there is none; empty in other rows.
+        - `blocked` (boolean): whether the row has the leader changes that had to wait for a repair.
         - `runs`, `count` (integer): the runs with an observation, and the number of observations.
         - `censored` (integer): the observations that had not ended with their run.
         - `p50`, `p90`, `p99`, `max` (in `unit`): percentiles; NaN if they are censored, or if there are too

@@ -22,11 +22,11 @@ Source = Result | Sweep | str | Path | pd.DataFrame | Iterable[Any]
 
 @with_columns
 def leader_changes(source: Source) -> pd.DataFrame:
-    """Return the changes of leader, each timed from the moment that the old leader was impaired.
+    """Return the changes of leader, each timed from the failure of the old leader.
 
     Every election that replaces a leader is a change, even if the same node wins. The first election is not
-    one, and neither is the acquisition of a lock that was released on purpose. A change whose onset is
-    unknown has no election or failover time. `announced_s` is the measure of Ongaro's dissertation (§9.4).
+    one, and neither is the acquisition of a lock that was released on purpose.
+    `announced_s` is the measure of Ongaro's dissertation (§9.4).
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `leader_changes`.

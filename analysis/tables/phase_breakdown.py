@@ -28,7 +28,7 @@ _AT = attrgetter("at_ns")
 
 @with_columns
 def failover_phases(source: Source) -> pd.DataFrame:
-    """Split each timed leader change into phases, from its onset to the first success seen by a client.
+    """Split each leader change into phases, from its onset to the first success seen by a client.
 
     The split refines that of Ongaro's dissertation (§9.4). A phase is NaN if it had not finished by the end
     of the run, or if the protocol has no such phase.
@@ -37,7 +37,7 @@ def failover_phases(source: Source) -> pd.DataFrame:
         source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `leader_changes`.
 
     Returns:
-        A DataFrame with one row per leader change that has an onset, and these columns:
+        A DataFrame with one row per leader change, and these columns:
 
         {columns of key}
         - `onset_s` (seconds), `cause` (string), `planned` (boolean), `new_leader` (string): as in
@@ -148,7 +148,7 @@ def _phases(
     votes, service = (series(waits_ns or unknown, "float") / 1e9 for waits_ns in (votes_ns, served_ns))
     # Rounding removes the error of the subtraction: times are whole nanoseconds.
     first_service = (table["onset_s"] + table["failover_s"] - table["elected_at_s"]).round(9)
-    phases = table[[*run_columns(table), "onset_s", "cause", "planned", "new_leader"]].assign(
+    return table[[*run_columns(table), "onset_s", "cause", "planned", "new_leader"]].assign(
         blocked_s=table["blocked_s"],
         detection_s=table["detection_s"],
         failed_rounds_s=table["failed_rounds_s"],
@@ -160,7 +160,6 @@ def _phases(
         total_s=table[["answered_s", "failover_s"]].max(axis=1).where(table["recovered"]),
         not_recovered=~table["recovered"],
     )
-    return phases[phases["onset_s"].notna()].reset_index(drop=True)
 
 
 # Waits for disks ---------------------------------------------------------------------------------

@@ -288,7 +288,10 @@ def figures_of(metrics: Metrics, since_ns: int) -> Row:
     since_ns -= facts.start.client_timeout_ns
     outages = [outage for outage in facts.outages if outage.from_ns >= since_ns]
     changes = [change for change in facts.leader_changes if change.new and change.from_ns >= since_ns]
-    ended = [outage for outage in outages if outage.recovered]
+    first_ns = facts.duration_ns if facts.first_leader_ns is None else facts.first_leader_ns
+    earlier_ns = [outage.to_ns for outage in facts.outages if outage.from_ns < since_ns]
+    from_ns = max(since_ns, first_ns, *earlier_ns)
+    to_ns = next((outage.from_ns for outage in outages if not outage.recovered), facts.duration_ns)
     splits = [split for split in facts.split_brain if split.from_ns >= since_ns]
     anomalies: Row = {
         total.metric: sum(
@@ -312,7 +315,7 @@ def figures_of(metrics: Metrics, since_ns: int) -> Row:
         "recovery_timeouts": metrics["recovery_timeouts"],
         "outages": len(outages),
         "leader_changes": len(changes),
-        "downtime": sum(facts.timeline.downtime_ns(each.from_ns, each.to_ns) for each in ended) / SECOND,
+        "downtime": facts.timeline.downtime_ns(from_ns, to_ns) / SECOND,
     }
 
 

@@ -138,19 +138,19 @@ class Narrator:
 
     def _detection(self, change: LeaderChange, led_ns: int) -> Iterator[ChainStep]:
         """Yield what the others knew of a leader that a fault had silenced, when they replaced it."""
-        onset, old = change.onset, change.old.node
-        if onset is None or onset.fault.category not in _SILENCING or change.planned:
+        onset_ns, old = change.onset_ns, change.old.node
+        if change.fault is None or change.fault.category not in _SILENCING or change.planned:
             return
         if self._has_service:
             # An expired session, or the verdict of the sentinels, says the same.
-            if not (self._start.replication or self._traffic.notes("session_expired", onset.at_ns, led_ns)):
+            if not (self._start.replication or self._traffic.notes("session_expired", onset_ns, led_ns)):
                 yield from self._silence("chain-servers-heard-nothing", change, self._start.servers, led_ns)
             return
-        campaigns = between(self._facts.of(records.Campaigned), onset.at_ns, led_ns)
+        campaigns = between(self._facts.of(records.Campaigned), onset_ns, led_ns)
         first = next((each for each in campaigns if each.node != old), None)
         if first is None:
             return
-        if closing := self._traffic.first_closing(old, first.node, onset.at_ns, first.at_ns):
+        if closing := self._traffic.first_closing(old, first.node, onset_ns, first.at_ns):
             duration = (first.at_ns - closing.at_ns) / SECOND
             yield step(first.at_ns, "chain-connection-lost", node=first.node, leader=old, duration=duration)
         else:
@@ -160,9 +160,8 @@ class Narrator:
         self, key: str, change: LeaderChange, listeners: Sequence[str], at_ns: int
     ) -> Iterator[ChainStep]:
         """Yield a step if nothing that the old leader had sent since the fault had reached these nodes."""
-        assert change.onset is not None
         last = self._traffic.last_heard(change.old.node, listeners, at_ns)
-        if last is not None and last.sent_at_ns <= change.onset.at_ns and last.at_ns < at_ns:
+        if last is not None and last.sent_at_ns <= change.onset_ns and last.at_ns < at_ns:
             duration = (at_ns - last.at_ns) / SECOND
             yield step(at_ns, key, node=last.target, leader=last.source, label=last.label, duration=duration)
 

@@ -275,6 +275,11 @@ class UnaryReply:
         """The name of this message in diagrams."""
         return label_of(self.response) if self.outcome == "ok" else "request timed out"
 
+    @property
+    def is_contact(self) -> bool:
+        """Whether it shows that the cluster is working."""
+        return self.outcome == "ok"
+
 
 @message
 class KeepAlive:
@@ -305,6 +310,7 @@ class KeepAliveBroken:
     """The member closes the LeaseKeepAlive stream, because it has no leader or the leader does not reply."""
 
     label = "keep-alive stream closed"
+    is_contact = False
 
 
 @message
@@ -359,6 +365,7 @@ class Ping:
     """Ask whether the peer is alive (gRPC keepalive)."""
 
     label = "ping"
+    is_contact = False
 
 
 @message
@@ -366,6 +373,7 @@ class Pong:
     """The answer to a `Ping`."""
 
     label = "pong"
+    is_contact = False
 
 
 # Between members ---------------------------------------------------------------------------------

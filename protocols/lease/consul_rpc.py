@@ -28,6 +28,8 @@ class Failed:
     request: RequestId
     reason: str
 
+    is_contact = False
+
     @property
     def label(self) -> str:
         """The name of this message in diagrams."""
@@ -39,6 +41,7 @@ class KeepAlive:
     """A ping of the connection. The side that accepted the connection sends it back."""
 
     label = "keep-alive"
+    is_contact = False
 
 
 class Alarms:

@@ -9,7 +9,7 @@ Functions: Current Date/Time" and "High Availability: Log-Shipping Standby Serve
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator, Mapping, Set
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -670,9 +670,9 @@ class RowContender(TcpContender):
 class PrimaryAndStandby(IndependentServers):
     """A contender needs the database that is the primary. Its standby answers no statement."""
 
-    def is_quorum(self, view: ClusterView, node: str, servers: Set[str]) -> bool:
-        """Return whether the primary is among the servers."""
-        return not servers.isdisjoint(view.primaries)
+    def has_quorum(self, view: ClusterView, node: str) -> bool:
+        """Return whether the node reaches a running primary."""
+        return not (view.connected_servers(node) & view.running).isdisjoint(view.primaries)
 
     def is_partitioned(self, view: ClusterView, node: str) -> bool:
         """Return whether there is a running primary, which the node must then be cut off from."""

@@ -384,6 +384,7 @@ class Ping:
     request: RequestId
 
     label = "ping"
+    is_contact = False
 
 
 # The API server -----------------------------------------------------------------------------------

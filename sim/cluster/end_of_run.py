@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from protocols.api import RELEASED
 from sim.trace.cluster_state import State
 from sim.trace.records import FaultEnded, FaultStarted, Followed, Led, Record
+from sim.workloads.client import Caller
 
 if TYPE_CHECKING:
     from sim.engine.world import World
@@ -20,7 +21,7 @@ RECOVERY_TIMERS = 10
 
 
 class RunEnd:
-    """Ends a run after its planned duration, once it has an effective leader and no change of leader is due.
+    """Ends a run after its duration, once an effective leader serves its clients and no change is due.
 
     Until then the run continues without new faults, for at most `extension_ns`. This lets the last leader
     change and the last outage be measured in full. A random fault may strike just before the end, so the
@@ -46,13 +47,19 @@ class RunEnd:
         leaders = state.effective_leaders([node for node in state.leader_terms if self._is_stalled(node)])
         if self._random_faults and world.now <= 2 * world.scenario.duration_ns:
             self._latest_ns = world.now + world.scenario.client_timeout_ns + self._extension_ns
-        if self._was_released or (leaders and not state.is_change_due()):
+        # A client that is cut off stays so, and waiting for it would only prolong a split brain.
+        is_failing = any(self._is_failing(c) for c in state.running_clients if state.reaches_any(c, leaders))
+        if self._was_released or (leaders and not state.is_change_due() and not is_failing):
             world.stop("duration")
         elif world.now >= self._latest_ns:
             world.stop("duration" if leaders else "no leader")
         else:
             next_ns = world.now + world.scenario.client_timeout_ns
             world.kernel.call_at(min(self._latest_ns, next_ns), self.check)
+
+    def _is_failing(self, client: str) -> bool:
+        process = self._world.nodes[client].process
+        return isinstance(process, Caller) and process.failures.is_failing()
 
     def _current_state(self) -> State:
         events = self._world.trace.events

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections import deque
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from math import inf
@@ -27,11 +27,10 @@ def three_digits(value_ns: int) -> int:
 
 @dataclass(slots=True)
 class OperationTally:
-    """The counts, latencies (three significant digits) and client outages of one run.
+    """The counts and latencies (three significant digits) of the client operations of one run.
 
-    An operation is *good* if it succeeded within `client_timeout_ns`. With operations in order of
-    invocation, an outage lasts from the invocation of a bad one to that of the next good one. Operations
-    invoked after `until_ns` are not counted, so that the totals do not depend on how long a run is extended.
+    An operation is *good* if it succeeded within `client_timeout_ns`. Operations invoked after
+    `until_ns` are not counted, so that the totals do not depend on how long a run is extended.
     Those invoked before `from_ns`, when the first leader was ready, are `early`. They have no latency.
     `lost_later` is the number of lost writes that were confirmed after `until_ns`, and so are not counted.
     """
@@ -43,28 +42,26 @@ class OperationTally:
     good: int = 0
     attempts: int = 0
     latencies: dict[int, int] = field(default_factory=dict)
-    outages: list[tuple[int, int]] = field(default_factory=list)
     early: int = 0
     early_good: int = 0
     lost_later: int = 0
     from_ns: float = field(default=0, compare=False)
     until_ns: float = field(default=inf, compare=False)
-    _open_since: int = -1
-    _pending: deque[list[int]] = field(default_factory=deque)
+    _pending: Counter[int] = field(default_factory=Counter, compare=False)  # by the time of invocation
 
-    def invoked(self, at_ns: int) -> list[int]:
-        """Register an operation, and return the slot to pass to `completed`."""
-        slot = [at_ns, -1]
+    def invoked(self, at_ns: int) -> None:
+        """Register an operation."""
         if at_ns <= self.until_ns:
-            self._pending.append(slot)
-        return slot
+            self._pending[at_ns] = self._pending.get(at_ns, 0) + 1
 
-    def completed(self, slot: list[int], at_ns: int, outcome: str) -> None:
-        """Count the end of the operation in `slot`: outcome "ok", "fail" or "info"."""
-        if slot[0] > self.until_ns:
+    def completed(self, invoked_ns: int, at_ns: int, outcome: str) -> None:
+        """Count the end of an operation, with the outcome "ok", "fail" or "info"."""
+        if invoked_ns > self.until_ns:
             return
-        latency = at_ns - slot[0]
-        good, is_early = 0, slot[0] < self.from_ns
+        if others := self._pending.pop(invoked_ns) - 1:
+            self._pending[invoked_ns] = others
+        latency = at_ns - invoked_ns
+        good, is_early = 0, invoked_ns < self.from_ns
         if outcome == "ok":
             self.ok += 1
             if not is_early:
@@ -79,38 +76,17 @@ class OperationTally:
         if is_early:
             self.early += 1
             self.early_good += good
-        slot[1] = good
-        if slot is self._pending[0]:
-            self._settle()
-
-    def _settle(self) -> None:
-        pending = self._pending
-        while pending and pending[0][1] >= 0:
-            invoked_at, good = pending.popleft()
-            if good and self._open_since >= 0:
-                self.outages.append((self._open_since, invoked_at))
-                self._open_since = -1
-            elif not good and self._open_since < 0:
-                self._open_since = invoked_at
 
     def finish(self, at_ns: int) -> None:
         """End the run. Operations pending for longer than the client timeout count as `info`."""
-        for slot in self._pending:
-            if slot[1] < 0 and at_ns - slot[0] > self.client_timeout_ns:
-                self.info += 1
-                self.early += slot[0] < self.from_ns
-                slot[1] = 0
-        # More recent pending operations are neither good nor bad, and must not hide later ones.
-        self._pending = deque(slot for slot in self._pending if slot[1] >= 0)
-        self._settle()
-        if self._open_since >= 0:
-            self.outages.append((self._open_since, at_ns))
-            self._open_since = -1
+        for invoked_ns in list(self._pending.elements()):
+            if at_ns - invoked_ns > self.client_timeout_ns:
+                self.completed(invoked_ns, at_ns, "info")
 
     def as_dict(self) -> dict[str, Any]:
-        """Return a finished tally for JSON: counts, [latency, count] pairs and [start, end] outages."""
+        """Return a finished tally for JSON: counts, and [latency, count] pairs."""
         counts = {name: getattr(self, name) for name in _COUNTS}
-        return {**counts, "latencies": sorted(self.latencies.items()), "outages": self.outages}
+        return {**counts, "latencies": sorted(self.latencies.items())}
 
     @classmethod
     def from_dict(cls, data: Mapping[str, Any]) -> OperationTally:
@@ -120,9 +96,8 @@ class OperationTally:
             KeyError, TypeError, ValueError: The data has another shape.
         """
         latencies = {int(latency): int(count) for latency, count in data["latencies"]}
-        outages = [(int(since), int(to)) for since, to in data["outages"]]
         counts: dict[str, Any] = {name: int(data[name]) for name in _COUNTS}
-        return cls(**counts, latencies=latencies, outages=outages)
+        return cls(**counts, latencies=latencies)
 
     def served(self, at_ns: int) -> None:
         """Record that a leader is ready. Only the first time counts."""

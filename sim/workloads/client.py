@@ -18,6 +18,7 @@ from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential
 from sim.rng.sampling import Draws, Sampler
 from sim.trace.records import Operation
+from sim.workloads.client_failures import ClientFailures
 from sim.workloads.registry import ExtraNode, WorkloadSpec, keeps_log
 from sim.workloads.timer_queue import TimerQueue
 
@@ -100,18 +101,13 @@ def clients(
 class Command:
     """The state of a command that has not completed yet."""
 
-    __slots__ = (
-        "after", "attempts", "command", "indeterminate", "invoked_at", "serial", "slot", "target", "waiting",
-    )  # fmt: skip
+    __slots__ = ("after", "attempts", "command", "indeterminate", "invoked_at", "serial", "target", "waiting")
 
-    def __init__(
-        self, serial: int, command: tuple[Any, ...], invoked_at: int, after: int, slot: list[int]
-    ) -> None:
+    def __init__(self, serial: int, command: tuple[Any, ...], invoked_at: int, after: int) -> None:
         self.serial = serial
         self.command = command
         self.invoked_at = invoked_at  # true time
         self.after = after  # the highest term in any reply to any client at that time
-        self.slot = slot
         self.attempts = 0
         self.indeterminate = False  # an attempt may have taken effect
         self.target = ""
@@ -148,6 +144,7 @@ class Caller:
         self._timeouts = TimerQueue(host, "attempt timeout", self._on_timeout, self._is_unanswered)
         self._retries = TimerQueue(host, "retry", self._on_retry)
         self.handlers: Mapping[type, Handler] = {Reply: self.on_reply, Refused: self.on_refused}
+        self.failures = ClientFailures(world, host.id)
         # Every incarnation registers this, because a crash of the client also leaves commands open.
         world.finalizers.append(self._record_open_commands)
 
@@ -156,9 +153,9 @@ class Caller:
         self._serial += 1
         now: int = self._kernel._now
         world = self._world
-        pending = Command(
-            self._serial, command, now, world.leader_events.newest_answer, world.tally.invoked(now)
-        )
+        pending = Command(self._serial, command, now, world.leader_events.newest_answer)
+        world.tally.invoked(now)
+        self.failures.sent(self._serial, now)
         self._open[self._serial] = pending
         self._attempt(pending)
         return self._serial
@@ -254,7 +251,8 @@ class Caller:
         del self._open[command.serial]
         world = self._world
         now: int = self._kernel._now
-        world.tally.completed(command.slot, now, outcome)
+        self.failures.ended(command.serial, now, outcome == "ok")
+        world.tally.completed(command.invoked_at, now, outcome)
         world.tally.attempts += command.attempts
         if world.trace.details is not None:
             self._record(command, now, outcome, value, node, term)

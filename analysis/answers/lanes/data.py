@@ -165,6 +165,7 @@ _HINDRANCES = {
     Hindrance.UNREACHABLE: "leader-unreachable-label",
     Hindrance.NO_STORE: "store-unreachable-label",
     Hindrance.STALLED: "leader-stalled-label",
+    Hindrance.FAILING: "requests-failed-label",
 }
 
 
@@ -176,10 +177,10 @@ def outages(facts: Facts) -> list[Outage]:
         ]
     periods = []
     for each in facts.outages:
-        what, length = say("lanes-outage" if each.unserved == 1 else "lanes-partial-outage"), ""
+        what, length = say("lanes-partial-outage" if each.is_partial else "lanes-outage"), ""
         if each.recovered:
             length = format_duration(each.duration_ns)
-        elif facts.was_stopped or each.unserved < 1:
+        elif facts.was_stopped or facts.timeline.moments[-1].reached:
             what = say("lanes-until-the-end", outage=what)
         else:
             what = say("lanes-not-recovered")

@@ -14,6 +14,5 @@ preconditions: [leader_changes >= 1]
 expect:
   # Heartbeats come at least every 53 ms, and the shortest timeout is 142 ms: only the crash forces a change.
   leader_changes: 1
-  detail.untimed_changes: 0
   # Five timeouts of 300 ms on a clock that is 5 % slow; see initial-election.
   election_time: < 1.6s

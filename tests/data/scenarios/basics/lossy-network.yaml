@@ -13,7 +13,6 @@ preconditions: [leader_changes >= 1]
 expect:
   # A spurious election needs five lost heartbeats in a row. The probability is one in three million, and the run
   # has 2400 heartbeats.
-  detail.untimed_changes: 0
   # Five timeouts of at most 600 ms; see initial-election.
   election_time: < 3s
   # Two elections of less than 3 s. Lost requests are retried after 300 ms, within the client timeout of 1 s.

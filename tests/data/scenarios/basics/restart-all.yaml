@@ -3,7 +3,6 @@ schema: 2
 name: restart-all
 description: The whole cluster loses power for 1 s. Acknowledged writes survive.
 duration: 20s
-seed: 1  # with some seeds, a later change of leader has no time, so that the limits cannot be decided
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}

@@ -3,7 +3,6 @@ schema: 2
 name: wan-three-regions
 description: Five servers run in Virginia, Ireland and Tokyo. The leader is isolated for 8 s.
 duration: 30s
-seed: 1  # with some seeds, a later change of leader has no time, so that the limits cannot be decided
 # The longest round trip is 203 ms. The heartbeat interval is 1.5 round trips and the election timeout 5 to 10, so
 # that votes return before the next timer expires.
 protocol: {name: raft, nodes: 5, election_timeout: [1s, 2s], heartbeat_interval: 300ms}

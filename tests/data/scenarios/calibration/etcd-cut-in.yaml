@@ -11,5 +11,5 @@ faults:
   - {when: {event: leader_elected}, delay: 8s, jitter: 2s, isolate: leader, direction: in, silent_after: 400ms, for: 10s}
 preconditions: [leader_changes >= 1]
 expect:
-  # At least 0.8 election timeouts. The election after the cut ends has no time, so no upper limit can be decided.
-  election_time: ">= 800ms"
+  # Three heartbeats after the cut, plus 0.8 to 3.1 election timeouts from the last one.
+  election_time: [">= 800ms", "< 4.6s"]

@@ -11,6 +11,6 @@ faults:
 preconditions: [leader_changes >= 2]
 expect:
   leader_changes: 2
-  longest_outage: < 1s  # the second change of leader has no election time
+  election_time: < 1s
   # The highest rank leads as soon as it restarts. The interim coordinator also does until it is told so.
   split_brain_incidents: 1

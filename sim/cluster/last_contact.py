@@ -1,0 +1,68 @@
+"""Records a leader's last contact with the servers that it needs, at the moment that it loses its role."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from protocols.quorum_rules import ClusterView
+from sim.engine.network.link import Contact
+from sim.engine.world import World
+from sim.trace.records import LastContact, RunStarted
+
+
+class LastContacts:
+    """Writes `LastContact` when a leader steps down or gets a successor, and at the end of the run."""
+
+    def __init__(self, world: World, start: RunStarted, view: ClusterView) -> None:
+        self._world, self._view = world, view
+        # A leader that elects among its peers and acts alone may never hear from them, as in Bully.
+        self._needs_replies = start.needs_quorum_to_serve or start.contenders != start.servers
+        self._elected_ns: dict[str, int] = {}  # of the nodes that consider themselves leader
+        world.trace.listen("led", self._led)
+        world.trace.listen("followed", self._followed)
+        world.trace.listen("run_ending", self._record_all_but)
+
+    def _led(self, node: str, term: int) -> None:
+        self._record_all_but(node)
+        self._elected_ns.setdefault(node, self._world.now)
+
+    def _followed(self, node: str, reason: str) -> None:
+        self._record(node)
+        del self._elected_ns[node]
+
+    def _record_all_but(self, excepted: str) -> None:
+        for node in self._elected_ns:
+            if node != excepted:
+                self._record(node)
+
+    def _record(self, node: str) -> None:
+        links, servers = self._world.network.links, self._view.servers
+        directions = [{each: links[node, each].contact for each in servers if (node, each) in links}]
+        if self._needs_replies:
+            directions.append({each: links[each, node].contact for each in servers if (each, node) in links})
+        contact_ns = min(self._silent_since(node, contacts) for contacts in directions)
+        self._world.trace.add_observation(LastContact(self._world.now, node, contact_ns))
+
+    def _silent_since(self, node: str, contacts: Mapping[str, Contact]) -> int:
+        """Return the last contact or, if a long silence has ended no longer ago than it lasted, its start."""
+        now_ns = self._world.now
+        since_ns = self._contact_before(node, contacts, now_ns + 1)
+        for contact in contacts.values():
+            for _, to_ns in contact.silences:
+                from_ns = self._contact_before(node, contacts, to_ns)
+                if to_ns - from_ns > max(contact.long_silence_ns, now_ns - to_ns):
+                    since_ns = min(since_ns, from_ns)
+        return min(since_ns, now_ns)
+
+    def _contact_before(self, node: str, contacts: Mapping[str, Contact], at_ns: int) -> int:
+        """Return the latest time from which on enough servers had been in contact, before `at_ns`."""
+        is_quorum, elected_ns = self._world.quorum_rules.is_quorum, self._elected_ns[node]
+        servers = {node}.intersection(self._view.servers)
+        if is_quorum(self._view, node, servers):
+            return at_ns
+        newest_first = sorted(((each.before(at_ns), peer) for peer, each in contacts.items()), reverse=True)
+        for sent_ns, peer in newest_first:
+            servers.add(peer)
+            if is_quorum(self._view, node, servers):
+                return max(sent_ns, elected_ns)
+        return elected_ns

@@ -1,0 +1,83 @@
+"""Records when a client is failing: from sending a request that fails until its next timely success."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from sim.trace.records import ClientFailed
+
+if TYPE_CHECKING:
+    from sim.engine.world import World
+
+
+@dataclass(slots=True)
+class _Period:
+    """The time until the next timely success. `failed_ns` is when its first failed request was sent."""
+
+    failed_ns: int | None = None
+    end_ns: int | None = None
+
+
+class ClientFailures:
+    """Writes the `ClientFailed` records of one incarnation of a client.
+
+    A request fails unless it succeeds within the client timeout. Those that were sent before the first leader
+    was ready do not count, nor do those that a pause or a crash of the client interrupts.
+    """
+
+    def __init__(self, world: World, client: str) -> None:
+        self._world, self._client = world, client
+        self._timeout_ns = world.scenario.client_timeout_ns
+        self._period = _Period()
+        self._open: dict[int, tuple[int, _Period]] = {}  # when each request was sent, the oldest first
+        listeners = world.trace.of_node(client)
+        listeners["paused"].append(lambda node: self._interrupt())
+        listeners["crashed"].append(lambda node: self._interrupt())
+        world.finalizers.append(self._interrupt)
+
+    def sent(self, serial: int, now_ns: int) -> None:
+        """Note that a request was sent for the first time."""
+        if now_ns >= self._world.tally.from_ns:
+            self._open[serial] = now_ns, self._period
+
+    def ended(self, serial: int, now_ns: int, is_ok: bool) -> None:
+        """Note that a request succeeded, or that the client gave it up."""
+        if serial not in self._open:
+            return
+        sent_ns, period = self._open.pop(serial)
+        if is_ok and now_ns - sent_ns <= self._timeout_ns:
+            self._end_period(now_ns)
+        else:
+            self._fail(sent_ns, period)
+
+    def is_failing(self) -> bool:
+        """Return whether a request is known to have failed since the last timely success."""
+        self._fail_overdue()
+        return self._period.failed_ns is not None
+
+    def _fail_overdue(self) -> None:
+        for sent_ns, period in self._open.values():
+            if self._world.now - sent_ns > self._timeout_ns:
+                self._fail(sent_ns, period)
+
+    def _interrupt(self) -> None:
+        self._fail_overdue()
+        self._open.clear()
+        self._end_period(self._world.now)
+
+    def _fail(self, sent_ns: int, period: _Period) -> None:
+        if period.failed_ns is None or sent_ns < period.failed_ns:
+            period.failed_ns = sent_ns
+            self._record(period)
+
+    def _end_period(self, now_ns: int) -> None:
+        self._period.end_ns = now_ns
+        self._record(self._period)
+        self._period = _Period()
+
+    def _record(self, period: _Period) -> None:
+        """Record a period once it has both ended and a failure. Either may be known first."""
+        if period.failed_ns is not None and period.end_ns is not None:
+            record = ClientFailed(self._world.now, self._client, period.failed_ns, period.end_ns)
+            self._world.trace.add_observation(record)
