@@ -13,5 +13,5 @@ preconditions: [leader_changes >= 1]
 expect:
   # Four of seven are connected throughout.
   detail.gaps.no_majority: 0s
-  longest_outage: < 2s
+  failover_time: < 2s
 liveness: {heal_at: 11s, within: 4s}
