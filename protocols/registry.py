@@ -179,6 +179,11 @@ def names() -> list[str]:
     return sorted({*_registered, *BUILT_IN, *_entry_points()})
 
 
+def is_hosted(name: str) -> bool:
+    """Return whether a name is that of a built-in hosted program, without importing the program."""
+    return BUILT_IN.get(name, "").startswith("..")
+
+
 def _absolute(target: str) -> str:
     """Return the full name of a target of `BUILT_IN`. The wheel puts a prefix before each package."""
     if target.startswith(".."):

@@ -27,6 +27,7 @@ from leadersim._loading import load
 from leadersim._play.close_up import close_up
 from leadersim._play.course import Lesson, lessons, menu
 from leadersim._runner.single import run
+from protocols import registry
 from protocols.api import MS, SECOND
 from sim.cluster.topology import Topology
 from sim.errors import BusyLoop, ScenarioError, UserError
@@ -106,8 +107,9 @@ class Playground:
         offered[own_key] = (ALTERNATIVES[own_key][0] if own_key in ALTERNATIVES else name, {})
         nodes = len(Topology(self.own).group.contenders)
         for key, (title, block) in ALTERNATIVES.items():
-            # Two contenders suit a lock, but two Raft servers cannot replace their leader.
-            sized = {**block, "nodes": max(nodes, 3) if block["name"] == "raft" else nodes}
+            # Two contenders suit a lock, but two that elect each other cannot replace their leader.
+            has_servers = any(role.name == "server" for role in registry.get(block["name"]).roles)
+            sized = {**block, "nodes": nodes if has_servers else max(nodes, 3)}
             if key != own_key and self._can_run(sized):
                 offered[key] = title, sized
         return offered
@@ -340,9 +342,10 @@ def shipped(name: str) -> Playground:
 
 
 def _check_playable(protocol: str) -> None:
-    if protocol == "patroni":
+    if registry.is_hosted(protocol):
         raise UserError(
-            "patroni runs the real Patroni, which is too slow for play; use `leadersim run --out`"
+            f"{protocol} runs the real {protocol.title()}, which is too slow for play; "
+            "use `leadersim run --out`"
         )
 
 
