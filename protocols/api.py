@@ -929,6 +929,10 @@ NOTES: dict[str, tuple[str, ...]] = {
     "session_renewed": ("session", "length"),  # the leader extended it to `length` ns from now
     "session_inherited": ("session", "length"),  # a new leader lets it last for `length` ns from now
     "session_expired": ("session",),  # the leader found it expired, and will close it
+    # What a message means, for `explain`. A server reports this before it sends the message with that label.
+    "notifying": ("label",),  # it tells a waiting contender to try again
+    "suspecting": ("label", "leader", "agreed"),  # that leader seems down; agreed: to enough servers
+    "promoting": ("label",),  # it makes its receiver the leader
     # The process detected that the condition of a guarantee (`ProtocolSpec.conditions`) no longer holds.
     "condition_broken": ("property",),
 }

@@ -14,11 +14,6 @@ from analysis.measures.leader_changes import LeaderChange
 from leadersim._diagnosis.step import ChainStep, step
 from leadersim._diagnosis.traffic import Traffic, between
 from protocols.api import SECOND
-from protocols.etcd.messages import WatchResponse
-from protocols.lease.lock_server import Available
-from protocols.sentinel.messages import IsMasterDown, ReplicaOf
-from protocols.zookeeper.client import DISCONNECTED, EXPIRED
-from protocols.zookeeper.messages import WatchedEvent
 from sim.trace import records
 from sim.trace.records import Followed, Led, Message, Noted, Record, ServiceFollowed, ServiceLed
 
@@ -33,13 +28,11 @@ _REASONS = {
     "keep-alive deadline": "chain-not-renewed",
     "lease expired": "chain-learned-of-expiry",
     "session ended": "chain-learned-of-expiry",
-    DISCONNECTED: "chain-disconnected",
+    "disconnected": "chain-disconnected",
     "released": "chain-released",
     "resigned": "chain-released",
 }
 """The sentences for the reasons that protocols give to `Host.follow`. Any other reason is quoted."""
-_NOTIFICATIONS = frozenset(kind.__name__ for kind in (WatchResponse, WatchedEvent, Available))
-"""The messages by which a server tells a waiting contender to try again."""
 _HOSTED_WRITE = "Data"
 """The class of the bytes that a hosted program sends and receives, which carry no identifier of a request."""
 _SILENCING = ("crash", "pause", "partition")
@@ -86,8 +79,8 @@ class Narrator:
 
     def _step_down(self, record: Followed | ServiceFollowed) -> ChainStep:
         key = _REASONS.get(record.reason, "chain-stepped-down")
-        if record.reason == EXPIRED and self._traffic.notes("session_renewed", 0, record.at_ns):
-            key = "chain-learned-of-expiry"  # in ZooKeeper, it is a session that has expired
+        if record.reason == "expired" and self._traffic.notes("session_renewed", 0, record.at_ns):
+            key = "chain-learned-of-expiry"  # where the servers keep sessions, it is one that has expired
         if key == "chain-higher-term" and (message := self._with_higher_term(record)):
             return step(
                 record.at_ns,
@@ -125,16 +118,17 @@ class Narrator:
                 yield step(at_ns, "chain-sessions-expired", server=server, nodes=nodes)
 
     def _suspicions(self) -> Iterator[ChainStep]:
-        """Yield when sentinels first took a master for down, and first asked for votes to replace it."""
+        """Yield when servers first took a leader for down, and first asked for votes to replace it."""
         seen = set()
         for message in between(self._traffic.delivered, self._from_ns, self._to_ns):
-            if message.type != IsMasterDown.__name__:
+            note = self._traffic.note_on(message, "suspecting")
+            if note is None:
                 continue
-            master, wants_vote = message.fields["master"], message.fields["wants_vote"]
-            if (master, wants_vote) not in seen:
-                seen.add((master, wants_vote))
-                key = "chain-objectively-down" if wants_vote else "chain-subjectively-down"
-                yield step(message.sent_at_ns, key, server=message.source, node=master)
+            leader, agreed = note.values["leader"], note.values["agreed"]
+            if (leader, agreed) not in seen:
+                seen.add((leader, agreed))
+                key = "chain-objectively-down" if agreed else "chain-subjectively-down"
+                yield step(message.sent_at_ns, key, server=message.source, node=leader)
 
     def _detection(self, change: LeaderChange, led_ns: int) -> Iterator[ChainStep]:
         """Yield what the others knew of a leader that a fault had silenced, when they replaced it."""
@@ -142,7 +136,7 @@ class Narrator:
         if change.fault is None or change.fault.category not in _SILENCING or change.planned:
             return
         if self._has_service:
-            # An expired session, or the verdict of the sentinels, says the same.
+            # An expired session, or the servers' suspicion of a primary, says the same.
             if not (self._start.replication or self._traffic.notes("session_expired", onset_ns, led_ns)):
                 yield from self._silence("chain-servers-heard-nothing", change, self._start.servers, led_ns)
             return
@@ -217,7 +211,7 @@ class Narrator:
         for message in self._traffic.received_at(led.node, led.at_ns):
             if message.source not in self._start.servers:
                 continue
-            if message.type == ReplicaOf.__name__:
+            if self._traffic.note_on(message, "promoting"):
                 yield step(led.at_ns, "chain-promoted", server=message.source, **fields)
                 return
             yield from self._notification(message)
@@ -244,7 +238,7 @@ class Narrator:
     def _notification(self, message: Message) -> Iterator[ChainStep]:
         """Yield the notification, such as a watch event, with which the exchange up to `message` began."""
         for _ in range(_MAX_ROUND_TRIPS):
-            if message.type in _NOTIFICATIONS:
+            if self._traffic.note_on(message, "notifying"):
                 fields = {"node": message.target, "server": message.source, "label": message.label}
                 yield step(message.at_ns, "chain-notified", **fields)
                 return

@@ -34,6 +34,7 @@ class Traffic:
         self._received: defaultdict[str, list[Message]] = defaultdict(list)
         self._local: defaultdict[str, list[Record]] = defaultdict(list)
         self._notes: defaultdict[str, list[Noted]] = defaultdict(list)
+        self._meanings: defaultdict[tuple[str, str, str | None], list[Noted]] = defaultdict(list)
         self._closings: list[Message] = []
         for record in details:
             if isinstance(record, Message) and record.type not in _TRANSPORT:
@@ -42,6 +43,7 @@ class Traffic:
                 self._closings.append(record)
             elif isinstance(record, Noted):
                 self._notes[record.note].append(record)
+                self._meanings[record.note, record.node, record.values.get("label")].append(record)
             elif isinstance(record, TimerFired | Saved | Synced):
                 self._local[record.node].append(record)
         for messages in self._sent.values():
@@ -56,6 +58,11 @@ class Traffic:
     def notes(self, kind: str, from_ns: int, to_ns: int) -> Sequence[Noted]:
         """Return the notes of one kind between two times, inclusive."""
         return between(self._notes[kind], from_ns, to_ns)
+
+    def note_on(self, message: Message, kind: str) -> Noted | None:
+        """Return the note of one kind in which the sender of a message said what it means, if it did."""
+        notes = between(self._meanings[kind, message.source, message.label], 0, message.sent_at_ns)
+        return notes[-1] if notes else None
 
     def received_at(self, node: str, at_ns: int) -> Sequence[Message]:
         """Return the messages that reached a node at one instant."""

@@ -392,7 +392,7 @@ class Waiters:
     def __init__(
         self, host: Host, clients: Listener, parameters: LockServerParameters, remaining: Callable[[], int]
     ) -> None:
-        self._clients = clients
+        self._host, self._clients = host, clients
         self._notify = parameters.waiters == "notify"
         self._remaining = remaining  # returns the remaining lease time in ns; at most 0 if the lock is free
         self._requests: dict[NodeId, RequestId] = {}  # by owner, the longest waiting first
@@ -410,6 +410,7 @@ class Waiters:
         """Notify the longest waiter that the lock is free."""
         owner = next(iter(self._requests), None)
         if owner is not None:
+            self._host.note("notifying", Available.label)
             self._clients.reply(owner, Available(self._requests.pop(owner)))
 
     def watch_expiry(self) -> None:

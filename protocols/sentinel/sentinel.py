@@ -229,7 +229,9 @@ class Sentinel:
         for sentinel in self.sentinels if self.master.is_down else ():
             is_due = starts or now - sentinel.last_master_down_reply >= ASK_PERIOD
             if is_due and not sentinel.is_disconnected:
-                sentinel.send(IsMasterDown(self.master.name, self.current_epoch, bool(self.state)))
+                question = IsMasterDown(self.master.name, self.current_epoch, bool(self.state))
+                self.host.note("suspecting", question.label, question.master, question.wants_vote)
+                sentinel.send(question)
 
     # The election -------------------------------------------------------------------------------
 
@@ -283,6 +285,7 @@ class Sentinel:
         elif self.state == "reconfigure":
             self._reconfigure_replicas(self.promoted, now)
         elif self.state == "promote" and not self.promoted.is_disconnected:
+            self.host.note("promoting", ReplicaOf(None, self._failover_epoch).label)
             self._send_replica_of(self.promoted, None)
             self._enter("wait promotion", now)
         elif now - self._state_changed > timeout:

@@ -308,7 +308,9 @@ class ClientService(Service):
         return "children" if node.pzxid > since_zxid else ""
 
     def _notify(self, connection: Connection, event: str, path: str) -> None:
-        connection.send(WatchedEvent(event, path, self.peer.history.committed_zxid))
+        notification = WatchedEvent(event, path, self.peer.history.committed_zxid)
+        self.host.note("notifying", notification.label)
+        connection.send(notification)
 
 
 class KeyValueService(Service):

@@ -224,6 +224,35 @@ def test_only_patroni_is_registered_from_a_higher_layer() -> None:
     assert [name for name, target in BUILT_IN.items() if target.startswith("..")] == ["patroni"]
 
 
+PRODUCT_MODULE = re.compile(r"protocols\.(\w+)\.(?!base\b)")
+"""A name in a package under protocols/, except in the base classes that a family of protocols shares."""
+
+
+def product_imports(source: Source) -> list[str]:
+    """Return what a module imports from the packages of products."""
+    names: list[str] = []
+    for node in ast.walk(source.tree):
+        if isinstance(node, ast.Import | ast.ImportFrom):
+            prefix = f"{node.module}." if isinstance(node, ast.ImportFrom) else ""
+            names += [prefix + alias.name for alias in node.names]
+    matches = {name: PRODUCT_MODULE.match(f"{name}.") for name in names}
+    return [name for name, match in matches.items() if match and (ROOT / "protocols" / match[1]).is_dir()]
+
+
+def test_only_hosted_programs_and_check_import_a_product() -> None:
+    """Elsewhere, a protocol says what it needs through `protocols.api`, as a user's own protocol has to."""
+    allowed = ("sim/hosted/", "leadersim/_checking/", "leadersim/_cli/commands/check.py")
+    checked = [each for each in sources("sim", "analysis", "leadersim") if not each.path.startswith(allowed)]
+
+    assert {each.path: names for each in checked if (names := product_imports(each))} == {}
+
+
+def test_import_of_a_product_is_found() -> None:
+    text = "from protocols import api, raft\nimport protocols.lease.base, protocols.lease.consul"
+
+    assert product_imports(parse("sim/x.py", text)) == ["protocols.raft", "protocols.lease.consul"]
+
+
 def circles(imports: dict[str, set[str]]) -> list[list[str]]:
     """Return the modules that import each other, directly or through others: a list for each circle."""
     reached = {module: _reached(module, imports) for module in imports}
