@@ -48,7 +48,7 @@ from sim.errors import UserError
 from sim.files import read_file, write_text
 
 FORMAT = "leadersim-baseline"
-VERSION = 7
+VERSION = 8
 SIZE_MAX = 1 << 26
 FIRST_LOOK = 50
 SEEDS = 400
