@@ -97,11 +97,11 @@ def leader_changes(
     for replacement in line.replacements:
         old, new, lost_ns = replacement
         contact_ns = contacts.get((lost_ns, old.node), lost_ns)
-        onset = _known_onset(start, line, history, replacement)
-        if onset is None:
-            silent_ns = min(contact_ns, _stalled_since(stalls, old, lost_ns))
-            onset = Onset(max(silent_ns, old.since_ns, lost_ns - start.recovery_bound_ns), None)
-        onset_ns, fault = onset
+        silent_ns = min(contact_ns, _stalled_since(stalls, old, lost_ns))
+        onset_ns, fault = _known_onset(start, line, history, replacement) or Onset(silent_ns, None)
+        if onset_ns <= old.since_ns and fault is None:
+            # The leader has had no contact since its election. Some never need any, so that says nothing.
+            onset_ns = _latest_fault_ns(history, old.since_ns, lost_ns)
         if onset_ns > start.duration_ns:
             continue
         # Stopping the servers on which a leader depends is not a handover.
@@ -121,6 +121,12 @@ def leader_changes(
             blocked_ns=elected_ns - onset_ns - line.electable_ns(onset_ns, elected_ns),
             phases=campaigns.phases(onset_ns, old, new) if new else Phases(),
         )  # fmt: skip
+
+
+def _latest_fault_ns(history: FaultHistory, from_ns: int, to_ns: int) -> int:
+    """Return when the last fault between two times began, or else `from_ns`. A clock cuts off nobody."""
+    spans = history.started(from_ns, to_ns)
+    return max((span.from_ns for span in spans if span.start.category != "clock"), default=from_ns)
 
 
 def _stalled_since(stalls: Sequence[Stalled], leader: Leader, at_ns: int) -> int:

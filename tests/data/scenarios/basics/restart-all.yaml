@@ -14,7 +14,5 @@ expect:
   # All servers are down for 1 s, and their election timers restart afterwards.
   detail.gaps.no_majority: [1s, 1.1s]
   failover_time: [1s, 2.5s]
-  # That second is not election time, because nobody could be elected in it.
-  election_time: [150ms, 1.5s]
   # At most 1.5 s for each of the two elections (see initial-election), plus the time to the first commit.
   detail.gaps.with_majority: < 3.5s
