@@ -1,0 +1,9 @@
+# A crash, and later a slow network. The first fault must not hide the failover that the second causes.
+schema: 2
+duration: 60s
+protocol: etcd-cluster
+network: {latency: {uniform: [1ms, 3ms]}}
+faults:
+  - {at: 10s, crash: leader, restart_after: 3s}
+  - {at: 25s, degrade: {latency: 3s}, for: 20s}
+expect: {failover_time: < 3s}

@@ -1,0 +1,327 @@
+"""The three results agree with an oracle that sees only claims, processes, faults and requests.
+
+The figures are equal where the oracle can know them. Elsewhere it gives a bound, and the check says why.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from random import Random
+
+import pytest
+
+import leadersim
+from leadersim import Result
+from protocols import registry
+from sim.workloads.registry import keeps_log
+from tests.property.generated_scenarios import (
+    PROTOCOLS,
+    WORKLOADS,
+    Draw,
+    Entry,
+    Written,
+    dealt,
+    is_valid,
+    mixed,
+)
+from tests.support.black_box import BlackBox, Period
+
+pytestmark = pytest.mark.slow
+
+ROUNDING_S = 1e-6
+"""The tables have floats. No other difference is tolerated."""
+REQUESTS = 300
+FIGURES = ("election_time", "failover_time", "split_brain_time", "downtime", "outages", "one_leader_share")
+
+# Scenarios ---------------------------------------------------------------------------------------
+
+HALTS: list[Entry] = [{action: "leader"} for action in ("crash", "power_off", "stop", "pause", "freeze")]
+SILENCES: list[Entry] = [{"degrade": {"loss": "99%"}}, {"degrade": {"latency": "60s"}}]
+HINDRANCES: list[Entry] = [
+    *SILENCES,
+    {"degrade": {"latency": "400ms"}},
+    {"degrade": {"latency": "3s", "from": "leader"}},
+    {"degrade": {"latency": "2s", "to": "c1"}},
+    {"degrade": {"loss": "50%"}},
+    {"degrade": {"loss": "80%", "from": "clients"}},
+    {"disk": {"of": "leader", "stall": True}},
+    {"disk": {"of": "servers", "fsync": "1500ms"}},
+    {"slow": "leader", "factor": "10000x"},
+    {"clock": {"of": "leader", "rate": "-50%"}},
+    {"partition": [["leader", "c1"], ["others", "c2"]]},
+    {"pause": "c1"},
+    {"crash": "c1"},
+]
+
+
+class PatientDraw(Draw):
+    """The choices for a scenario whose faults wait for the first leader even of hashicorp/raft."""
+
+    @property
+    def period_s(self) -> float:
+        """A time that is longer than a failover of the protocol."""
+        slower = {"vault-cluster": 20, "consul-cluster": 20, "nomad-cluster": 5, "hashicorp-raft": 5}
+        return slower.get(self.protocol, super().period_s)
+
+
+def timed(draw: Draw, fault: Entry, at: float, lasting: float) -> Entry:
+    """Return the fault with a start and an end, which are given in periods of the protocol."""
+    end = "restart_after" if fault.keys() & {"crash", "power_off", "stop"} else "for"
+    return fault | {"at": draw.time(at, at + 0.3), end: draw.time(lasting)}
+
+
+def drawn(deck: str, number: int) -> Draw:
+    """Return the choices for a scenario. Consecutive numbers go through all protocols."""
+    return PatientDraw(Random(f"{deck} {number}"), dealt(PROTOCOLS, number, deck))
+
+
+def halted(number: int) -> Written:
+    """Return a scenario with any workload, in which the leader's process ends or pauses."""
+    draw = drawn("halted", number)
+    faults = [timed(draw, dealt(HALTS, number, "halt"), 1, draw.pick(0.3, 2))]
+    written = draw.scenario(faults, dealt(WORKLOADS, number, "halted workload"))
+    return written if is_valid(written) else draw.scenario(faults)
+
+
+def hindered(number: int) -> Written:
+    """Return a scenario with frequent requests and something slow or lossy, and often a second fault."""
+    draw = drawn("hindered", number)
+    faults = [timed(draw, dealt(HINDRANCES, number, "hindrance"), 1, draw.pick(0.5, 2, 3.9))]
+    second = timed(draw, draw.pick(*HALTS, *HINDRANCES), draw.pick(0.6, 1.5, 3), 1)
+    rate = f"{REQUESTS / (5 * draw.period_s):.2f}/s"
+    workload = {"name": draw.pick("database-primary", "rate-limiter"), "rate": rate, "arrival": "steady"}
+    both = draw.scenario([*faults, second], workload)
+    return both if draw.pick(True, False) and is_valid(both) else draw.scenario(faults, workload)
+
+
+def observed(written: Written) -> tuple[Result, BlackBox]:
+    """Run the scenario, and return what it measured and what the oracle saw."""
+    result = leadersim.run(written, trace="summary")
+    startup_s = result.metrics["startup_time"]  # the oracle cannot see when the first leader is ready
+    startup_ns = result.records[-1].at_ns if startup_s is None else round(startup_s * 1e9)
+    return result, BlackBox([*result.records, *result.details], startup_ns)
+
+
+# What the oracle is told about a scenario --------------------------------------------------------
+
+
+def has_log(written: Written) -> bool:
+    """Return whether a leader needs a quorum to commit, so that its claim alone does not serve anybody."""
+    return keeps_log(registry.get(written["protocol"]["name"]))
+
+
+def releases_lock(written: Written) -> bool:
+    """Return whether holders may leave on purpose. The oracle cannot tell that from a loss."""
+    names = {written["protocol"]["name"], written.get("workload", {}).get("name")}
+    return not names.isdisjoint({"distributed-lock", "shedlock"})
+
+
+def figure(result: Result, name: str) -> float:
+    """Return a metric that must have a value."""
+    value = result.metrics[name]
+    assert value is not None
+    return value
+
+
+def counted_ns(box: BlackBox) -> tuple[int, int] | None:
+    """Return the period of availability, or None if no leader was ready in time."""
+    return (box.startup_ns, box.start.duration_ns) if box.startup_ns < box.start.duration_ns else None
+
+
+# Checks ------------------------------------------------------------------------------------------
+
+
+def check_startup(written: Written, result: Result, box: BlackBox) -> None:
+    """The first leader is ready between the first claim and the first confirmation."""
+    if result.metrics["startup_time"] is not None:
+        assert box.elections[0].at_ns <= box.startup_ns
+    assert not (result.operations.query("outcome == 'ok'").completed_at_s < box.startup_ns / 1e9).any()
+
+
+def check_split_brain(written: Written, result: Result, box: BlackBox) -> None:
+    """Split brain is the time with two running leaders, unless they can write only to their log."""
+    can_act = not has_log(written) or bool(box.start.resources)
+
+    def is_split(period: Period) -> bool:
+        return can_act and len(period.leaders) > 1
+
+    assert result.metrics["split_brain_time"] == pytest.approx(box.seconds(is_split), abs=ROUNDING_S)
+    if counted := counted_ns(box):
+        share_s = figure(result, "split_brain_share") * (counted[1] - counted[0]) / 1e9
+        assert share_s == pytest.approx(box.seconds(is_split, *counted), abs=ROUNDING_S)
+
+
+def check_number_of_changes(written: Written, result: Result, box: BlackBox) -> None:
+    """Each election but the first is a change, except perhaps beside a running leader or after a release.
+
+    After the duration, a run only completes the changes that have begun.
+    """
+    later = sorted({each.at_ns for each in box.elections if each.at_ns <= box.start.duration_ns})[1:]
+    changes = result.leader_changes.dropna(subset="elected_at_s")
+    listed = [(round(row["elected_at_s"] * 1e9), row["new_leader"]) for row in changes.to_dict("records")]
+
+    assert len(set(listed)) == len(listed)
+    assert set(listed) <= {(each.at_ns, each.node) for each in box.elections[1:]}
+    if not releases_lock(written):
+        assert {at_ns for at_ns in later if not box.leaders_before(at_ns)} <= {at_ns for at_ns, _ in listed}
+    assert result.metrics["leader_changes"] == len(changes)
+
+
+def check_every_change_is_timed(written: Written, result: Result, box: BlackBox) -> None:
+    """A change begins within the old leadership, and nothing is subtracted from its times."""
+    for change in result.leader_changes.to_dict("records"):
+        old = (change["old_leader"], change["old_term"])
+        led_ns = next(each.at_ns for each in box.elections if (each.node, each.term) == old)
+        assert led_ns / 1e9 - ROUNDING_S <= change["onset_s"] <= box.end_ns / 1e9
+        if change["recovered"]:
+            whole_s = pytest.approx(change["elected_at_s"] - change["onset_s"], abs=ROUNDING_S)
+            assert change["election_s"] == whole_s
+            assert 0 <= change["blocked_s"] <= change["election_s"] <= change["failover_s"]
+        else:
+            assert change["failover_at_least_s"] >= 0
+
+
+def check_election_after_a_halt(written: Written, result: Result, box: BlackBox) -> None:
+    """If the only fault halts the only leader, the election time runs from then until the next claim."""
+    if len(box.faults) != 1 or box.faults[0].action not in ("crash", "power_off", "pause", "freeze"):
+        return
+    fault = box.faults[0]
+    leaders = box.leaders_before(fault.at_ns)
+    successor = next((each for each in box.elections if each.at_ns > fault.at_ns), None)
+    if len(leaders) != 1 or leaders.isdisjoint(fault.targets) or successor is None:
+        return
+    if box.seconds(lambda period: len(period.leaders), fault.at_ns, successor.at_ns) > 0:
+        return  # it resumed first, and the oracle cannot know whether the pause cost it the leadership
+    change = result.leader_changes.set_index("elected_at_s").loc[successor.at_ns / 1e9]
+
+    assert change["election_s"] == pytest.approx((successor.at_ns - fault.at_ns) / 1e9, abs=ROUNDING_S)
+
+
+def check_downtime(written: Written, result: Result, box: BlackBox) -> None:
+    """Downtime includes all time without a leader or with failing clients.
+
+    It may be longer, since a leader may be cut off or not yet ready while no request fails. That is ruled out
+    if it keeps no log and only contenders are killed, and then the two are equal.
+    """
+    if not (counted := counted_ns(box)):
+        return
+    downtime_s, length_s = figure(result, "downtime"), (counted[1] - counted[0]) / 1e9
+    failing_s = box.seconds(lambda period: len(period.failing) / (len(period.clients) or 1), *counted)
+    unserved_s = box.seconds(lambda period: period.unserved, *counted)
+
+    assert result.metrics["availability"] == pytest.approx(1 - downtime_s / length_s)
+    assert downtime_s >= (failing_s if releases_lock(written) else unserved_s) - ROUNDING_S
+    if sees_everything(written, box):
+        assert downtime_s == pytest.approx(unserved_s, abs=ROUNDING_S)
+
+
+def sees_everything(written: Written, box: BlackBox) -> bool:
+    """Return whether a node is an effective leader exactly while it runs and claims to lead."""
+    contenders = set(box.start.contenders)
+    only_kills = all(
+        each.action in ("crash", "power_off") and contenders.issuperset(each.targets) for each in box.faults
+    )
+    is_fenced_off = box.start.fenced and any(len(each.leaders) > 1 for each in box.periods)
+    return only_kills and not (has_log(written) or releases_lock(written) or is_fenced_off)
+
+
+def check_shares(written: Written, result: Result, box: BlackBox) -> None:
+    """The shares of time add up to 1, and there is no leader at least while nobody claims to be one."""
+    if not (counted := counted_ns(box)):
+        return
+    shares = [figure(result, f"{name}_share") for name in ("no_leader", "one_leader", "split_brain")]
+    measured_s = shares[0] * (counted[1] - counted[0]) / 1e9
+    unclaimed_s = box.seconds(lambda period: not period.leaders, *counted)
+
+    assert min(shares) >= 0
+    assert sum(shares) == pytest.approx(1)
+    assert releases_lock(written) or measured_s >= unclaimed_s - ROUNDING_S
+    if sees_everything(written, box):
+        assert measured_s == pytest.approx(unclaimed_s, abs=ROUNDING_S)
+
+
+def check_outages(written: Written, result: Result, box: BlackBox) -> None:
+    """Whenever a client fails for longer than its timeout, that lies within one listed outage."""
+    if not (counted := counted_ns(box)):
+        return
+    outages = result.outages
+    for client, failures in box.failures.items():
+        for from_ns, to_ns in failures:
+            if to_ns - from_ns > box.start.client_timeout_ns and from_ns < counted[1]:
+                begun = outages.from_s <= from_ns / 1e9 + ROUNDING_S
+                assert (begun & (outages.to_s >= to_ns / 1e9 - ROUNDING_S)).any(), (client, from_ns, to_ns)
+
+
+def check_confirmations(written: Written, result: Result, box: BlackBox) -> None:
+    """With frequent requests, availability is at most two points above the share of timely confirmations."""
+    counted = counted_ns(box)
+    if not counted or written.get("workload", {}).get("arrival") != "steady":
+        return
+    if any(each.node in box.start.clients for each in box.halts):
+        return  # each second has the same weight in the availability, but has fewer requests then
+    requests = [each for each in box.requests if each.at_ns < counted[1]]
+
+    assert figure(result, "availability") <= sum(map(box.is_timely, requests)) / len(requests) + 0.02
+
+
+CHECKS = (
+    check_startup,
+    check_split_brain,
+    check_number_of_changes,
+    check_every_change_is_timed,
+    check_election_after_a_halt,
+    check_downtime,
+    check_shares,
+    check_outages,
+    check_confirmations,
+)
+
+# Tests -------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("number", range(2 * len(PROTOCOLS)))
+@pytest.mark.parametrize("generate", [mixed, halted, hindered])
+def test_results_agree_with_the_oracle(generate: Callable[[int], Written], number: int) -> None:
+    """All checks share one run, because the runs take most of the time."""
+    written = generate(number)
+    result, box = observed(written)
+
+    for check in CHECKS:
+        check(written, result, box)
+
+
+@pytest.mark.parametrize("number", range(len(PROTOCOLS)))
+def test_clock_step_of_a_millisecond_changes_no_figure(number: int) -> None:
+    """A fault that does nothing to a run does nothing to its results, and so to no change's onset."""
+    written = hindered(number)
+    step = {"at": "1ms", "clock": {"of": "all", "step": "1ms"}}
+    result, box = observed(written)
+    stepped, stepped_box = observed(written | {"faults": [*written["faults"], step]})
+
+    assert stepped_box.periods == box.periods
+    assert {name: stepped.metrics[name] for name in FIGURES} == {
+        name: result.metrics[name] for name in FIGURES
+    }
+    assert list(stepped.leader_changes.onset_s) == list(result.leader_changes.onset_s)
+
+
+def failover_by_time_from_fault(number: int, silence: Entry) -> float | None:
+    """Return the first failover time as a multiple of the time from the fault, or None without a failover."""
+    draw = drawn("silenced", number)
+    result, box = observed(draw.scenario([timed(draw, silence, 1, 3)]))
+    fault_s = box.faults[0].at_ns / 1e9
+    changes = [row for row in result.leader_changes.to_dict("records") if row["elected_at_s"] > fault_s]
+    if not changes or not changes[0]["recovered"]:
+        return None
+    first = changes[0]
+    return float(first["failover_s"] / (first["onset_s"] + first["failover_s"] - fault_s))
+
+
+@pytest.mark.parametrize("silence", SILENCES, ids=["loss", "latency"])
+def test_silent_network_gives_about_the_time_from_the_fault(silence: Entry) -> None:
+    """In nine cases of ten, the first failover time is within a factor of 1.5 of the time from the fault."""
+    ratios = [failover_by_time_from_fault(number, silence) for number in range(3 * len(PROTOCOLS))]
+    close = [1 / 1.5 <= ratio <= 1.5 for ratio in ratios if ratio is not None]
+
+    assert len(close) > len(ratios) / 2
+    assert sum(close) >= 0.9 * len(close)
