@@ -194,6 +194,11 @@ class QuorumRules:
 class NoQuorum(QuorumRules):
     """The rules of a protocol in which any running contender can elect itself, as in Bully.
 
+    Attributes:
+        needed_to_serve: As in `QuorumRules`.
+        never_elected: As in `QuorumRules`.
+        setting: As in `QuorumRules`.
+
     Example:
         >>> from leadersim.protocol import ClusterView, NoQuorum
         >>> nodes = ("n1", "n2", "n3")
@@ -224,6 +229,12 @@ class NoQuorum(QuorumRules):
 @dataclass(frozen=True, kw_only=True)
 class IndependentServers(QuorumRules):
     """The rules for servers that are unaware of each other, so that a contender must reach `needed` itself.
+
+    Attributes:
+        needed_to_serve: As in `QuorumRules`.
+        never_elected: As in `QuorumRules`.
+        setting: As in `QuorumRules`.
+        needed: The number of servers.
 
     Example:
         >>> from leadersim.protocol import ClusterView, IndependentServers

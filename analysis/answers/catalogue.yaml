@@ -1281,6 +1281,7 @@ phrases:
   changes-label: changes of leader in a run
   rejected-label: writes rejected by fencing
   outages-label: other outages
+  cause-last-contact: "{cause}, from last contact"
   cause-blocked: "{cause}, blocked"
   cause-none: without a fault
   cause-unknown: no single known cause

@@ -13,6 +13,7 @@ from sim.trace.expectation import PERCENTILES
 
 _BARS = "▁▂▃▄▅▆▇█"
 _BINS = 8
+_SUBJECT = ("name", "unit", "metric", "fault", "blocked", "from_last_contact")
 
 
 class Observed(NamedTuple):
@@ -36,6 +37,7 @@ class Distribution:
         name: What identifies the quantity, however `label` is worded: the name of a metric, "outage",
             "outage_without_fault" or "outage_of_unknown_cause".
         blocked: For leader changes, whether these are the ones with time in which nobody could be elected.
+        from_last_contact: For leader changes, whether these are the ones that were timed from that.
     """
 
     label: str
@@ -46,6 +48,7 @@ class Distribution:
     cause: str = ""
     name: str = ""
     blocked: bool = False
+    from_last_contact: bool = False
 
     def add(self, seed: int, observed: Observed) -> None:
         """Add an observation.
@@ -118,21 +121,21 @@ class Distribution:
             name: (observed := self.percentile(name)) and observed._asdict() for name in PERCENTILES
         }
         counts = {"runs": self.runs, "count": sum(map(len, self.by_seed.values()))}
-        subject = {key: getattr(self, key) for key in ("name", "unit", "metric", "fault", "blocked")}
+        subject = {key: getattr(self, key) for key in _SUBJECT}
         return subject | counts | percentiles | {"text": {"label": self.label, "cause": self.cause}}
 
 
 def largest(distributions: Sequence[Distribution], percentile: str) -> Observed | None:
     """Return the largest value that a percentile has in any distribution, or None if one has too few runs.
 
-    Leader changes that were blocked, or have no known cause, may be rare however many runs there are. If
-    they are too few, their maximum stands in for the percentile.
+    Leader changes that were blocked, or that no fault began directly, may be rare however many runs
+    there are. If they are too few, their maximum stands in for the percentile.
     """
     if all(each.percentile(percentile) is None for each in distributions):
         return None
     known = []
     for each in distributions:
-        is_exception = each.blocked or each.fault is None
+        is_exception = each.blocked or each.from_last_contact or each.fault is None
         value = each.percentile(percentile) or (each.percentile("max") if is_exception else None)
         if value is None:
             return None

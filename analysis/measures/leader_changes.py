@@ -62,6 +62,7 @@ class LeaderChange:
     new: Leader | None
     onset_ns: int
     last_contact_ns: int
+    from_last_contact: bool
     fault: FaultStarted | None
     cause: str
     planned: bool
@@ -98,10 +99,10 @@ def leader_changes(
         old, new, lost_ns = replacement
         contact_ns = contacts.get((lost_ns, old.node), lost_ns)
         silent_ns = min(contact_ns, _stalled_since(stalls, old, lost_ns))
-        onset_ns, fault = _known_onset(start, line, history, replacement) or Onset(silent_ns, None)
-        if onset_ns <= old.since_ns and fault is None:
-            # The leader has had no contact since its election. Some never need any, so that says nothing.
-            onset_ns = _latest_fault_ns(history, old.since_ns, lost_ns)
+        if silent_ns <= old.since_ns:  # some leaders need no contact, so the lack of any says nothing
+            silent_ns = _latest_fault_ns(history, old.since_ns, lost_ns)
+        known = _known_onset(start, line, history, replacement)
+        onset_ns, fault = known or Onset(silent_ns, None)
         if onset_ns > start.duration_ns:
             continue
         # Stopping the servers on which a leader depends is not a handover.
@@ -113,7 +114,8 @@ def leader_changes(
         effective_ns = _first_effective_ns(line, new) if new else None
         to_ns = line.to_ns if effective_ns is None else effective_ns
         yield LeaderChange(
-            old, new, onset_ns, contact_ns, fault, history.cause(fault, lost_ns), planned, from_ns, to_ns,
+            old, new, onset_ns, contact_ns, known is None,
+            fault, history.cause(fault, lost_ns), planned, from_ns, to_ns,
             recovered=effective_ns is not None,
             downtime_ns=line.downtime_ns(from_ns, to_ns),
             election=Observed((elected_ns - onset_ns) / SECOND, censored=new is None),

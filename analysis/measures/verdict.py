@@ -309,11 +309,12 @@ def _outcome_in(values: Metrics, condition: Condition) -> Outcome:
 
 
 def _by_line(values: Metrics, metric: str) -> list[Distribution]:
-    """Return the times of a run's leader changes, apart for each cause and for those with blocked time."""
+    """Return the times of a run's leader changes, in the lines of `Runs.by_fault`."""
     times: dict[tuple[object, ...], list[Observed]] = {}
     for change in values.facts.leader_changes:
         if observed := change.observed(metric):
-            line = change.fault and change.fault.fault, change.cause, change.blocked_ns > 0
+            cause = change.fault.fault if change.fault else change.cause
+            line = cause, change.blocked_ns > 0, change.from_last_contact
             times.setdefault(line, []).append(observed)
     return [Distribution(metric, "seconds", {values.facts.start.seed: each}) for each in times.values()]
 

@@ -31,6 +31,7 @@ from analysis.plots.style import (
     styled,
     swatch,
 )
+from analysis.summary.runs import line_title
 from analysis.tables.across_runs import By, group_columns, grouped
 from analysis.tables.per_run import Source, run_columns, sweeps
 from analysis.tables.phase_breakdown import PHASES, phase_groups
@@ -119,7 +120,10 @@ def _plot_times(source: Source, metric: str, by: By, ax: Axes | None, tail: bool
         if captions.label(of_run, key) not in plotted
     ]
 
-    if by is None and table["fault"].nunique(dropna=False) > 1:
+    lines = table.assign(blocked=table["blocked_s"] > 0)[["fault", "cause", "blocked", "from_last_contact"]]
+    if by is None and len(lines.drop_duplicates()) > 1:
+        titles = map(line_title, lines["cause"], lines["blocked"], lines["from_last_contact"])
+        table = table.assign(cause=list(titles))
         keys.append("cause")
         if table.groupby("cause")["fault"].nunique().max() > 1:
             keys.append("fault")

@@ -127,7 +127,7 @@ def _leader_change(change: LeaderChange, facts: Facts, is_shared: bool) -> Event
             effects.append(downtime)
     weight = change.to_ns - change.from_ns if change.recovered else inf
     key = "event-leader-replaced" if new and new.node != old else "event-leader-lost"
-    if onset_ns == change.last_contact_ns and not (change.fault and change.fault.at_ns == onset_ns):
+    if change.from_last_contact and onset_ns == change.last_contact_ns:
         key = "event-last-contact"
     if change.cause == "unknown":
         effects.append(say("event-cause-unknown"))

@@ -29,6 +29,13 @@ def anomaly_title(metric: str) -> str:
     return catalogue().findings[ANOMALY_CODES[metric]].title
 
 
+def line_title(cause: str, blocked: bool, from_last_contact: bool) -> str:
+    """Return the name of a line of leader changes with one cause."""
+    if from_last_contact:
+        cause = say("cause-last-contact", cause=cause)
+    return say("cause-blocked", cause=cause) if blocked else cause
+
+
 class Runs:
     """The rows of any number of runs. `Summary` adds what follows from them."""
 
@@ -183,7 +190,7 @@ class Runs:
         return largest(self.times(metric) if metric in TIMES else [self.distribution(metric)], name)
 
     def times(self, metric: str) -> list[Distribution]:
-        """Return the distributions of a time: for each cause, and apart for the changes with blocked time.
+        """Return the distribution of a time in each line of `by_fault`.
 
         Args:
             metric: "election_time", "failover_time" or "handover_time".
@@ -212,14 +219,19 @@ class Runs:
             return [row for row in rows if row["fault"] == fault and (not cause or row["cause"] == cause)]
 
         changes = of_cause("leader_changes")
-        # A change that waited for a repair says little about the timers.
-        for blocked, metric in product((False, True), TIMES):
-            label, title = metric.replace("_", " "), say("cause-blocked", cause=name) if blocked else name
-            times = Distribution(label, "seconds", {}, fault, metric, title, metric, blocked)
-            for row in changes:
-                if (row["blocked_s"] > 0) == blocked and (observed := observed_in(row, metric)):
-                    times.add(row["seed"], observed)
-            yield times
+        # A change that waited for a repair says little about the timers. One that is timed from the last
+        # contact may be a mere aftermath of its fault, as when a node returns, and would lower the median.
+        for blocked, indirect in product((False, True), repeat=2):
+            rows = [row for row in changes if row["from_last_contact"] == indirect]
+            rows = [row for row in rows if (row["blocked_s"] > 0) == blocked]
+            title = line_title(name, blocked, indirect and fault is not None)
+            for metric in TIMES:
+                label = metric.replace("_", " ")
+                times = Distribution(label, "seconds", {}, fault, metric, title, metric, blocked, indirect)
+                for row in rows:
+                    if observed := observed_in(row, metric):
+                        times.add(row["seed"], observed)
+                yield times
         outages = Distribution(say("outages-label"), "seconds", fault=fault, cause=name, name=_OUTAGES[cause])
         for row in of_cause("outages"):
             if not row["leader_change"]:

@@ -72,8 +72,7 @@ def _columns(summaries: Sequence[Summary], goals: Sequence[Goal]) -> Iterator[tu
         yield f"election\ntime {name}", partial(_time, "election_time", name)
     yield "runs with\nsplit brain", _split_brain
     yield "downtime", Goal("downtime").text
-    has_workload = any(summary.setting("has_workload") for summary in summaries)
-    yield "availability" if has_workload else "time with\na leader", Goal("availability").text
+    yield availability_title(summaries), Goal("availability").text
     if any(summary.runs_with("split_brain_time") for summary in summaries):
         shown.add(Goal("one_leader_share"))
         yield "exactly\none leader", Goal("one_leader_share").text
@@ -94,6 +93,12 @@ def _columns(summaries: Sequence[Summary], goals: Sequence[Goal]) -> Iterator[tu
         if goal not in shown:
             yield "\n".join(wrap(goal.label, _TITLE_WIDTH, break_long_words=False)), goal.text
     yield from _counted_columns(summaries)
+
+
+def availability_title(summaries: Sequence[Summary]) -> str:
+    """Return the title of the column of availability. Without a workload, only leadership was measured."""
+    has_workload = any(summary.setting("has_workload") for summary in summaries)
+    return "availability" if has_workload else "time with\na leader"
 
 
 def _counted_columns(summaries: Sequence[Summary]) -> Iterator[tuple[str, _Cell]]:

@@ -113,7 +113,7 @@ def durations(source: Source, metric: str = "failover_time") -> pd.DataFrame:
 
 _DISTRIBUTIONS = {
     "quantity": "string", "unit": "string", "metric": "string", "fault": "Int64", "cause": "string",
-    "blocked": "bool", "runs": "int64", "count": "int64", "censored": "int64",
+    "blocked": "bool", "from_last_contact": "bool", "runs": "int64", "count": "int64", "censored": "int64",
     **{name + bound: "float64" for bound in ("", AT_LEAST) for name in PERCENTILES},
 }  # fmt: skip
 
@@ -133,6 +133,7 @@ def distributions(source: Source) -> pd.DataFrame:
         - `fault` (integer): for leader changes and outages, the index of their cause in `faults:`.
         - `cause` (string): the description or name of that fault, or why there is none; empty in other rows.
         - `blocked` (boolean): whether the row has the leader changes that had to wait for a repair.
+        - `from_last_contact` (boolean): whether it has those that were timed from the leader's last contact.
         - `runs`, `count` (integer): the runs with an observation, and the number of observations.
         - `censored` (integer): the observations that had not ended with their run.
         - `p50`, `p90`, `p99`, `max` (in `unit`): percentiles; NaN if they are censored, or if there are too

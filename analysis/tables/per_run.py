@@ -241,8 +241,8 @@ def events(source: Source) -> pd.DataFrame:
     Example:
         >>> import leadersim
         >>> table = leadersim.events(leadersim.examples.nothing_happened())
-        >>> table["kind"].tolist()
-        ['run_started', 'started', 'started', 'started', 'started', 'run_ended']
+        >>> table["kind"].unique().tolist()
+        ['run_started', 'started', 'node_assessed', 'run_ended']
     """
     return table(source, "events")
 

@@ -100,17 +100,17 @@ def _unelectable(facts: Facts) -> Iterator[tuple[int, int]]:
 def _obstacle(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
     """Return why nobody could be elected. Servers are named only if they were down all that time."""
     start, state = facts.start, State(facts.start)
-    down, lacks_quorum, is_cut = set(start.servers), True, True
+    down, lacks_quorum, is_cut, needs_quorum = set(start.servers), True, True, False
     for at_ns, simultaneous in instants(between(facts.run.records, 0, to_ns - 1)):
         for record in simultaneous:
             state.apply(record)
         if at_ns >= from_ns:
             down -= state.running
-            lacks_quorum = lacks_quorum and state.election.obstacle == "no quorum"
+            needs_quorum = needs_quorum or state.election.obstacle == "no quorum"
             lacks_quorum = lacks_quorum and not any(state.nodes[node].has_quorum for node in start.servers)
             is_cut = is_cut and any(state.nodes[node].is_partitioned for node in start.servers)
     fields = {"duration": (to_ns - from_ns) / SECOND, "down": sorted(down)}
-    if not lacks_quorum:
+    if not (needs_quorum and lacks_quorum):
         return step(from_ns, "chain-unelectable", **fields)
     if 2 * len(down) >= len(start.servers):
         return step(from_ns, "chain-no-quorum-down", **fields)

@@ -18,6 +18,7 @@ import leadersim
 from analysis.measures.metrics import Metrics
 from protocols import registry
 from protocols.api import RELEASED, SECOND
+from protocols.quorum_rules import NoQuorum
 from sim.faults import FAULTS
 from sim.trace.records import Crashed, Followed, Led, Record
 from tests.property import generated_scenarios as generated
@@ -30,10 +31,10 @@ from tools.conformance.combinations import CLIENT_GO, ETCD, LIBRARIES, Disturban
 IMPAIRING = ("crash", "power_off", "stop", "pause", "isolate")
 
 
-def election_times(metrics: Metrics, since_ns: int = 0) -> list[float | None]:
-    """Return the election time of each change that had a successor, or None where it has no onset."""
+def election_times(metrics: Metrics, since_ns: int = 0) -> list[float]:
+    """Return the election time of each change that had a successor."""
     changes = [each for each in metrics.facts.leader_changes if each.new and each.new.since_ns >= since_ns]
-    return [change.election.value if change.election else None for change in changes]
+    return [change.election.value for change in changes]
 
 
 def leaderships(metrics: Metrics) -> list[Record]:
@@ -65,9 +66,10 @@ def test_matrix_has_every_protocol_workload_and_kind_of_fault() -> None:
 def disturbances(protocol: str) -> list[Disturbance]:
     """Return the conformance tool's crashes, stops, pauses and partitions, at the protocol's time scale."""
     period_ms = 1000 * SYSTEMS[protocol].period_s
-    if len(registry.get(protocol).roles) == 1:
+    spec = registry.get(protocol)
+    if len(spec.roles) == 1:
         named = ETCD.disturbances({"election_timeout": period_ms / 4})
-        if registry.get(protocol).quorum == "none":
+        if isinstance(spec.quorum_rules(spec.parameters()), NoQuorum):
             del named["absent followers"]  # its leader needs none of them
     else:
         lease = {"lease_duration": period_ms * 0.75, "renew_deadline": period_ms / 2}
@@ -102,13 +104,13 @@ def is_released_after_the_fault(metrics: Metrics) -> bool:
     return type(first) is Followed and first.reason in RELEASED and first.at_ns >= fault.to_ns > fault.from_ns
 
 
-def compare_with_conformance(coverage: Coverage, written: Written, seed: int, blocks_ms: float) -> None:
+def compare_with_conformance(coverage: Coverage, written: Written, seed: int) -> None:
     """Compare the first change after the fault with the time to the next election, rounded to 1 ms."""
     metrics = measured(written, seed)
     if not struck_a_single_leader(metrics) or is_released_after_the_fault(metrics):
         return
     records = without_repeated_announcements(metrics.facts.run.records)
-    expected_ms = outcomes.measure(records, metrics.facts.duration_ns, blocks_ms).failover_ms
+    expected_ms = outcomes.measure(records, metrics.facts.duration_ns).failover_ms
     found = election_times(metrics, since_ns=metrics.facts.faults[0].from_ns)[:1]
     if expected_ms is not None:
         coverage.compare(found, [pytest.approx(expected_ms / 1000, abs=0.001)], written, seed)
@@ -123,14 +125,14 @@ def test_election_time_is_what_was_compared_with_the_go_libraries(is_whole: bool
     rows = [row for library in LIBRARIES for row in library.combinations() if is_impairing(row.disturbance)]
 
     for row, seed in coverage.choose(product(rows, range(10)), sample=20):
-        compare_with_conformance(coverage, row.scenario(real=False), seed, row.disturbance.blocks)
+        compare_with_conformance(coverage, row.scenario(real=False), seed)
 
     coverage.conclude(sample=10, whole=400)
 
 
 @over_protocols()
 def test_election_time_is_the_time_from_the_fault_to_the_next_election(protocol: str, is_whole: bool) -> None:
-    """The time in which the fault allows no election is left out."""
+    """The time in which the fault allows no election is part of it."""
     coverage = Coverage(protocol, is_whole)
     # A trigger fits only the protocol of its library, which the test above covers.
     timed = [each for each in disturbances(protocol) if "when" not in each.fault]
@@ -138,7 +140,7 @@ def test_election_time_is_the_time_from_the_fault_to_the_next_election(protocol:
 
     for seed, (disturbance, workload) in enumerate(coverage.choose(cases, sample=4)):
         written = scenario(protocol, [{"at": window(protocol), **disturbance.fault}], workload)
-        compare_with_conformance(coverage, written | (disturbance.background or {}), seed, disturbance.blocks)
+        compare_with_conformance(coverage, written | (disturbance.background or {}), seed)
 
     coverage.conclude(sample=1, whole=40)
 
@@ -173,7 +175,7 @@ def test_workload_does_not_change_the_election_time(protocol: str, is_whole: boo
 def distribution(written: Written, seeds: int) -> list[float]:
     """Return the election times after the first entry of `faults:` that a sweep takes percentiles of."""
     summary = leadersim.sweep(leadersim.from_dict(written), seeds=seeds, jobs=1).summaries[0]
-    (row,) = (row for row in summary.by_fault if (row.fault, row.metric) == (0, "election_time"))
+    (row,) = (row for row in summary.times("election_time") if row.fault == 0 and not row.from_last_contact)
     return [observed.value for observed in row.observations]
 
 

@@ -26,6 +26,7 @@ from sim.trace.records import (
     RunStarted,
     Started,
 )
+from tests.support.handmade_runs import assessed
 from tests.support.scenarios import scenario_file
 from tools.calibration import measures
 
@@ -129,7 +130,9 @@ PAUSE = FAULT, Paused(100 * MS, "n1")
 def cluster(*records: Any, operations: Sequence[Operation] = ()) -> Result:
     """Return the result of three nodes that start at once, with these further trace events."""
     start = RunStarted(0, "trial", "raft", 0, 1000 * MS, NODES, NODES, (), (), 1000 * MS)
-    return result(start, *(Started(0, node, 0) for node in NODES), *records, operations=operations)
+    return result(
+        *assessed([start, *(Started(0, node, 0) for node in NODES), *records]), operations=operations
+    )
 
 
 def test_measures_begin_with_the_fault() -> None:

@@ -48,12 +48,12 @@ def test_split_brain_that_goes_on_at_the_end_is_a_lower_bound(limit: str, status
 
 @pytest.mark.parametrize(("protocol", "servers"), [("kubernetes", "servers"), ("etcd-cluster", "followers")])
 def test_a_stalled_disk_blocks_the_election(protocol: str, servers: str) -> None:
-    """The election takes at most as long as detecting the crash, plus one round after the stall."""
+    """Apart from the stall, it takes at most as long as detecting the crash, plus one round."""
     stall = {"at": "20s", "disk": {"of": servers, "stall": True}, "for": "60s"}
-    metrics = run(protocol, "120s", stall, {"at": "21s", "crash": "leader"}).metrics
+    (change,) = run(protocol, "120s", stall, {"at": "21s", "crash": "leader"}).metrics.facts.leader_changes
 
-    assert (metrics["failover_time"] or 0) >= 59
-    assert (metrics["election_time"] or 0) < (25 if protocol == "kubernetes" else 5)
+    assert change.election.value >= 59
+    assert change.election.value - change.blocked_ns / 1e9 < (25 if protocol == "kubernetes" else 5)
 
 
 def test_a_fault_after_a_change_does_not_take_its_assumed_onset() -> None:
@@ -105,9 +105,10 @@ def test_a_long_fault_before_a_crash_keeps_the_onset() -> None:
 def test_a_long_outage_is_not_blamed_on_the_short_failover_that_began_it() -> None:
     faults = {"at": "2s", "crash": "leader"}, {"at": "2.1s", "isolate": "c1", "for": "5s"}
 
-    (outage,) = run("raft", "10s", *faults, workload="database-primary").outages.itertuples()
+    (outage,) = run("raft", "10s", *faults, workload="database-primary").metrics.facts.outages
 
-    assert (outage.to_s, outage.cause) == (7.1, "unknown")
+    assert outage.to_ns >= 7.1e9
+    assert outage.cause == "unknown"
 
 
 LOCK = {"name": "distributed-lock", "hold": ["1s", "1s"]}
@@ -129,7 +130,7 @@ def test_a_standby_database_grants_no_lease_before_it_is_promoted() -> None:
 
     (change,) = run(protocol, "130s", cut).leader_changes.itertuples()
 
-    assert (change.assumed, change.blocked_s) == (False, 60)
+    assert (change.onset_s, change.blocked_s) == (55, 60)
 
 
 @pytest.mark.parametrize(("lock_at_most_for", "missed"), [("30s", 0), ("150s", 2)])

@@ -27,6 +27,7 @@ from sim.trace.records import (
     Started,
     Violated,
 )
+from tests.support.handmade_runs import assessed
 
 S = 1_000_000_000
 NODES = ("n1", "n2", "n3")
@@ -84,7 +85,7 @@ def leader_crash() -> list[Record]:
 
 
 def injected_crash() -> list[Record]:
-    """Return the same ten seconds with the fault that caused the crash, so that the change is timed."""
+    """Return the same ten seconds with the fault that caused the crash."""
     records = leader_crash()
     position = next(index for index, record in enumerate(records) if record.at_ns == 5 * S)
     records.insert(position, FAULTS["crash"].start_record(5 * S, 0, ("n1",), "n1 crashed"))
@@ -115,7 +116,7 @@ def result(
     name = "toy" if scenario is None else scenario.name
     return Result(
         digest="d1" * 16,
-        records=[replace(first, scenario=name, seed=seed), *later],
+        records=assessed([replace(first, scenario=name, seed=seed), *later]),
         details=[],
         tally=OperationTally(S),
         costs=Costs(messages=1234),

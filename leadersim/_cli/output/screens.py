@@ -21,7 +21,7 @@ from analysis.measures.distribution import Distribution
 from analysis.measures.verdict import decide
 from analysis.result import Result, year_steps
 from analysis.summary.goal import Goal
-from analysis.summary.side_by_side import merged
+from analysis.summary.side_by_side import availability_title, merged
 from analysis.summary.summary import Summary
 from analysis.sweep import missing_runs, not_finished
 from leadersim._sweeps.grid import settings
@@ -54,7 +54,7 @@ def brief(answer: Answer, summary: Summary) -> Answer:
 
 def overview(summaries: Sequence[Summary], planned: int, skipped: Sequence[Finding]) -> Answer:
     """Return the three results of scenarios that ran once each, grouped by verdict, and their findings."""
-    titles = ("election\ntime", "split\nbrain", "downtime", "availability")
+    titles = ("election\ntime", "split\nbrain", "downtime", availability_title(summaries))
     table = Table([Column(), *(Column(title, "number") for title in titles)], list(_rows(summaries)))
     figures: list[Table | Paragraph] = [table]
     if any(len(summary.rows("leader_changes")) > 1 for summary in summaries):

@@ -21,11 +21,12 @@ from sim.trace.records import (
     Started,
 )
 from tests.support.cli_fakes import NODES, S, all_started, begun, leader_crash, violated
+from tests.support.handmade_runs import assessed
 
 
 def drawn(records: list[Record], columns: int = 10) -> dict[str, str]:
     """Return the lane of each node in ASCII."""
-    found = lanes(records, Scale.of(records, columns))
+    found = lanes(assessed(records), Scale.of(records, columns))
     return {node: "".join(cell.state.plain for cell in cells) for node, cells in found.items()}
 
 

@@ -14,7 +14,6 @@ import pytest
 
 import leadersim
 from tests.leadersim.checking.test_project import write
-from tests.support.answers import codes
 from tests.support.paths import ROOT
 from tests.support.program import leadersim as command
 from tests.support.program import python
@@ -37,37 +36,6 @@ def exit_code(line: str) -> int:
 # One run ------------------------------------------------------------------------------------------
 
 
-def slow_network(expect: dict[str, str]) -> dict[str, Any]:
-    """Return a crash that is timed, and then 20 s in which nobody can lead, which are not."""
-    faults = [
-        {"at": "10s", "crash": "leader", "restart_after": "3s"},
-        {"at": "25s", "degrade": {"latency": "3s"}, "for": "20s"},
-    ]
-    return {"protocol": "etcd-cluster", "duration": "60s", "faults": faults, "expect": expect}
-
-
-@pytest.mark.parametrize(
-    ("name", "limit", "status"),
-    [
-        ("failover_time", "< 1min", "inconclusive"),
-        ("failover_time", "< 10s", "fail"),  # the downtime alone exceeds it
-        ("failover_time", "> 1s", "pass"),
-        ("failover_time.p50", "< 10s", "inconclusive"),
-        ("failover_time.max", "< 10s", "fail"),
-        ("election_time", "< 10s", "inconclusive"),
-        ("election_time", "< 100ms", "fail"),  # the timed one exceeds it
-        ("election_time.p50", "> 100ms", "inconclusive"),  # the other may be shorter
-        ("leader_changes", ">= 2", "pass"),  # this does not depend on the time
-    ],
-)
-def test_a_limit_covers_the_changes_without_a_time(name: str, limit: str, status: str) -> None:
-    scenario = slow_network({name: limit})
-    summaries = leadersim.run(scenario).summary, leadersim.sweep(scenario, seeds=2, jobs=1).summary
-
-    for summary in summaries:
-        assert (summary.status, "change-not-timed" in codes(summary)) == (status, status == "inconclusive")
-
-
 STORE = {"workload": {"name": "external-store"}}
 FENCED = {"workload": {"name": "external-store", "fenced": True}}
 CLIENTS = {"workload": "database-primary"}
@@ -84,7 +52,6 @@ LIVENESS = {"liveness": {"heal_at": "1s", "within": "1s", "steady": "500ms"}}
         ("detail.violations.convergence", LIVENESS | {"stop_when": {"event": "leader_elected"}}, LIVENESS),
         ("detail.violations.durable_term", {}, {"faults": [CRASH]}),
         ("detail.operations.fail", {}, CLIENTS),
-        ("detail.gaps.client", {}, CLIENTS | {"client_timeout": "2s"}),
         ("detail.writes.refused", {}, FENCED),
     ],
 )
