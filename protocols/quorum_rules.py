@@ -216,12 +216,13 @@ class NoQuorum(QuorumRules):
         return self.is_quorum(view, node, view.connected_servers(node))
 
     def obstacle(self, view: ClusterView) -> Obstacle | None:
-        """Return an obstacle only if no contender is working.
+        """Return an obstacle only if no contender that may be elected is working.
 
         Args:
             view: The state of the cluster.
         """
-        if (view.running - view.blocked).isdisjoint(view.contenders):
+        working = view.running - {*view.blocked, *view.without_daemon, *self.never_elected}
+        if working.isdisjoint(view.contenders):
             return Obstacle("no candidate")
         return None
 

@@ -193,11 +193,11 @@ findings:
     severity: inconclusive
     title: limits that need a workload
     one: >-
-      Whether {name} is {expected} cannot be decided, because only a workload shows what packet loss, latency
-      and slow machines do to clients.
+      Whether {name} is {expected} cannot be decided, because only frequent requests or writes show what packet
+      loss, latency and slow machines do to clients.
     about: >-
-      Without a workload, downtime counts only the time without a leader, and the true figure may be worse. Add a
-      `workload:`, such as `database-primary`, or put the limit on `no_leader_share`.
+      Without them, downtime counts only the time without a leader, and the true figure may be worse. Add a
+      `workload:` such as `database-primary`, raise its rate, or put the limit on `no_leader_share`.
   too-few-runs:
     severity: inconclusive
     title: too few runs
@@ -558,8 +558,8 @@ findings:
     severity: note
     title: only leadership was measured
     one: >-
-      Downtime counts only the time without a leader. To see what packet loss, latency or slow machines do to
-      clients, add a workload, such as database-primary.
+      Downtime may miss what packet loss, latency or slow machines do to clients. To see that, use a workload
+      with frequent requests, such as database-primary.
     about: >-
       A leader can keep its role while no request succeeds. Only the requests or writes of a `workload:` show that.
   rare-requests:
@@ -1270,7 +1270,7 @@ phrases:
   leader-unreachable-label: leader not reachable
   store-unreachable-label: store not reachable
   leader-stalled-label: writes stalled
-  requests-failed-label: requests failed
+  requests-failed-label: a leader, but no answers
   time-with-leader-label: time with a leader {availability:percent}
   share-none-label: no leader {share:percent}
   share-one-label: one leader {share:percent}

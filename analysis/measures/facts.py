@@ -10,7 +10,7 @@ from analysis.measures.outages import Outage, outages
 from analysis.measures.split_brain import Leadership, SplitBrain, leaderships, split_brain
 from analysis.measures.state_history import FaultSpan, fault_spans, started
 from analysis.measures.timeline import Interval, Timeline, timeline, total_ns
-from sim.trace.records import FaultStarted, Record, RunEnded, WriteJudged
+from sim.trace.records import Record, RunEnded, WriteJudged
 from sim.trace.run_data import Run
 
 _VISIBLE = ("crash", "daemon", "pause", "partition", "clock", "admin", "heal", "restart")
@@ -82,9 +82,15 @@ class Facts:
 
     @property
     def may_miss_outages(self) -> bool:
-        """Whether a fault struck whose harm only a workload could have shown, such as loss or latency."""
-        unseen = any(not (each.missed or each.category in _VISIBLE) for each in self.of(FaultStarted))
-        return not self.has_workload and (unseen or self.start.background_faults)
+        """Whether requests and writes were too rare to show the harm of a fault such as loss or latency."""
+        unseen = [span for span in self.faults if not (span.start.missed or span.start.category in _VISIBLE)]
+        lengths_ns = [span.to_ns - span.from_ns for span in unseen]
+        if self.start.background_faults:
+            lengths_ns.append(self.period[1])
+        count = self.run.tally.ended or self.run.writes_accepted
+        if not (lengths_ns and count):
+            return bool(lengths_ns)
+        return self.period[1] / count > max(min(lengths_ns), self.start.client_timeout_ns)
 
     @cached_property
     def client_history(self) -> linearizability.Decision:

@@ -171,7 +171,10 @@ def _known_onset(
     if impairment and impairment.fault and _still_counts(impairment, replacement, request, start):
         onset = Onset(max(impairment.from_ns, old.since_ns), impairment.fault)
         return _without_short_prelude(onset, impairment, old, new.since_ns if new else line.to_ns, during)
-    return Onset(request.at_ns, request) if request else None
+    if request:
+        return Onset(request.at_ns, request)
+    # The liveness phase crashes nodes without a fault.
+    return Onset(lost_ns, None) if impairment and impairment.from_ns == lost_ns else None
 
 
 def _asks_to_leave(fault: FaultStarted, leader: Leader) -> bool:

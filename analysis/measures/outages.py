@@ -1,8 +1,9 @@
 """Find the outages of a run, and whether the protocol recovered in time.
 
 An *outage* is a period after the first effective leader in which some running client is not served, as
-`timeline` defines that. Failed requests that are less than the client timeout apart belong to one outage.
-If there was a leader throughout, and the period is no longer than that timeout, it only adds downtime.
+`timeline` defines that. Failed requests and stalled writes that are less than the client timeout apart belong
+to one outage. If there was a leader throughout, and the period is longer neither than that timeout nor than a
+second, it only adds downtime.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from operator import attrgetter
 from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.state_history import FaultHistory, FaultSpan
 from analysis.measures.timeline import Hindrance, Interval, Timeline
+from protocols.api import SECOND
 from sim.trace.records import FaultStarted, RunStarted
 
 
@@ -66,7 +68,7 @@ def outages(
         first = bisect_left(changes, from_ns, key=attrgetter("to_ns"))
         during = changes[first : bisect_right(changes, latest_ns, lo=first, key=attrgetter("from_ns"))]
         is_within = any(to_ns <= change.to_ns + margin_ns for change in during)
-        fault = next((change.fault for change in during if change.fault), None)
+        fault = next((each.fault for each in during if each.fault and each.fault.at_ns <= latest_ns), None)
         fault = fault or line.first_setback(from_ns, latest_ns)
         was_healthy = was_healthy and history.has_hit(latest_ns)
         if fault is None and not during and was_healthy:
@@ -110,7 +112,9 @@ def _unserved(line: Timeline) -> list[_Period]:
             if not is_open:
                 periods.append(_Period(moment.at_ns))
             periods[-1].lacks_leader |= moment.reached < 1
-            periods[-1].has_failures |= moment.served < moment.reached
+            periods[-1].has_failures |= (
+                moment.served < moment.reached or moment.hindrance is Hindrance.STALLED
+            )
         elif is_open:
             periods[-1].to_ns = moment.at_ns
     return periods
@@ -126,8 +130,9 @@ def _listed(line: Timeline, timeout_ns: int) -> Iterator[tuple[int, int | None]]
             last.lacks_leader |= period.lacks_leader
         else:
             merged.append(period)
+    shortest_ns = min(timeout_ns, SECOND)
     for period in merged:
-        if period.lacks_leader or period.to_ns is None or period.to_ns - period.from_ns > timeout_ns:
+        if period.lacks_leader or period.to_ns is None or period.to_ns - period.from_ns > shortest_ns:
             yield period.from_ns, period.to_ns
 
 

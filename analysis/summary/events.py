@@ -69,7 +69,9 @@ def events(facts: Facts) -> list[Event]:
         # If a successor is replaced before it has served, the downtime belongs to both changes.
         is_shared = change.downtime_ns > 0 and change.from_ns < previous_end_ns
         event, previous_end_ns = _leader_change(change, facts, is_shared), change.to_ns
-        if change.fault and change.onset_ns <= change.fault.at_ns:
+        # The times count from the onset, which may be a last contact well before the fault.
+        margin_ns = _NEGLIGIBLE * change.election.value * SECOND
+        if change.fault and 0 <= change.fault.at_ns - change.onset_ns <= margin_ns:
             by_fault[id(change.fault)].append(event)
         else:
             listed.append(event)

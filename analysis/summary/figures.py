@@ -150,7 +150,7 @@ def _downtime(run: Row, runs: Runs) -> Iterator[str]:
         key = "downtime-extended" if run["not_recovered"] else "downtime-ongoing"
         yield say(key, duration=outages[-1]["duration_s"])
     elif longest is not None and longest["duration_s"] > _NOTABLE * longest["downtime_s"]:
-        key = "downtime-some-clients" if longest["unserved"] < 1 else "downtime-beyond-duration"
+        key = "downtime-some-clients" if _NOTABLE * longest["unserved"] < 1 else "downtime-beyond-duration"
         yield say(key, duration=longest["duration_s"])
     if run["split_brain_time"]:
         yield say("leader-shares", **_shares(runs))

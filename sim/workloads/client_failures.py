@@ -52,17 +52,18 @@ class ClientFailures:
             self._fail(sent_ns, period)
 
     def is_failing(self) -> bool:
-        """Return whether a request is known to have failed since the last timely success."""
-        self._fail_overdue()
-        return self._period.failed_ns is not None
+        """Return whether a request has failed since the last timely success, or may be about to.
 
-    def _fail_overdue(self) -> None:
+        The latter is one that has waited for a tenth of the timeout. Most are answered much sooner.
+        """
+        waiting = (sent_ns for sent_ns, period in self._open.values() if period is self._period)
+        waited_ns = self._world.now - next(waiting, self._world.now)
+        return self._period.failed_ns is not None or 10 * waited_ns > self._timeout_ns
+
+    def _interrupt(self) -> None:
         for sent_ns, period in self._open.values():
             if self._world.now - sent_ns > self._timeout_ns:
                 self._fail(sent_ns, period)
-
-    def _interrupt(self) -> None:
-        self._fail_overdue()
         self._open.clear()
         self._end_period(self._world.now)
 

@@ -17,6 +17,7 @@ from matplotlib.text import Text
 
 import leadersim
 from analysis import plots, tables
+from analysis.answers import say
 from analysis.examples import nothing_happened, split_brain, three_elections
 from analysis.formatting import setting_name
 from analysis.measures.state_history import fault_spans
@@ -230,7 +231,7 @@ def test_faults_without_an_end_last_to_the_end() -> None:
 EMPTY: dict[str, tuple[Callable[[], Any], str]] = {
     "cdf": (lambda: [], "no failover time was measured"),
     "tail": (lambda: nothing_happened(), "no failover time was measured"),
-    "phases": (lambda: nothing_happened(), "no timed leader changes"),
+    "phases": (lambda: nothing_happened(), "no leader changes"),
     "availability": (lambda: [], "no runs"),
     "split-brain": (lambda: [], "no runs"),
     "messages": (lambda: [], "no runs"),
@@ -325,16 +326,17 @@ def test_plots_of_availability_show_the_split_brain_that_raises_it() -> None:
     assert sum("split brain" in text for text in texts(plots.heat_map(sweep, "availability"))) == 1
 
 
-def test_distribution_names_the_changes_that_it_cannot_show() -> None:
+def test_distribution_has_a_curve_for_the_changes_that_are_timed_from_the_last_contact() -> None:
     """A follower that returns with a higher term deposes a leader that nothing had impaired."""
     faults = [{"at": "1s", "isolate": "a follower", "for": "1s"}, {"at": "4s", "crash": "leader"}]
     scenario = leadersim.from_dict({"schema": 2, "duration": "5s", "protocol": "raft", "faults": faults})
 
-    result = leadersim.run(scenario)
-    legend = texts(plots.failover_cdf(result, "election_time"))
+    legend = texts(plots.failover_cdf(leadersim.run(scenario), "election_time"))
 
-    assert "raft: 1 leader change without an onset, not timed" in legend
-    assert "1 leader change without an onset" in words(plots.failover_phases(result))
+    assert {text.split(":")[0] for text in legend if "(n = 1)" in text} == {
+        "raft, crash",
+        f"raft, {say('cause-last-contact', cause='isolate')}",
+    }
 
 
 # Names of settings, and what is left out ---------------------------------------------------------

@@ -2,7 +2,7 @@
 # the traces by a separate implementation of the definitions. Never replace one by what leadersim prints.
 #
 # Times are seconds, and every figure is the p50 over `seeds` (10 unless stated), to three digits. `changes` has
-# one entry for each fault that caused any; `fault: null` stands for the changes without an onset. A scenario
+# one entry for each fault that caused any; `fault: null` stands for the changes without a known cause. A scenario
 # without `network` has a latency of 1 to 3 ms. `split_brain` is 0 unless stated.
 
 # A fault that the leader survives causes no leader change.

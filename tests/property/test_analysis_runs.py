@@ -33,7 +33,7 @@ from sim.trace.records import (
     Stalled,
     Started,
 )
-from tests.support.handmade_runs import crash_fault, fault, run
+from tests.support.handmade_runs import assessed, crash_fault, fault, run
 
 SERVERS = ("a", "b", "c")
 NODES = (*SERVERS, "x")  # x is no server. Where it contends, the leaders are clients that hold a lease.
@@ -78,7 +78,7 @@ def runs(draw: st.DrawFn) -> list[Record]:
     for make in draw(st.lists(events(st.sampled_from(contenders)), max_size=25)):
         at += 2 * draw(st.integers(0, 2))
         records += make(at)
-    return [*records, RunEnded(at + 2 * draw(st.integers(0, 3)), "duration")]
+    return assessed([*records, RunEnded(at + 2 * draw(st.integers(0, 3)), "duration")])
 
 
 class Truth:
@@ -227,18 +227,16 @@ def test_there_is_a_stale_leader_whenever_two_nodes_lead(records: list[Record]) 
 @settings(max_examples=200, deadline=None)
 @given(records=runs())
 def test_the_times_of_a_leader_change_are_in_order_and_add_up(records: list[Record]) -> None:
-    """The election time is two units for each moment at which a leader could have been elected."""
+    """The phases have two units for each moment at which a leader could have been elected."""
     changes = Facts(run(records)).leader_changes
 
     assert all(change.new is not None for change in changes[:-1])  # only the last may still be due
     for change in changes:
         assert 0 <= change.downtime_ns <= change.to_ns - change.from_ns
-        if change.onset is None:
-            continue
-        onset_ns, elected_ns = change.onset.at_ns, change.new.since_ns if change.new else records[-1].at_ns
+        onset_ns, elected_ns = change.onset_ns, change.new.since_ns if change.new else records[-1].at_ns
         possible = [Truth(records, moment).quorum() for moment in range(onset_ns + 1, elected_ns, 2)]
         assert change.old.since_ns <= onset_ns <= elected_ns <= change.to_ns
-        assert change.election == Observed(2 * possible.count(True) / 1e9, censored=change.new is None)
+        assert change.election == Observed(2 * len(possible) / 1e9, censored=change.new is None)
         assert change.blocked_ns == 2 * possible.count(False)
         if change.new is not None:
             phases = [phase for phase in change.phases[:4] if phase is not None]

@@ -74,14 +74,14 @@ def changes_by_fault(summary: Summary) -> list[Written]:
     """Return the leader changes of a sweep in the form of the table."""
     groups: defaultdict[tuple[int | None, bool, bool], list[Row]] = defaultdict(list)
     for row in summary.rows("leader_changes"):
-        groups[row["fault"], row["planned"], row["assumed"]].append(row)
+        groups[row["fault"], row["planned"], row["from_last_contact"]].append(row)
     entries = []
-    for (fault, planned, assumed), rows in sorted(groups.items(), key=str):
+    for (fault, planned, from_last_contact), rows in sorted(groups.items(), key=str):
         entry: Written = {"fault": fault, "count": len(rows)}
         if planned:
             entry["planned"] = True
-        if assumed:
-            entry["assumed"] = True
+        if from_last_contact:
+            entry["from_last_contact"] = True
         for name in ("election", "election_at_least", "blocked", "failover", "failover_at_least"):
             if values := [row[f"{name}_s"] for row in rows if row[f"{name}_s"] is not None]:
                 entry[name] = p50(values)

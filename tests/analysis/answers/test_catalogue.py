@@ -95,7 +95,9 @@ def spelled_out() -> set[str]:
         for node in ast.walk(module)
         if isinstance(node, ast.JoinedStr)
     }
-    of_keys = [pattern for pattern in patterns if re.fullmatch(r"[a-z-]+-\{}|\{}-[a-z-]+", pattern)]
+    of_keys = [
+        pattern for pattern in patterns if re.fullmatch(r"[a-z-]+-\{}|([a-z-]+-)?\{}-[a-z-]+", pattern)
+    ]
     return literals | {pattern.format(literal) for pattern in of_keys for literal in literals}
 
 

@@ -17,12 +17,12 @@ ELECTION: list[Record] = [
 
 
 def phases(*events: Record) -> Phases:
-    """Return the phases of the only change, after checking that they add up to its election time."""
+    """Return the phases of the only change, which with the blocked time must add up to its election time."""
     in_order = sorted([*FIRST, *crash_fault(40, "a", 3), *events], key=lambda record: record.at_ns)
     (change,) = Facts(run(recorded(*in_order))).leader_changes
-    assert change.election is not None
     if change.new is not None:
-        assert sum(part or 0 for part in change.phases[:4]) / 1e9 == change.election.value
+        parts_ns = sum(part or 0 for part in change.phases[:4])
+        assert (parts_ns + change.blocked_ns) / 1e9 == change.election.value
     return change.phases
 
 

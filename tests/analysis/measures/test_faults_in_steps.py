@@ -6,6 +6,7 @@ from typing import Any
 
 import leadersim
 from leadersim.faults import Crash, Degrade, Fault, Flap, Targets
+from protocols.api import MS, SECOND
 
 
 class LateKill(Fault):
@@ -32,15 +33,19 @@ def test_a_later_step_is_timed_like_the_same_fault_on_its_own() -> None:
     (late,) = changes("raft", "4s", late_kill("leader", at="1s"))
     (plain,) = changes("raft", "4s", Crash("leader", at="3s"))
 
-    assert (late.cause, late.onset.at_ns) == ("late_kill", 3_000_000_000)
+    assert (late.cause, late.onset_ns) == ("late_kill", 3_000_000_000)
     assert late.election == plain.election
 
 
 def test_a_later_flap_is_not_blamed_on_a_fault_that_starts_at_the_same_instant() -> None:
-    """The links are down from 1 s, 2 s and so on. Sooner or later that outlasts an election timeout."""
+    """The links are down from 1 s, 2 s and so on. Sooner or later that outlasts an election timeout.
+
+    A leader that this cuts off had its last contact just before the full second.
+    """
     flap = Flap({"between": ["leader", "others"], "down": "170ms", "up": "830ms"}, at="1s", for_="60s")
 
     later = [change for change in changes("raft", "30s", flap) if change.to_ns > 2_000_000_000]
+    beside_decoy = [change for change in later if change.onset_ns % SECOND > 900 * MS]
 
-    assert later
-    assert {change.cause for change in later} == {"unknown"}
+    assert {change.cause for change in beside_decoy} == {"unknown"}
+    assert {change.cause for change in later} <= {"flap", "unknown"}

@@ -7,15 +7,16 @@ from typing import Any
 
 import pytest
 
+import leadersim
 from analysis.measures.distribution import Observed
-from analysis.measures.leader_changes import LeaderChange, Onset
+from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.metrics import Metrics
 from analysis.measures.succession import Leader
 from sim.trace.records import (
-    ClockChanged,
     Crashed,
     FaultEnded,
     Followed,
+    LastContact,
     Led,
     LinksCut,
     Record,
@@ -41,7 +42,7 @@ from tests.support.handmade_runs import (
 
 SUCCESSOR: list[Record] = [Led(50, "b", 2), Served(53, "b", 2)]
 UNRELATED = fault(1, 9, "disk", "c")
-"""A second fault, with which no onset is assumed."""
+"""A fault that impairs nobody, and never ends."""
 
 
 def measured(*events: Record, **cluster: Any) -> Metrics:
@@ -56,11 +57,16 @@ def change(*events: Record, **cluster: Any) -> LeaderChange:
     return only
 
 
-def onset(*events: Record, lost: int = 40, **cluster: Any) -> tuple[int, str] | None:
-    """Return the time and the action of the onset if a steps down at `lost`, and b is elected after that."""
+def lost_at(lost: int, *events: Record, **cluster: Any) -> LeaderChange:
+    """Return the change in which a steps down at `lost`, and b is elected ten units later."""
     ending = [Followed(lost, "a", 1, "timeout"), *elected(lost + 10, "b", 2)]
-    found = change(*events, *ending, end=lost + 20, **cluster).onset
-    return None if found is None else (found.at_ns, found.fault.action)
+    return change(*events, *ending, end=lost + 20, **cluster)
+
+
+def onset(*events: Record, lost: int = 40, **cluster: Any) -> tuple[int, str] | None:
+    """Return the onset and the cause of that change, or None if neither of the first two rules applies."""
+    found = lost_at(lost, *events, **cluster)
+    return None if found.from_last_contact else (found.onset_ns, found.cause)
 
 
 def times(metrics: Metrics) -> tuple[float | None, ...]:
@@ -75,7 +81,7 @@ def test_the_election_time_ends_with_the_election_and_the_failover_time_with_an_
     found = change(*crash_fault(20, "a", 1), *SUCCESSOR)
 
     assert (found.old, found.new) == (Leader("a", 1, 5), Leader("b", 2, 50))
-    assert (found.onset, found.cause) == (Onset(20, fault(20, 0, "crash", "a"), assumed=False), "crash")
+    assert (found.onset_ns, found.fault, found.cause) == (20, fault(20, 0, "crash", "a"), "crash")
     assert (found.election, found.failover) == (Observed(30e-9), Observed(33e-9))
     assert (found.blocked_ns, found.downtime_ns, found.recovered) == (0, 33, True)
 
@@ -96,11 +102,11 @@ def test_a_change_without_any_downtime_is_timed_too() -> None:
     assert (found.election, found.failover, found.downtime_ns) == (Observed(30e-9), Observed(50e-9), 0)
 
 
-def test_blocked_time_is_part_of_the_failover_time_only() -> None:
+def test_blocked_time_is_part_of_both_times() -> None:
     """There is no majority from 25 to 42."""
     found = change(*crash_fault(20, "a", 1), *crash_fault(25, "c", number=1), Started(42, "c", 1), *SUCCESSOR)
 
-    assert (found.election, found.blocked_ns, found.failover) == (Observed(13e-9), 17, Observed(33e-9))
+    assert (found.election, found.blocked_ns, found.failover) == (Observed(30e-9), 17, Observed(33e-9))
 
 
 def test_a_lack_of_majority_after_the_election_is_not_blocked_time() -> None:
@@ -117,7 +123,7 @@ def test_a_change_that_is_still_due_is_censored_and_not_counted() -> None:
 
     assert (found.new, found.recovered, found.blocked_ns) == (None, False, 70)
     assert (times(metrics), metrics["leader_changes"]) == ((None, None, None), 0)
-    assert (metrics.at_least("election_time"), metrics.at_least("failover_time")) == (10e-9, 80e-9)
+    assert (metrics.at_least("election_time"), metrics.at_least("failover_time")) == (80e-9, 80e-9)
 
 
 def test_election_and_failover_are_censored_separately() -> None:
@@ -143,16 +149,6 @@ def test_the_downtime_of_a_change_includes_a_stall_that_precedes_its_onset() -> 
     found = change(Stalled(20, "a", 1, 12, 20), *crash_fault(20, "a", 1), *SUCCESSOR)
 
     assert (found.from_ns, found.downtime_ns, found.failover) == (12, 41, Observed(33e-9))
-
-
-@pytest.mark.parametrize(("faults", "cause"), [([], "none"), ([UNRELATED], "unknown")])
-def test_a_change_without_an_onset_is_counted_and_has_its_downtime(faults: list[Record], cause: str) -> None:
-    metrics = measured(*faults, Followed(45, "a", 1, "timeout"), *SUCCESSOR)
-    (found,) = metrics.facts.leader_changes
-
-    assert (found.onset, found.cause, found.blocked_ns, found.downtime_ns) == (None, cause, None, 8)
-    assert (metrics["leader_changes"], metrics["detail.untimed_changes"]) == (1, 1)
-    assert times(metrics) == (None, None, None)
 
 
 @pytest.mark.parametrize(("cut_at", "changes"), [(END, 1), (END + 1, 0)])
@@ -183,7 +179,7 @@ def test_a_graceful_stop_is_planned_only_if_it_is_the_leader_that_is_stopped() -
     ]  # fmt: skip
 
     assert times(measured(*leader, *SUCCESSOR)) == (None, None, 33e-9)
-    assert times(measured(*peers, *SUCCESSOR)) == (20e-9, 29e-9, None)
+    assert times(measured(*peers, *SUCCESSOR)) == (26e-9, 29e-9, None)
 
 
 # Rule 1: a fault had impaired the leader ---------------------------------------------------------
@@ -232,37 +228,37 @@ def test_an_impairment_that_has_ended_counts_for_as_long_as_it_lasted_up_to_the_
 
 
 @pytest.mark.parametrize(
-    ("other", "counts"),
+    ("other", "expected"),
     [
-        pytest.param(fault(35, 1, "disk", "c"), False, id="in between"),
-        pytest.param(fault(25, 1, "disk", "c"), True, id="during the impairment"),
-        pytest.param(fault(41, 1, "disk", "c"), True, id="after the loss"),
-        pytest.param(replace(fault(35, 1, "disk"), missed=True), True, id="missed"),
+        pytest.param(fault(35, 1, "disk", "c"), (10, "pause"), id="an unrelated fault"),
+        pytest.param(fault(35, 1, "transfer", "a"), (35, "transfer"), id="a request in between"),
+        pytest.param(fault(25, 1, "transfer", "a"), (10, "pause"), id="a request during the impairment"),
     ],
 )
-def test_an_impairment_that_has_ended_no_longer_counts_when_another_fault_starts(
-    other: Record, counts: bool
+def test_an_impairment_that_has_ended_gives_way_only_to_a_later_request_to_leave(
+    other: Record, expected: tuple[int, str]
 ) -> None:
-    assert onset(*pause_fault(10, 30, "a"), other) == ((10, "pause") if counts else None)
+    assert onset(*pause_fault(10, 30, "a"), other) == expected
 
 
 def test_a_full_disk_impairs_a_leader_when_it_dies_of_it() -> None:
     """The cause is the latest fault of its own disk."""
     full = fault(10, 1, "disk", "a")
     faults = [fault(8, 0, "disk", "a"), full, fault(12, 2, "disk", "c"), fault(14, 3, "clock", "a")]
+    found = change(*faults, Crashed(30, "a", "disk full", True), *SUCCESSOR)
 
-    assert change(*faults, Crashed(30, "a", "disk full", True), *SUCCESSOR).onset == Onset(30, full)
+    assert (found.onset_ns, found.fault) == (30, full)
 
 
 def test_an_exit_of_the_leader_is_not_an_onset() -> None:
     """Not even if a fault starts at that instant."""
     events = [UNRELATED, fault(30, 0, "disk", "b"), Crashed(30, "a", "exit", True)]
 
-    assert change(*events, *SUCCESSOR).onset is None
+    assert change(*events, LastContact(30, "a", 22), *SUCCESSOR).onset_ns == 22
 
 
-def test_an_impairment_without_a_known_fault_gives_no_onset() -> None:
-    """The only fault is not assumed to be the cause either, since it did not cut these links."""
+def test_an_impairment_without_a_known_fault_is_left_to_the_last_contact() -> None:
+    """The only fault did not cut these links."""
     assert onset(fault(10, 0, "disk", "a"), LinksCut(20, isolation("a"))) is None
 
 
@@ -301,9 +297,10 @@ def test_a_transfer_is_planned_and_a_restarted_program_is_not() -> None:
     assert not change(RESTART, *SUCCESSOR).planned
 
 
-# Rule 3: only one fault can be the cause ---------------------------------------------------------
+# Rule 3: the last contact ------------------------------------------------------------------------
 
 DISK = fault(10, 0, "disk", "a")
+CONTACT = LastContact(40, "a", 25)
 
 
 def disk_ends(at: int) -> FaultEnded:
@@ -311,33 +308,107 @@ def disk_ends(at: int) -> FaultEnded:
     return FaultEnded(at, 0, "disk", ("a",))
 
 
-def test_the_start_of_the_only_fault_is_an_assumed_onset() -> None:
-    found = change(DISK, *SUCCESSOR)
+def test_any_other_change_is_timed_from_the_last_contact_and_needs_no_cause() -> None:
+    """The contacts of another node, and those that were recorded at another time, are not this one."""
+    found = lost_at(40, LastContact(30, "a", 7), CONTACT, LastContact(40, "c", 8), LastContact(45, "a", 9))
 
-    assert (found.onset, found.election) == (Onset(10, DISK, assumed=True), Observed(40e-9))
+    assert (found.onset_ns, found.last_contact_ns, found.fault, found.cause) == (25, 25, None, "none")
+    assert (found.election, found.failover, found.downtime_ns) == (Observed(25e-9), Observed(25e-9), 10)
+
+
+def test_an_impairment_comes_before_the_last_contact_which_is_still_reported() -> None:
+    found = lost_at(40, *isolate_fault(30, "a"), CONTACT)
+
+    assert (found.onset_ns, found.last_contact_ns, found.from_last_contact) == (30, 25, False)
 
 
 @pytest.mark.parametrize(
-    ("events", "lost", "expected"),
+    ("stalls", "cluster", "expected"),
     [
-        pytest.param([DISK], 10 + RECOVERY, 10, id="at the recovery bound"),
-        pytest.param([DISK], 11 + RECOVERY, None, id="beyond the recovery bound"),
-        pytest.param([DISK, disk_ends(40)], 40, 10, id="undone at the loss"),
-        pytest.param([DISK, disk_ends(39)], 40, None, id="undone before the loss"),
-        pytest.param([DISK, disk_ends(20), replace(DISK, at_ns=30)], 40, 30, id="its latest start"),
-        pytest.param([fault(10, 0, "clock", "a"), ClockChanged(10, "a", 9, 0.0)], 40, 10, id="a clock step"),
-        pytest.param([replace(DISK, at_ns=4)], 40, None, id="before the leadership"),
-        pytest.param([replace(DISK, at_ns=41)], 40, None, id="after the loss"),
-        pytest.param([replace(DISK, missed=True)], 40, None, id="missed"),
-        pytest.param([replace(DISK, intermittent=True)], 40, None, id="intermittent"),
-        pytest.param([DISK, fault(35, 1, "disk", "c")], 40, None, id="a second fault"),
-        pytest.param([DISK, fault(55, 1, "disk", "c")], 40, 10, id="a second fault after the loss"),
+        pytest.param([Stalled(40, "a", 1, 15, 40)], {}, 15, id="earlier"),
+        pytest.param([Stalled(40, "a", 1, 30, 40)], {}, 25, id="later"),
+        pytest.param([Stalled(39, "a", 1, 15, 39)], {}, 25, id="ended"),
+        pytest.param([Stalled(20, "a", 1, 12, 20), Stalled(40, "a", 1, 18, 40)], {}, 12, id="overlapping"),
+        pytest.param([Stalled(40, "c", 1, 15, 40)], {}, 25, id="of another node"),
+        pytest.param([Stalled(40, "a", 1, 15, 40)], {"resources": "r"}, 25, id="of a store"),
+        pytest.param([Stalled(40, "a", 1, 15, 40)], {"replication": True}, 25, id="of a primary"),
     ],
 )
-def test_the_limits_of_an_assumed_onset(events: list[Record], lost: int, expected: int | None) -> None:
-    assert onset(*events, lost=lost) == (None if expected is None else (expected, events[0].action))
+def test_a_stall_of_the_log_is_the_onset_if_it_began_earlier_and_never_ended(
+    stalls: list[Record], cluster: dict[str, Any], expected: int
+) -> None:
+    assert lost_at(40, *stalls, CONTACT, **cluster).onset_ns == expected
 
 
-def test_background_faults_prevent_an_assumed_onset_but_faults_that_never_strike_do_not() -> None:
-    assert onset(DISK, faults=("slow disk", "crash")) == (10, "disk")
-    assert onset(DISK, background_faults=True) is None
+@pytest.mark.parametrize(
+    ("faults", "expected"),
+    [
+        pytest.param([], 5, id="no fault"),
+        pytest.param([UNRELATED], 5, id="before the election"),
+        pytest.param([DISK, fault(20, 1, "degrade", "a")], 20, id="two faults"),
+        pytest.param([DISK, fault(20, 1, "clock", "a")], 10, id="a clock"),
+        pytest.param([DISK, fault(41, 1, "degrade", "a")], 10, id="after the loss"),
+    ],
+)
+def test_a_leader_without_any_contact_since_its_election_is_timed_from_the_latest_fault(
+    faults: list[Record], expected: int
+) -> None:
+    assert lost_at(40, *faults, LastContact(40, "a", 5)).onset_ns == expected
+
+
+def test_a_silence_counts_in_full_even_if_it_is_longer_than_the_recovery_bound() -> None:
+    """Nothing gets through from 5 s to 25 s, and the bound is 3 s.
+
+    The last contact is at most a heartbeat interval and a latency before that. An election follows within a
+    few timeouts of 0.3 s.
+    """
+    slow = {"at": "5s", "degrade": {"latency": "60s"}, "for": "20s"}
+    workload = {"name": "database-primary", "rate": "10/s"}
+    result = leadersim.run({"duration": "30s", "protocol": "raft", "workload": workload, "faults": [slow]})
+    first, *_ = result.metrics.facts.leader_changes
+
+    assert 4.9e9 <= first.onset_ns <= 5e9
+    assert 20 <= first.election.value <= 21
+    assert (first.cause, first.from_last_contact) == ("degrade", True)
+
+
+@pytest.mark.parametrize(
+    ("faults", "cause"),
+    [
+        pytest.param([DISK], "disk", id="in effect"),
+        pytest.param([replace(DISK, at_ns=40)], "disk", id="begun at the loss"),
+        pytest.param([replace(DISK, at_ns=41)], "none", id="begun after the loss"),
+        pytest.param([replace(DISK, missed=True)], "none", id="missed"),
+        pytest.param([DISK, disk_ends(20)], "disk", id="ended recently"),
+        pytest.param([DISK, disk_ends(20), replace(DISK, at_ns=22)], "disk", id="repeated"),
+        pytest.param([DISK, disk_ends(24), fault(12, 1, "degrade", "a")], "degrade", id="another had ended"),
+        pytest.param([DISK, disk_ends(25), fault(12, 1, "degrade", "a")], "unknown", id="two in effect"),
+    ],
+)
+def test_the_cause_is_the_only_fault_in_effect_and_never_moves_the_onset(
+    faults: list[Record], cause: str
+) -> None:
+    found = lost_at(40, *faults, CONTACT)
+
+    assert (found.onset_ns, found.cause) == (25, cause)
+
+
+@pytest.mark.parametrize(
+    ("faults", "lost", "cause"),
+    [
+        pytest.param([DISK], 10 + RECOVERY, "disk", id="begun within the recovery bound"),
+        pytest.param([DISK], 11 + RECOVERY, "unknown", id="begun before that"),
+        pytest.param([DISK, disk_ends(39)], 40, "unknown", id="ended"),
+    ],
+)
+def test_beside_background_faults_a_cause_must_be_recent_and_in_effect(
+    faults: list[Record], lost: int, cause: str
+) -> None:
+    assert lost_at(lost, *faults, LastContact(lost, "a", lost), background_faults=True).cause == cause
+
+
+def test_no_fault_is_suspected_once_a_leader_was_lost_without_any() -> None:
+    needless = [Followed(8, "a", 1, "timeout"), *elected(9, "a", 2)]
+    changes = measured(*needless, DISK, Followed(40, "a", 2, "timeout"), *elected(50, "b", 3))
+
+    assert [each.cause for each in changes.facts.leader_changes] == ["none", "unknown"]

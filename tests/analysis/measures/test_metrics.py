@@ -9,17 +9,30 @@ from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
     Answered,
     Campaigned,
+    ClientFailed,
     Followed,
     LeaderKnown,
     Led,
     LinksCut,
+    Paused,
     Record,
+    Resumed,
     Served,
     Started,
     Violated,
     WriteJudged,
 )
-from tests.support.handmade_runs import BOUND, crash, crash_fault, fault, isolation, recorded, run
+from tests.support.handmade_runs import (
+    BOUND,
+    TO_ELECT,
+    crash,
+    crash_fault,
+    elected,
+    fault,
+    isolation,
+    recorded,
+    run,
+)
 
 EVENTS: list[Record] = [
     Campaigned(4, "a", 1), Led(6, "a", 1), LeaderKnown(8, "b", "a", 1), Served(10, "a", 1),
@@ -38,12 +51,11 @@ EVENTS: list[Record] = [
 ]  # fmt: skip
 
 SECONDS = {
-    "startup_time": 10, "election_time": 13, "failover_time": 17, "downtime": 27,
+    "startup_time": 10, "downtime": 27,
     "split_brain_time": 0,
     "stale_leader_time": 17, "detail.stale_leaders.longest": 17,
     "detail.gaps.effective.longest": 17, "detail.gaps.effective.total": 37,
     "detail.gaps.claimed.longest": 10, "detail.gaps.claimed.total": 16,
-    "detail.gaps.client.longest": 30, "detail.gaps.client.total": 30,
     "detail.gaps.with_majority": 27, "detail.gaps.no_majority": 10,
     "detail.latency.p50": 1, "detail.latency.p99": 9, "detail.latency.longest": 9,
 }  # fmt: skip
@@ -51,12 +63,12 @@ SECONDS = {
 NUMBERS = {
     "availability": 0.7, "split_brain_incidents": 0, "lost_writes": 2, "same_term": 0, "failed_writes": 1,
     "outages": 2, "leadership_lost": 2, "recovery_timeouts": 0,
-
+    "no_leader_share": 0.3, "one_leader_share": 0.7, "split_brain_share": 0,
     "messages_per_second": 5e8,
     "not_recovered": 1, "detail.split_votes": 1,
-    "leader_changes": 1, "detail.untimed_changes": 1, "detail.leaderships": 2, "detail.highest_term": 3,
+    "leader_changes": 1, "detail.leaderships": 2, "detail.highest_term": 3,
     "detail.stale_leaders": 1, "detail.writes.accepted": 7, "detail.writes.refused": 1,
-    "detail.gaps.effective": 3, "detail.gaps.claimed": 2, "detail.gaps.client": 1,
+    "detail.gaps.effective": 3, "detail.gaps.claimed": 2,
     "detail.operations": 5, "detail.operations.ok": 3, "detail.operations.fail": 1,
     "detail.operations.info": 1, "detail.operations.attempts": 8,
     "detail.messages": 50, "detail.bytes": 900, "detail.disk_syncs": 7,
@@ -75,7 +87,8 @@ def tally() -> OperationTally:
         (50, 60, "info"),
         (70, 71, "ok"),
     ]:
-        found.completed(found.invoked(at), completed, outcome)
+        found.invoked(at)
+        found.completed(at, completed, outcome)
     found.finish(100)
     found.attempts = 8
     return found
@@ -124,7 +137,7 @@ def test_a_run_in_which_nothing_happened() -> None:
 
     assert nothing == {
         *(name for name in METRICS if name.startswith("detail.latency.")),
-        *(name for name in METRICS if name.startswith(("detail.gaps.client", "detail.operations"))),
+        *(name for name in METRICS if name.startswith("detail.operations")),
         "detail.writes.refused",  # no store
         "detail.bytes",  # nobody asked the messages for their sizes
         *(name for name in METRICS if name.startswith("detail.anomalies")),  # no workload
@@ -145,12 +158,32 @@ def test_a_run_of_no_length_has_no_shares_and_rates() -> None:
     assert (found["availability"], found["messages_per_second"]) == (None, None)
 
 
-def test_an_outage_of_clients_needs_operations() -> None:
-    """With operations and no outage it is 0, not nothing."""
-    good = OperationTally(BOUND)
-    good.completed(good.invoked(1), 2, "ok")
+def test_the_interval_between_requests_is_that_of_one_client() -> None:
+    """Two clients send five requests in 100 units."""
+    found = Metrics(run(recorded(*EVENTS, clients="kl"), tally=tally()))
 
-    assert Metrics(run(recorded(), tally=good))["detail.gaps.client.longest"] == 0
+    assert found["detail.operations.interval"] == 40e-9
+
+
+@pytest.mark.parametrize(
+    ("events", "none", "several"),
+    [
+        pytest.param([Led(30, "b", 2), Followed(50, "a", 1, "x"), Served(60, "b", 2)], 10, 20, id="a rival"),
+        pytest.param([Paused(30, "a"), *elected(40, "b", 2), Resumed(90, "a")], 10, 10, id="a paused leader"),
+        pytest.param([Followed(30, "a", 1, "released"), *elected(30 + BOUND, "b", 2)], 0, 0, id="released"),
+        pytest.param([Followed(30, "a", 1, "released")], 70 - BOUND, 0, id="released and overdue"),
+        pytest.param([LinksCut(30, isolation("a", "k"))], 0, 0, id="one client is cut off"),
+        pytest.param([ClientFailed(90, "k", 30, 90), ClientFailed(90, "l", 30, 90)], 0, 0, id="failures"),
+    ],
+)
+def test_the_shares_with_no_leader_one_and_several_divide_the_period_of_availability(
+    events: list[Record], none: int, several: int
+) -> None:
+    """It lasts from 20 to 100. The shares are not weighted by clients."""
+    found = Metrics(run(recorded(*elected(20, "a", 1), *events, clients="kl", rules=TO_ELECT)))
+    shares = found["no_leader_share"], found["one_leader_share"], found["split_brain_share"]
+
+    assert shares == (none / 80, (80 - none - several) / 80, several / 80)
 
 
 def test_unknown_names_are_refused() -> None:
@@ -178,6 +211,13 @@ def test_at_least_bounds_what_is_censored() -> None:
     assert found.at_least("startup_time") == 1e-7
     assert found.at_least("detail.latency.p99") is None
     assert measured().at_least("startup_time") is None
+
+
+def test_a_change_without_a_known_fault_can_censor_the_times_of_a_run() -> None:
+    """The first change took 13 and 17. The second has lasted for 10 when the run ends."""
+    found, names = measured(), ("election_time", "failover_time")
+
+    assert [(found[name], found.at_least(name)) for name in names] == [(None, 13e-9), (None, 17e-9)]
 
 
 def test_a_time_that_the_end_of_the_run_cut_off_has_a_lower_limit() -> None:

@@ -9,8 +9,10 @@ import pytest
 
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
+from analysis.measures.timeline import Hindrance
 from protocols.quorum_rules import NoQuorum, QuorumRules
 from sim.trace.records import (
+    ClientFailed,
     FaultEnded,
     Followed,
     Led,
@@ -86,7 +88,7 @@ def test_a_leader_that_resumes_had_an_outage_but_no_failover() -> None:
     )
 
 
-def test_outages_are_never_merged() -> None:
+def test_outages_without_failed_requests_are_never_merged() -> None:
     """One unit of service separates the two."""
     flapping = outages(Paused(20, "a"), Resumed(30, "a"), Paused(31, "a"), Resumed(40, "a"))
 
@@ -157,6 +159,62 @@ def test_unreachable_clients_excuse_the_recovery_bound() -> None:
     metrics = measured(*isolate_fault(20, "a", "k"), clients="k")
 
     assert (metrics["not_recovered"], metrics["recovery_timeouts"]) == (1, 0)
+
+
+# Failed requests ---------------------------------------------------------------------------------
+
+
+def failing(since: int, until: int, client: str = "k") -> ClientFailed:
+    """Return the record of a client that fails between two times."""
+    return ClientFailed(until, client, since, until)
+
+
+def test_a_client_whose_requests_fail_is_not_served_although_it_reaches_the_leader() -> None:
+    """One client of two fails from 20 to 60, and the other from 30 to 40: 40 / 2 + 10 / 2 = 25."""
+    metrics = measured(failing(30, 40, "l"), failing(20, 60), clients="kl")
+    (outage,) = metrics.facts.outages
+
+    assert (outage.from_ns, outage.to_ns, outage.downtime_ns, outage.leader_change) == (20, 60, 25, False)
+    assert (outage.hindrance, outage.hindered_ns, metrics["downtime"]) == (Hindrance.FAILING, 25, 25e-9)
+
+
+def test_a_client_that_is_both_cut_off_and_failing_counts_once() -> None:
+    """k is cut off from 20 to 40 and fails from 30 to 50. l fails from 24 to 28: 30 / 2 + 4 / 2 = 17."""
+    events = [*isolate_fault(20, "a", "k"), failing(24, 28, "l"), *isolation_ends(40, "a", "k")]
+
+    assert measured(*events, failing(30, 50), clients="kl")["downtime"] == 17e-9
+
+
+@pytest.mark.parametrize(
+    ("failures", "listed"),
+    [
+        pytest.param([(20, 20 + BOUND)], [], id="as long as the timeout"),
+        pytest.param([(20, 21 + BOUND)], [(20, 21 + BOUND)], id="longer than the timeout"),
+        pytest.param([(20, 22), (21 + BOUND, 30)], [(20, 30)], id="less than the timeout apart"),
+        pytest.param([(20, 30), (30 + BOUND, 50)], [(20, 30), (30 + BOUND, 50)], id="the timeout apart"),
+    ],
+)
+def test_close_failures_are_one_outage_and_a_short_one_only_adds_downtime(
+    failures: list[tuple[int, int]], listed: list[tuple[int, int]]
+) -> None:
+    metrics = measured(*(failing(since, until) for since, until in failures), clients="k")
+
+    assert [(outage.from_ns, outage.to_ns) for outage in metrics.facts.outages] == listed
+    assert metrics["downtime"] == sum(until - since for since, until in failures) / 1e9
+
+
+def test_a_short_outage_is_listed_if_a_leader_was_lacking_in_any_part_of_it() -> None:
+    (outage,) = outages(failing(20, 21), Paused(22, "a"), Resumed(23, "a"), failing(22, 24), clients="k")
+
+    assert (outage.from_ns, outage.to_ns, outage.downtime_ns) == (20, 24, 3)
+
+
+def test_failures_that_last_to_the_end_are_a_censored_outage_but_no_lack_of_a_leader() -> None:
+    """However short it is so far."""
+    metrics = measured(failing(END - 2, END), clients="k")
+
+    assert (metrics["longest_outage"], metrics.at_least("longest_outage")) == (None, 2e-9)
+    assert (metrics["not_recovered"], metrics["recovery_timeouts"]) == (0, 0)
 
 
 # Released locks ----------------------------------------------------------------------------------
@@ -256,8 +314,8 @@ def test_an_outage_during_a_leader_change_has_the_fault_of_that_change() -> None
 
 
 def test_an_outage_during_a_change_of_unknown_cause_has_no_cause_either() -> None:
-    """The only fault has been undone, so it gives the change no onset."""
-    (outage,) = outages(DISK, DISK_ENDS, STEPS_DOWN, *SUCCESSOR)
+    """Two faults are in effect, and neither has impaired the leader."""
+    (outage,) = outages(UNRELATED, DISK, STEPS_DOWN, *SUCCESSOR)
 
     assert (outage.fault, outage.cause, outage.leader_change) == (None, "unknown", True)
 

@@ -107,8 +107,8 @@ SUCCESSOR = Led(20, "b", 2)
         pytest.param([UNRELATED, fault(10, 0, "clock", "a"), SUCCESSOR], "unknown", id="two faults"),
         pytest.param([UNRELATED, *isolate_fault(10, "b"), SUCCESSOR], "isolate", id="an impaired rival"),
         pytest.param(
-            [UNRELATED, *isolate_fault(10, "b"), *isolation_ends(15, "b"), SUCCESSOR],
-            "unknown",
+            [fault(2, 9, "clock", "a"), *isolate_fault(10, "b"), *isolation_ends(15, "b"), SUCCESSOR],
+            "clock",
             id="a rival that is no longer impaired",
         ),
         pytest.param(

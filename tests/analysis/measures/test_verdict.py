@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Any
 
 import pytest
 
 from analysis.measures.verdict import Outcome, Verdict, judge
 from leadersim._loading import from_dict
 from sim.trace.expectation import Condition
-from sim.trace.records import Followed, Led, Record, Served, Started, Violated
+from sim.trace.records import Followed, LastContact, Led, Record, Served, Started, Violated
 from tests.support.handmade_runs import crash, crash_fault, elected, fault, recorded, run
 
 SERVICE: list[Record] = [Led(6, "a", 1), Served(10, "a", 1)]
@@ -227,10 +228,66 @@ def test_a_percentile_of_a_run_is_the_largest_of_any_fault() -> None:
     assert judge(run(recorded(*events)), [], [condition]).expectations == (Outcome(condition, 5e-9, True),)
 
 
-def test_an_expectation_on_a_change_that_was_not_timed_is_undecided() -> None:
-    found = verdict(Followed(20, "a", 1, "x"), *elected(30, "b", 2), expect="election_time < 1")
+def test_a_percentile_of_a_run_does_not_pool_a_blocked_change_with_the_others() -> None:
+    """The same fault is followed by elections of 2, 3 and 9. The last has to wait for a majority."""
+    events = list(SERVICE)
+    for term, (down, duration) in enumerate([(0, 2), (0, 3), (7, 9)], start=1):
+        at = 20 * term
+        events += [*crash_fault(at, "a", term), *crash(at, "b")]
+        events += [Started(at + down, node, term) for node in "ab"]
+        events += elected(at + duration, "a", term + 1)
+    condition = replace(line("election_time < 6e-9"), percentile="p50")
 
-    assert (found.status, found.reasons) == ("inconclusive", ("expectation-undecided",))
+    assert judge(run(recorded(*events)), [], [condition]).expectations == (Outcome(condition, 9e-9, False),)
+
+
+@pytest.mark.parametrize(("limit", "status"), [("<= 15e-9", "pass"), ("< 15e-9", "fail")])
+def test_a_limit_covers_a_change_without_a_cause(limit: str, status: str) -> None:
+    events = [LastContact(20, "a", 15), Followed(20, "a", 1, "x"), *elected(30, "b", 2)]
+
+    assert verdict(*events, expect=f"election_time {limit}").status == status
+
+
+SLOW = fault(20, 1, "degrade", "a", "b", "c")
+FAILOVER = [*crash_fault(40, "a", 1), *elected(49, "b", 2)]
+"""One outage of 9 units, which leaves an availability of 90 %."""
+
+
+@pytest.mark.parametrize(
+    ("text", "ok"),
+    [
+        ("downtime < 1", None), ("downtime < 9e-9", False), ("downtime >= 9e-9", True),
+        ("availability >= 0.8", None), ("availability >= 0.95", False), ("availability < 0.95", True),
+        ("outages == 1", None), ("outages == 0", False), ("longest_outage < 1", None),
+        ("no_leader_share < 0.2", True), ("failover_time < 1", True),
+    ],
+)  # fmt: skip
+def test_without_a_workload_a_slow_network_may_hide_further_outages(text: str, ok: bool | None) -> None:
+    """A condition is decided only if no such outage could change the answer."""
+    found = verdict(SLOW, *FAILOVER, expect=text)
+
+    assert found.expectations[0].ok is ok
+    assert found.status == {True: "pass", False: "fail", None: "inconclusive"}[ok]
+
+
+@pytest.mark.parametrize(
+    ("faults", "cluster", "status"),
+    [
+        pytest.param([], {}, "pass", id="only a crash"),
+        pytest.param([fault(20, 1, "clock", "a")], {}, "pass", id="a clock"),
+        pytest.param([replace(SLOW, missed=True, random=True)], {}, "pass", id="missed"),
+        pytest.param([fault(20, 1, "disk", "c")], {}, "inconclusive", id="a disk"),
+        pytest.param([], {"background_faults": True}, "inconclusive", id="background faults"),
+        pytest.param([SLOW], {"clients": "k"}, "pass", id="clients"),
+        pytest.param([SLOW], {"resources": "r"}, "pass", id="a store"),
+    ],
+)
+def test_a_workload_is_needed_only_for_faults_whose_harm_is_not_recorded(
+    faults: list[Record], cluster: dict[str, Any], status: str
+) -> None:
+    result = run(recorded(*SERVICE, *faults, *FAILOVER, **cluster))
+
+    assert judge(result, [], [line("downtime < 1")]).status == status
 
 
 def test_a_condition_on_no_metric_is_refused() -> None:

@@ -6,29 +6,32 @@ from dataclasses import replace
 
 import pytest
 
-import leadersim
 from analysis.answers import say
 from analysis.measures.distribution import Distribution, Observed
 from analysis.summary.comparison import Comparison
 from analysis.summary.events import events
 from analysis.summary.summary import Summary
 from protocols.api import MS
+from sim.trace.client_stats import OperationTally
 from sim.trace.expectation import Condition
 from sim.trace.records import (
     AnomalyTotal,
     BoundMeasured,
     Followed,
+    LastContact,
+    Led,
     Paused,
     ProcessRaised,
     Record,
     Resumed,
+    Served,
     Started,
     Violated,
     WriteJudged,
 )
 from tests.support.answers import codes, figures_of, finding_of, main_table, serious_codes
 from tests.support.cli_fakes import S
-from tests.support.handmade_runs import TO_ELECT, crash, crash_fault, elected, fault
+from tests.support.handmade_runs import crash, crash_fault, elected, fault
 from tests.support.handmade_summaries import failover, summary_of, ten_seconds
 
 PAUSE = [fault(2 * S, 0, "pause", "n1"), Paused(2 * S, "n1"), *elected(4 * S, "n2", 2), Resumed(5 * S, "n1")]
@@ -107,7 +110,7 @@ def test_fenced_split_brain_is_reported_but_passes() -> None:
     assert fenced.deciding == finding_of(fenced, "fenced-split-brain")
     assert fenced.deciding.fields == {"duration": 2, "incidents": 1, "rejected": 1}
     assert (fenced.status, fenced.objection) == ("pass", None)
-    assert ten_seconds(*SPLIT, rules=TO_ELECT).summary.status == "fail"
+    assert ten_seconds(*SPLIT, needs_quorum_to_serve=False).summary.status == "fail"
 
 
 def test_a_stale_raft_leader_is_not_split_brain() -> None:
@@ -132,12 +135,60 @@ def test_a_censored_expectation_says_how_long_was_waited() -> None:
     assert finding_of(summary, "expectation-failed").fields["measured"] == "> 6s"
 
 
-def test_an_expectation_on_a_change_that_was_not_timed_says_so() -> None:
-    """The leader changed, but no fault is known to have begun that."""
-    changed = ten_seconds(Followed(4 * S, "n1", 1, "x"), *elected(5 * S, "n2", 2))
-    summary = replace(changed, expect=(Condition("election_time", "<", 9, "< 9s"),)).summary
+SLOW = fault(2 * S, 1, "degrade", "n1", "n2", "n3")
 
-    assert (summary.status, summary.deciding) == ("inconclusive", finding_of(summary, "change-not-timed"))
+
+def test_a_limit_that_only_a_workload_could_decide_says_so() -> None:
+    run = ten_seconds(SLOW, clients=())
+    summary = replace(run, expect=(Condition("downtime", "<", 9, "< 9s"),)).summary
+
+    assert (summary.status, summary.deciding) == ("inconclusive", finding_of(summary, "needs-workload"))
+    assert (run.summary.status, "only-leadership-measured" in codes(run.summary)) == ("pass", True)
+    assert "only-leadership-measured" not in codes(ten_seconds(SLOW).summary)
+
+
+@pytest.mark.parametrize(
+    ("slow_in", "limit", "status", "code"),
+    [
+        (set(), 2, "pass", None),
+        ({1}, 2, "inconclusive", "needs-workload"),
+        ({1}, 1, "fail", "expectation-failed"),
+    ],
+)
+def test_a_percentile_of_downtime_needs_a_workload_if_any_run_does(
+    slow_in: set[int], limit: int, status: str, code: str | None
+) -> None:
+    """Each run is without a leader for 1 s."""
+
+    def happened(seed: int) -> list[Record]:
+        return [SLOW, *failover(S)] if seed in slow_in else failover(S)
+
+    condition = Condition("downtime", "<", limit, f"< {limit}s", percentile="p50")
+    summary = summary_of(happened, 3, expect=[condition], clients=())
+
+    assert (summary.status, serious_codes(summary)) == (status, [code] if code else [])
+
+
+@pytest.mark.parametrize(
+    ("requests", "happened", "interval"), [(5, failover(S), 2), (10, failover(S), None), (5, [], None)]
+)
+def test_requests_are_rare_if_a_fault_meets_less_than_one_in_each_client_timeout(
+    requests: int, happened: list[Record], interval: int | None
+) -> None:
+    """One client sends them in 10 s, and the timeout is 1 s."""
+    run = ten_seconds(*happened, faults=("crash",) if happened else ())
+    findings = replace(run, tally=OperationTally(S, ok=requests, good=requests)).summary.findings
+    notes = [(each.severity, each.fields) for each in findings if each.code == "rare-requests"]
+
+    assert notes == ([("note", {"interval": interval})] if interval else [])
+
+
+def test_the_shares_of_leaders_are_shown_wherever_split_brain_occurred() -> None:
+    """Of the 9 s since the first leader, none runs from 2 s to 4 s, and two do from 5 s to 7 s."""
+    shares = say("leader-shares", none=2 / 9, one=5 / 9, several=2 / 9)
+
+    assert shares in figures_of(ten_seconds(*SPLIT, resources=("r1",), fenced=True).summary)["downtime"]
+    assert len(figures_of(ten_seconds(*SPLIT).summary)["downtime"]) == 1
 
 
 def test_the_violation_that_fails_a_run_decides_its_verdict() -> None:
@@ -174,6 +225,46 @@ def test_each_fault_has_its_own_row() -> None:
         ["  y", "2", "5.0 s", "5.0 s"],
     ]
     assert summary.percentile("failover_time", "p50") == Observed(5)
+
+
+def lost_quietly(duration_ns: int) -> list[Record]:
+    """Return a change whose leader had its last contact at 4 s."""
+    ending = [LastContact(5 * S, "n1", 4 * S), Followed(5 * S, "n1", 1, "x")]
+    return [*ending, *elected(4 * S + duration_ns, "n2", 2)]
+
+
+RARE_CHANGES: dict[str, list[Record]] = {
+    "blocked": [*failover(None), *crash(4 * S, "n3"), Started(6 * S, "n3", 1), *elected(7 * S, "n2", 2)],
+    "from the last contact": [fault(2 * S, 0, "disk", "n1"), *lost_quietly(3 * S)],
+    "without a cause": lost_quietly(3 * S),
+    "after another fault": failover(3 * S, number=1),
+}
+"""Changes that take 3 s."""
+
+
+@pytest.mark.parametrize(
+    ("rare", "line", "p90"),
+    [
+        ("blocked", (0, True, False), Observed(3)),
+        ("from the last contact", (0, False, True), Observed(3)),
+        ("without a cause", (None, False, True), Observed(3)),
+        ("after another fault", (1, False, False), None),
+    ],
+)
+def test_a_rare_kind_of_change_has_its_own_line_and_counts_with_its_maximum(
+    rare: str, line: tuple[int | None, bool, bool], p90: Observed | None
+) -> None:
+    """The other 30 runs take 1 s, and are enough for a p90. The plain line of a fault must have as many."""
+    summary = summary_of(lambda seed: failover(S) if seed else RARE_CHANGES[rare], 31)
+    lines = summary.times("election_time")
+
+    assert [(each.fault, each.blocked, each.from_last_contact) for each in lines] == [(0, False, False), line]
+    assert [each.percentile("max") for each in lines] == [Observed(1), Observed(3)]
+    assert summary.percentile("election_time", "p90") == p90
+
+
+def test_a_maximum_stands_in_for_a_percentile_only_if_some_line_has_enough_runs() -> None:
+    assert summary_of(lambda seed: RARE_CHANGES["blocked"], 29).percentile("election_time", "p90") is None
 
 
 def test_percentiles_are_over_changes_and_not_over_runs() -> None:
@@ -288,9 +379,11 @@ def test_a_tie_goes_to_the_configuration_without_anomalies() -> None:
 
 
 def test_downtime_that_two_changes_share_is_marked() -> None:
-    """The successor is deposed before it serves, so the two downtimes must not be added."""
-    result = leadersim.run("repeated-crashes", seed=83)
-    second = result.leader_changes["downtime_s"][1]
+    """n2 is deposed before it serves, and n3 serves from 8 s. The two downtimes must not be added."""
+    deposed = [Led(5 * S, "n2", 2), Followed(6 * S, "n2", 2, "higher term")]
+    run = ten_seconds(*failover(None), *deposed, Led(7 * S, "n3", 3), Served(8 * S, "n3", 3))
+    first, second = events(run.metrics.facts)
 
-    assert result.leader_changes["downtime_s"].sum() == pytest.approx(result.metrics["downtime"] + second)
-    assert " ".join(str(result).split()).count("in the same outage") == 1
+    assert (run.leader_changes["downtime_s"].tolist(), run.metrics["downtime"]) == ([4, 3], 4)
+    assert say("event-downtime", duration=4) in first.effects
+    assert say("event-shared-downtime", duration=3) in second.effects

@@ -14,6 +14,7 @@ from protocols.api import SECOND
 from sim.trace.client_stats import OperationTally
 from sim.trace.records import (
     Campaigned,
+    LastContact,
     Led,
     Message,
     Operation,
@@ -28,7 +29,8 @@ from tests.support.paths import ROOT
 
 COLUMNS = {
     "leader_changes": {
-        "onset_s": "float64", "assumed": "bool", "fault": "Int64", "cause": "string", "planned": "bool",
+        "onset_s": "float64", "last_contact_s": "float64", "from_last_contact": "bool",
+        "fault": "Int64", "cause": "string", "planned": "bool",
         "old_leader": "string", "old_term": "Int64", "new_leader": "string", "new_term": "Int64",
         "elected_at_s": "float64", "election_s": "float64", "blocked_s": "float64", "failover_s": "float64",
         "downtime_s": "float64", "recovered": "bool",
@@ -70,6 +72,7 @@ def busy() -> Result:
     """Return a run with something in every table."""
     events: list[Record] = [
         Campaigned(4 * SECOND, "a", 1), Led(6 * SECOND, "a", 1), Served(10 * SECOND, "a", 1),
+        LastContact(20 * SECOND, "a", 18 * SECOND),
         Led(20 * SECOND, "b", 2), Served(21 * SECOND, "b", 2), *crash(25 * SECOND, "a", 1),
         Stalled(29 * SECOND, "b", 2, 28 * SECOND, 29 * SECOND),
     ]  # fmt: skip
@@ -97,28 +100,30 @@ def test_columns_and_types_are_the_same_with_and_without_rows(name: str) -> None
     assert len(bare) == {"events": 1}.get(name, 0)
 
 
-def test_a_leader_change_without_an_onset_has_missing_values() -> None:
-    """a is overtaken by b at 20 s without any fault, and b is ready a second later."""
+def test_a_leader_change_without_a_fault_has_its_times() -> None:
+    """a has its last contact at 18 s. b overtakes it at 20 s, and is ready a second later."""
     assert busy().leader_changes.iloc[0].dropna().to_dict() == {
-        "assumed": False, "cause": "none", "planned": False, "old_leader": "a", "old_term": 1,
-        "new_leader": "b", "new_term": 2, "elected_at_s": 20, "downtime_s": 1, "recovered": True,
+        "onset_s": 18, "last_contact_s": 18, "from_last_contact": True, "cause": "none", "planned": False,
+        "old_leader": "a", "old_term": 1, "new_leader": "b", "new_term": 2, "elected_at_s": 20,
+        "election_s": 2, "blocked_s": 0, "failover_s": 3, "downtime_s": 1, "recovered": True,
+        "detection_s": 2,
     }  # fmt: skip
 
 
 def test_leader_changes_in_seconds() -> None:
     """The first is complete. The second is censored, and no majority is left for it."""
     complete, censored = (row.dropna().to_dict() for _, row in three_elections().leader_changes.iterrows())
-    both = {"assumed": False, "cause": "crash", "planned": False}
+    both = {"from_last_contact": False, "cause": "crash", "planned": False}
 
     assert complete == both | {
         "onset_s": 10, "fault": 0, "old_leader": "n1", "old_term": 1, "new_leader": "n2", "new_term": 2,
         "elected_at_s": 10.25, "election_s": 0.25, "blocked_s": 0, "failover_s": 0.28, "downtime_s": 0.28,
         "recovered": True, "detection_s": 0.2, "failed_rounds_s": 0, "candidacy_s": 0, "votes_s": 0.05,
-        "announced_s": 0.26, "answered_s": 0.3,
+        "announced_s": 0.26, "answered_s": 0.3, "last_contact_s": 10,
     }  # fmt: skip
     assert censored == both | {
         "onset_s": 25, "fault": 1, "old_leader": "n2", "old_term": 2, "blocked_s": 5, "downtime_s": 5,
-        "recovered": False, "election_at_least_s": 0, "failover_at_least_s": 5,
+        "recovered": False, "election_at_least_s": 5, "failover_at_least_s": 5, "last_contact_s": 25,
     }  # fmt: skip
 
 

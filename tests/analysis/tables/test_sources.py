@@ -21,6 +21,7 @@ from leadersim import read, run
 from leadersim._sweeps import sweep
 from sim.errors import TraceError, UserError
 from sim.trace.expectation import Condition
+from sim.trace.files import VERSION
 
 TABLES = ("leader_changes", "split_brain", "leaderships", "outages")
 SHORT = ("duration=4s", "workload.rate=10/s", "faults.0.at=1s", "faults.1.at=3s", "faults.1.for=500ms")
@@ -128,12 +129,12 @@ def test_availability_and_distributions_are_those_of_the_summary() -> None:
     assert failovers[["max", "max.at_least"]].fillna(-1).values.tolist() == [[0.28, -1], [-1, 5]]
 
 
-@pytest.mark.parametrize(("metric", "at_least_s"), [("failover_time", 5), ("election_time", 0)])
-def test_a_failover_that_did_not_end_has_no_duration(metric: str, at_least_s: float) -> None:
-    """The second one began 5 s before the end of the run, and no election was possible in that time."""
+@pytest.mark.parametrize("metric", ["failover_time", "election_time"])
+def test_a_failover_that_did_not_end_has_no_duration(metric: str) -> None:
+    """The second one began 5 s before the end of the run, and all of that counts although it was blocked."""
     last = tables.durations(three_elections(), metric).iloc[-1]
 
-    assert (pd.isna(last["value_s"]), last["at_least_s"]) == (True, at_least_s)
+    assert (pd.isna(last["value_s"]), last["at_least_s"]) == (True, 5)
 
 
 def test_what_was_not_recorded_is_refused_with_the_remedy(swept: Path) -> None:
@@ -158,8 +159,8 @@ def test_damage_is_named_with_its_file(folder: Path, swept: Path, tmp_path: Path
 
     assert problem("".join(lines[:-1])) == f"{damaged}: truncated: the last record is not run_ended"
     assert problem("".join([*lines[:5], lines[5][:-9]])).startswith(f"{damaged}:6: not a record: ")
-    assert problem(lines[0].replace("3", "1")) == (
-        f"{damaged}:1: trace version 1; this leadersim reads version 3. "
+    assert problem(lines[0].replace(str(VERSION), "1")) == (
+        f"{damaged}:1: trace version 1; this leadersim reads version {VERSION}. "
         "Run the scenario again with --out to renew it"
     )
     assert problem("".join([lines[0], *lines[2:]])) == f"{damaged}: the first record is not run_started"

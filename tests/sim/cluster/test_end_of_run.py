@@ -100,6 +100,27 @@ def test_impaired_rivals_do_not_extend_their_split_brain() -> None:
     assert (reason, at_s) == ("duration", 5)
 
 
+WITH_CLIENTS = {"name": "database-primary", "rate": "20/s", "arrival": "steady"}
+
+
+@pytest.mark.parametrize(("slow_for", "at_s", "recovered"), [("4500ms", 8, True), ("1min", 25, False)])
+def test_a_run_goes_on_while_a_client_is_failing(slow_for: str, at_s: int, recovered: bool) -> None:
+    """The leader stays. The run looks every second, for at most 20 s, and downtime stops at 5 s.
+
+    The first request that fails is sent within 0.1 s of the fault, and only one client of two has any.
+    """
+    slow = {"at": "3s", "degrade": {"from": "c1", "to": "servers", "latency": "1min"}, "for": slow_for}
+    reason, ended_s, result = ended(slow, workload=WITH_CLIENTS)
+    (outage,) = result.metrics.facts.outages
+
+    assert (reason, ended_s, outage.recovered) == ("duration", at_s, recovered)
+    assert 1.9 / 2 <= outage.downtime_ns / SECOND <= 2 / 2
+
+
+def test_a_client_that_is_cut_off_does_not_extend_a_run() -> None:
+    assert ended({"at": "3s", "isolate": "c1"}, workload=WITH_CLIENTS)[:2] == ("duration", 5)
+
+
 AT_RANDOM = {"rate": "100/s", "until": "100ms"}
 
 

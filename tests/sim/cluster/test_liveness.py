@@ -9,12 +9,25 @@ import pytest
 
 from leadersim import run
 from protocols.api import SECOND
+from protocols.quorum_rules import ClusterView, Obstacle, QuorumRules
 from protocols.raft.membership import Membership
 from protocols.raft.timers import CheckQuorum
 from sim.cluster.cluster import Cluster
+from sim.engine.node import Node
 from sim.invariants import Report
-from sim.trace.records import Crashed, FaultEnded, FaultStarted, Led, Resumed, RunEnded, Started, Violated
+from sim.trace.records import (
+    Crashed,
+    ElectionAssessed,
+    FaultEnded,
+    FaultStarted,
+    Led,
+    Resumed,
+    RunEnded,
+    Started,
+    Violated,
+)
 from tests.support.faults import at, of, scenario, world
+from tests.support.handmade_protocol import idle_cluster
 
 
 def test_converge_ends_every_fault_and_starts_every_process() -> None:
@@ -238,6 +251,53 @@ def test_a_change_of_members_must_end(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_no_leader_is_asked_for_without_a_majority_of_the_voters() -> None:
     """Four of five servers live, but only one of the two that vote."""
     assert violations([], JOINT, crash="n1") == []
+
+
+@pytest.mark.parametrize(("quorum", "status"), [(2, "pass"), (3, "inconclusive")])
+def test_sentinel_promises_a_failover_only_if_its_quorum_can_be_met(quorum: int, status: str) -> None:
+    """The master and one of three sentinels stay down."""
+    sentinel = {"name": "redis-sentinel", "down_after_milliseconds": "1s", "sentinels": 3, "quorum": quorum}
+    liveness = {"heal_at": "10s", "within": "30s", "crash": ["n1", "s1"]}
+    result = run(scenario(duration="40s", protocol=sentinel, liveness=liveness))
+
+    assert (result.verdict.status, list(result.violations)) == (status, [])
+
+
+def test_bully_must_recover_without_a_majority(monkeypatch: pytest.MonkeyPatch) -> None:
+    """So a bug with which the survivor never leads is found."""
+    liveness = {"heal_at": "3s", "within": "6s", "crash": ["n2", "n3"]}
+    alone = scenario(protocol={"name": "bully", "nodes": 3}, liveness=liveness)
+    assert run(alone).verdict.status == "pass"
+
+    monkeypatch.setattr(Node, "start_leading", lambda self, token: None)
+    assert [each.property for each in run(alone).violations] == ["convergence"]
+
+
+class NeedsWitness(QuorumRules):
+    """The rules of a protocol in which nobody is elected without n3."""
+
+    def obstacle(self, view: ClusterView) -> Obstacle | None:
+        """Return an obstacle while the witness is down, and otherwise the usual one."""
+        return super().obstacle(view) if "n3" in view.running else Obstacle("no server", "No witness.")
+
+
+@pytest.mark.parametrize(
+    ("rules", "dead", "violated"),
+    [
+        (QuorumRules(), "n3", ["convergence"]),
+        (NeedsWitness(), "n1", ["convergence"]),
+        (NeedsWitness(), "n3", []),
+    ],
+)
+def test_a_protocol_that_never_elects_is_excused_only_by_its_own_rules(
+    rules: QuorumRules, dead: str, violated: list[str]
+) -> None:
+    """The trace has the same answer as the check."""
+    cluster = at(idle_cluster(rules, liveness={"heal_at": "3s", "within": "3s", "crash": dead}), 9900)
+    latest = of(cluster, ElectionAssessed)[-1:]
+
+    assert [record.property for record in of(cluster, Violated)] == violated
+    assert latest == ([] if violated else [ElectionAssessed(3 * SECOND, "no server", "No witness.")])
 
 
 def test_leaders_that_take_turns_have_converged() -> None:

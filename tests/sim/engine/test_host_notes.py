@@ -20,7 +20,8 @@ def test_a_noter_says_what_a_note_says(kind: str) -> None:
     def listener(*told: Any) -> None:
         heard.append(told)
 
-    values = tuple(range(len(NOTES[kind])))
+    members = ("n1", "n2"), ("n1",), ()  # the run itself reads these
+    values = members if kind == "membership" else tuple(range(len(NOTES[kind])))
     world.cluster.trace.listen(kind, listener)
     note = host.noter(kind)
     note(*values)

@@ -10,6 +10,7 @@ import pytest
 
 from leadersim import run
 from protocols.api import MS
+from sim.cluster.last_contact import LastContacts
 from sim.engine.clock import WALL_EPOCH_NS
 from tests.support.scenarios import scenario_file
 from tests.support.workload_bench import Bench
@@ -190,8 +191,9 @@ def test_one_after_the_other_in_the_critical_section() -> None:
     assert (found["two_in_critical_section"], found["updates_lost"]) == (0, 0)
 
 
-def test_time_to_hand_over_is_from_the_loss_to_the_next_entry() -> None:
+def test_time_to_hand_over_is_from_the_loss_to_the_next_entry(monkeypatch: pytest.MonkeyPatch) -> None:
     """A lock that stays free beyond the limit also counts as a missed notification."""
+    monkeypatch.setattr(LastContacts, "_followed", lambda *told: None)  # no node really leads
     bench = Bench("distributed-lock", False, notification_timeout="2s")
     trace = bench.cluster.trace
     bench.write(10, "n1", 1, "enter", 1)

@@ -101,11 +101,16 @@ def test_a_position_includes_only_what_precedes_the_point_of_its_promotion() -> 
 
 
 def test_a_client_that_is_cut_off_alone_does_not_stall_the_primary() -> None:
-    """The other client is served throughout, however long the gaps between its writes are."""
+    """The other client is served throughout, however long the gaps between its writes are.
+
+    The outage of the first lasts until its next success.
+    """
     alone = {"at": "1s", "partition": [["c1"], ["n1", "n2", "s1"]], "for": "12s"}
-    outages = leadersim.run(scenario(alone, rate="0.5/s", arrival="poisson")).outages
-    early = outages[outages.from_s < 13]
-    assert early[["from_s", "to_s", "unserved", "downtime_s"]].values.tolist() == [[1, 13, 0.5, 6]]
+    result = leadersim.run(scenario(alone, rate="0.5/s", arrival="poisson"), trace="full")
+    served = result.operations.query("client == 'c1' and outcome == 'ok' and invoked_at_s > 1")
+    to_s = served.completed_at_s.min()
+    (early,) = result.outages.query("from_s < 13")[["from_s", "to_s", "downtime_s"]].values.tolist()
+    assert early == pytest.approx([1, to_s, (to_s - 1) / 2], abs=1e-9)  # times are whole nanoseconds
 
 
 def with_late_discovery(deadline: str) -> leadersim.Result:

@@ -1,0 +1,132 @@
+"""What the quorum rules of the protocols answer, and with which reason nobody can be elected."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from protocols import registry
+from protocols.quorum_rules import ClusterView, IndependentServers, NoQuorum, QuorumRules
+
+
+def view(contenders: str = "abc", servers: str = "abc", down: str = "", **state: Any) -> ClusterView:
+    """Return a cluster with a letter for each node, in which all servers vote by default."""
+    usual: dict[str, Any] = {"voters": [set(servers)], "running": {*contenders, *servers} - set(down)}
+    return ClusterView(tuple(contenders), tuple(servers), **(usual | state))
+
+
+def apart(node: str, others: str) -> set[tuple[str, str]]:
+    """Return the links from a node to others. One direction is enough to disconnect them."""
+    return {(node, other) for other in others}
+
+
+def reason(rules: QuorumRules, cluster: ClusterView) -> str | None:
+    """Return why nobody can be elected, or None."""
+    obstacle = rules.obstacle(cluster)
+    return obstacle.reason if obstacle else None
+
+
+def rules_of(protocol: str, **settings: Any) -> QuorumRules:
+    """Return the rules of a protocol with these settings."""
+    spec = registry.get(protocol)
+    return spec.quorum_rules(spec.parameters(**settings))
+
+
+@pytest.mark.parametrize(
+    ("cluster", "expected"),
+    [
+        pytest.param(view(down="a"), None, id="a minority down"),
+        pytest.param(view(down="ab"), "no quorum", id="a majority down"),
+        pytest.param(view(down="abc"), "no candidate", id="all down"),
+        pytest.param(view(down="a", blocked={"b"}), "no quorum", id="a stalled disk"),
+        pytest.param(view("xy", down="xy"), "no candidate", id="the contenders down"),
+        pytest.param(view("xy", down="y", without_daemon=["x"]), "no candidate", id="a daemon down"),
+        pytest.param(view("xy", down="ab"), "no quorum", id="most of a service down"),
+        pytest.param(view("xy", "a", down="a"), "no server", id="the only server down"),
+    ],
+)
+def test_an_election_needs_a_candidate_and_a_working_majority(
+    cluster: ClusterView, expected: str | None
+) -> None:
+    assert reason(QuorumRules(), cluster) == expected
+    assert QuorumRules().must_recover(cluster) is (expected is None)
+
+
+def test_a_change_of_members_needs_a_majority_of_both_sets_of_voters() -> None:
+    def has_quorum(down: str) -> bool:
+        return QuorumRules().has_quorum(view("abcde", "abcde", down, voters=[set("abc"), set("cde")]), "c")
+
+    assert [has_quorum(down) for down in ("ad", "ab", "de")] == [True, False, False]
+
+
+def test_a_server_that_does_not_vote_has_no_quorum() -> None:
+    assert not QuorumRules().has_quorum(view(voters=[set("ab")]), "c")
+
+
+@pytest.mark.parametrize(
+    ("cluster", "expected", "names_setting"),
+    [
+        pytest.param(view(), None, False, id="sound"),
+        pytest.param(view(down="a"), "no candidate", True, id="the only candidate is down"),
+        pytest.param(view(cut=apart("a", "bc")), "no candidate", True, id="it is cut off"),
+        pytest.param(view(down="bc"), "no quorum", False, id="nobody has a majority"),
+    ],
+)
+def test_a_setting_that_bars_contenders_is_named_only_if_it_is_the_obstacle(
+    cluster: ClusterView, expected: str | None, names_setting: bool
+) -> None:
+    rules = QuorumRules(never_elected=("b", "c"), setting="priority 0")
+    obstacle = rules.obstacle(cluster)
+
+    assert reason(rules, cluster) == expected
+    assert (obstacle is not None and "priority 0" in obstacle.explanation) is names_setting
+
+
+def test_without_a_quorum_any_working_contender_can_be_elected() -> None:
+    assert reason(NoQuorum(), view(down="ab")) is None
+    assert reason(NoQuorum(), view(down="ab", blocked={"c"})) == "no candidate"
+
+
+def test_independent_servers_need_not_reach_each_other() -> None:
+    cluster = view("x", cut=apart("a", "bc") | apart("b", "c"))
+
+    assert (reason(QuorumRules(), cluster), reason(IndependentServers(needed=2), cluster)) == (
+        "no quorum",
+        None,
+    )
+    assert IndependentServers(needed=2).is_partitioned(view("x", cut=apart("x", "ab")), "x")
+
+
+@pytest.mark.parametrize(
+    ("quorum", "state", "expected"),
+    [
+        pytest.param(2, {"down": "a"}, None, id="the quorum is met"),
+        pytest.param(3, {"down": "a"}, "no server", id="the quorum is not met"),
+        pytest.param(3, {"cut": apart("a", "bc")}, "no server", id="a sentinel is cut off"),
+        pytest.param(1, {"down": "ab"}, "no server", id="no majority"),
+        pytest.param(2, {"down": "xy"}, "no candidate", id="no replica"),
+    ],
+)
+def test_a_failover_of_sentinel_needs_both_its_quorum_and_a_majority(
+    quorum: int, state: dict[str, Any], expected: str | None
+) -> None:
+    assert reason(rules_of("redis-sentinel", sentinels=3, quorum=quorum), view("xy", **state)) == expected
+
+
+def test_only_the_primary_of_two_databases_grants_a_lease() -> None:
+    """A contender is partitioned only if there is a primary that it could reach."""
+    rules = rules_of("database-row", replicas=1)
+    not_promoted = view("x", "ab", down="a", primaries="a")
+    cut_off = view("x", "ab", cut=apart("x", "a"), primaries="a")
+
+    assert reason(rules, view("x", "ab", down="a", primaries="b")) is None
+    assert (reason(rules, not_promoted), rules.is_partitioned(not_promoted, "x")) == ("no server", False)
+    assert (reason(rules, cut_off), rules.is_partitioned(cut_off, "x")) == ("no server", True)
+
+
+def test_a_primary_with_a_standby_promises_to_recover_only_if_both_run() -> None:
+    rules = rules_of("database-row", replicas=1)
+    promised = [rules.must_recover(view("x", "ab", down)) for down in ("", "a", "b", "x")]
+
+    assert promised == [True, False, False, False]
