@@ -23,10 +23,10 @@ api-down-then-crash:
     faults:
       - {at: 20s, crash: servers, restart_after: 90s}
       - {at: 29s, crash: leader, restart_after: 1s}
-  changes: [{fault: 0, count: 10, election: 1.33, blocked: 90, failover: 91.3}]
+  changes: [{fault: 0, count: 10, election: 91.3, blocked: 90, failover: 91.3}]
   per_run: {downtime: 82.3, availability_percent: 58.8}
 
-# The crash is the cause in every run. The 30 s in which nobody can be elected are not election time.
+# The crash is the cause in every run. The 30 s in which nobody can be elected are blocked time.
 api-down-with-decoy:
   scenario:
     duration: 90s
@@ -35,7 +35,7 @@ api-down-with-decoy:
     faults:
       - {at: 30s..40s, crash: s1, restart_after: 30s}
       - {every: 5s, degrade: {latency: 10ms}, for: 1s}
-  changes: [{fault: 0, count: 10, election: 3.13, blocked: 30, failover: 33.1}]
+  changes: [{fault: 0, count: 10, election: 33.1, blocked: 30, failover: 33.1}]
   per_run: {downtime: 22.1, availability_percent: 75.1}
 
 # The 90 s in which nobody can be elected count in the failover, but not in the election.
@@ -45,7 +45,7 @@ api-down:
     protocol: kubernetes
     faults:
       - {at: 20s, crash: servers, restart_after: 90s}
-  changes: [{fault: 0, count: 10, election: 1.33, blocked: 90, failover: 91.3}]
+  changes: [{fault: 0, count: 10, election: 91.3, blocked: 90, failover: 91.3}]
   per_run: {downtime: 81.3, availability_percent: 59.4}
 
 # Four of five clients are not served for 30 s, which is one outage with 24 s of downtime.
@@ -57,7 +57,7 @@ clients-isolated:
     faults:
       - {at: 5s, isolate: [c1, c2, c3, c4], for: 30s}
   changes: []
-  per_run: {downtime: 24, availability_percent: 39.7}
+  per_run: {downtime: 24.1, availability_percent: 39.4}
 
 # The new leader reaches no client until the partition heals.
 clients-with-old-leader:
@@ -68,7 +68,7 @@ clients-with-old-leader:
     faults:
       - {at: 5s, partition: [[leader, clients], [others]], for: 10s}
   changes: [{fault: 0, count: 10, election: 0.183, failover: 10}]
-  per_run: {downtime: 10, availability_percent: 49.5, stale_leader: 9.8}
+  per_run: {downtime: 10.1, availability_percent: 49.2, stale_leader: 9.8}
 
 # Each fault has its own line, so the graceful restart does not move the times after a crash.
 # In two runs a crashed member is still down when the stopped one exits, so the successor loses its quorum.
@@ -82,8 +82,8 @@ crashes-and-deploy:
   seeds: 40
   changes:
     - {fault: 0, count: 22, election: 1.23, failover: 1.24}
-    - {fault: 1, count: 2, election: 0.169, blocked: 1.44, failover: 2}
-    - {fault: 1, count: 40, planned: true, election: 0.00582, failover: 0.00975}
+    - {fault: 1, count: 2, election: 1.99, blocked: 1.44, failover: 2}
+    - {fault: 1, count: 40, planned: true, election: 0.00584, failover: 0.00975}
   per_run: {downtime: 0.00661, availability_percent: 100.0}
 
 # A handover is timed from SIGTERM. It has its own line, and does not count in election_time or failover_time.
@@ -118,14 +118,14 @@ fenced-old-leader-has-store:
   changes: [{fault: 0, count: 10, election: 0.184, failover: 10.1}]
   per_run: {downtime: 0.0565, availability_percent: 99.7, split_brain: 9.85, rejected_writes: 0}
 
-# The leader was never impaired and the fault is over, so the change is counted but has no onset.
+# The leader was never impaired and the fault is over, so the change is timed from its last contact.
 follower-returns:
   scenario:
     duration: 20s
     protocol: {name: raft, nodes: 3}
     faults:
       - {at: 5s, isolate: a follower, for: 10s}
-  changes: [{fault: null, count: 10, downtime: 0.0239}]
+  changes: [{fault: 0, count: 10, from_last_contact: true, election: 0.0295, failover: 0.0322}]
   per_run: {downtime: 0.0239, availability_percent: 99.7}
 
 # The holder serves until it steps down, but the clock starts at the cut.
@@ -160,14 +160,14 @@ holder-slow-clock:
   changes: [{fault: 1, count: 10, election: 5.23, failover: 5.23}]
   per_run: {downtime: 0, availability_percent: 100.0, split_brain: 5.65, stale_writes: 5}
 
-# The slow link is the only fault of the scenario, so its start is assumed to be the onset.
+# A slow link does not impair the holder, so the clock starts at its last renewal.
 holder-slow-link:
   scenario:
     duration: 40s
     protocol: {name: lock-server, ttl: 6s}
     faults:
       - {at: 8s..11s, degrade: {from: leader, latency: 20s}, for: 20s}
-  changes: [{fault: 0, count: 10, assumed: true, election: 5.25, failover: 5.25}]
+  changes: [{fault: 0, count: 10, from_last_contact: true, election: 6.39, failover: 6.39}]
   per_run: {downtime: 0.404, availability_percent: 98.9}
 
 # Releases are not leader changes, and a free lock is available.
@@ -186,7 +186,7 @@ majority-never-returns:
     protocol: etcd-cluster
     faults:
       - {at: 10s, crash: followers}
-  changes: [{fault: 0, count: 10, election_at_least: 0, blocked: 30, failover_at_least: 30}]
+  changes: [{fault: 0, count: 10, election_at_least: 30, blocked: 30, failover_at_least: 30}]
   per_run: {downtime: 10, availability_percent: 46.9}
 
 # The 60 s without a majority count in the failover, but not in the election.
@@ -196,7 +196,7 @@ majority-returns:
     protocol: etcd-cluster
     faults:
       - {at: 10s, crash: followers, restart_after: 60s}
-  changes: [{fault: 0, count: 10, election: 0.447, blocked: 60, failover: 60.5}]
+  changes: [{fault: 0, count: 10, election: 60.4, blocked: 60, failover: 60.5}]
   per_run: {downtime: 60.5, availability_percent: 31.7}
 
 # The new leader serves one client of five until the partition heals.
@@ -208,7 +208,7 @@ most-clients-with-old-leader:
     faults:
       - {at: 5s, partition: [[leader, c1, c2, c3, c4], [others, c5]], for: 20s}
   changes: [{fault: 0, count: 10, election: 0.19, failover: 0.195}]
-  per_run: {downtime: 16, availability_percent: 46.2, stale_leader: 19.8}
+  per_run: {downtime: 16.1, availability_percent: 45.9, stale_leader: 19.8}
 
 # A leader survives packet loss for a random time, so the start of the loss is not an onset.
 packet-loss:
@@ -217,7 +217,7 @@ packet-loss:
     protocol: {name: raft, nodes: 3}
     faults:
       - {at: 5s, degrade: {loss: 20%}, for: 110s}
-  changes: [{fault: null, count: 116, downtime: 0.00563}]
+  changes: [{fault: 0, count: 116, from_last_contact: true, election: 0.035, failover: 0.0485}]
   per_run: {downtime: 0.354, availability_percent: 99.7, stale_leader: 0.0161}
 
 # The primary reaches all members, so the cut does not impair it and the clock starts at its crash.
@@ -241,7 +241,7 @@ patroni-failsafe-then-crash:
       - {at: 20s, crash: servers, restart_after: 100s}
       - {at: 100s, crash: leader}
   seeds: 1
-  changes: [{fault: 1, count: 1, election: 32.6, blocked: 20, failover: 52.6}]
+  changes: [{fault: 1, count: 1, election: 52.6, blocked: 20, failover: 52.6}]
   per_run: {downtime: 50, availability_percent: 66.0}
 
 # The paused holder keeps its lease, so there is downtime but no leader change.
@@ -263,7 +263,7 @@ quiet-database:
     faults:
       - {at: 60s..65s, crash: leader}
   changes: [{fault: 0, count: 10, election: 16.1, failover: 16.1}]
-  per_run: {downtime: 16.1, availability_percent: 90.9}
+  per_run: {downtime: 16.9, availability_percent: 89.6}
 
 # The old leader serves until it is replaced, and is then fenced out.
 # The failover ends with the successor's first commit, 1 ms after the store has accepted its first write.
@@ -307,7 +307,7 @@ sentinel-client-on-each-side:
     faults:
       - {at: 10s, partition: [[n1, c1], [n2, n3, servers, c2]], for: 30s}
   changes: [{fault: 0, count: 10, election: 5.96, failover: 5.96}]
-  per_run: {downtime: 2.98, availability_percent: 95.6, split_brain: 34.1, lost_writes: 207}
+  per_run: {downtime: 2.99, availability_percent: 95.6, split_brain: 34.1, lost_writes: 207}
 
 # The old master keeps accepting writes, so the damage is lost writes and not downtime.
 sentinel-partition:
@@ -329,9 +329,9 @@ sentinel-restart:
     faults:
       - {at: 10s, crash: leader, restart_after: 30s}
   changes: [{fault: 0, count: 10, election: 5.37, failover: 5.37}]
-  per_run: {downtime: 5.37, availability_percent: 92.3, split_brain: 10.1}
+  per_run: {downtime: 5.41, availability_percent: 92.3, split_brain: 10.1}
 
-# Neither fault impairs the master, so the change is counted but has no onset, whatever failover_timeout is.
+# Neither fault impairs the master, so the change has no known cause. It is timed from the last contact.
 sentinel-slow-link-with-decoy:
   scenario:
     duration: 80s
@@ -339,17 +339,17 @@ sentinel-slow-link-with-decoy:
     faults:
       - {at: 1s, degrade: {latency: 1ms}, for: 60s}
       - {at: 20s, degrade: {from: leader, latency: 20s}, for: 30s}
-  changes: [{fault: null, count: 10, downtime: 0}]
+  changes: [{fault: null, count: 10, from_last_contact: true, election: 6.33, failover: 6.33, downtime: 0}]
   per_run: {downtime: 0, availability_percent: 100.0, split_brain: 37}
 
-# The only fault is assumed to be the onset, whatever failover_timeout is.
+# The clock starts at the last contact with two sentinels, whatever failover_timeout is.
 sentinel-slow-link:
   scenario:
     duration: 80s
     protocol: {name: redis-sentinel, down_after_milliseconds: 5s}
     faults:
       - {at: 20s, degrade: {from: leader, latency: 20s}, for: 30s}
-  changes: [{fault: 0, count: 10, assumed: true, election: 5.74, failover: 5.74}]
+  changes: [{fault: 0, count: 10, from_last_contact: true, election: 6.34, failover: 6.34}]
   per_run: {downtime: 0, availability_percent: 100.0, split_brain: 37}
 
 # The time between runs is available, and the lock of the dead holder is downtime.
