@@ -14,6 +14,7 @@ from typing import NamedTuple
 from analysis.measures.state_history import started
 from analysis.measures.succession import Leader
 from analysis.measures.timeline import Timeline
+from protocols.quorum import majority
 from sim.trace.records import Answered, Campaigned, LeaderKnown, Led, Record
 
 
@@ -73,7 +74,6 @@ class Campaigns:
 def _announcements(records: Sequence[Record]) -> Iterator[LeaderKnown]:
     """Yield each event with which a majority of the contenders came to know a leader."""
     contenders = started(records).contenders
-    majority = len(contenders) // 2 + 1
     informed: dict[tuple[str, int], set[str]] = {}
     for record in records:
         if type(record) in (Led, LeaderKnown) and record.node in contenders:
@@ -81,7 +81,7 @@ def _announcements(records: Sequence[Record]) -> Iterator[LeaderKnown]:
             nodes = informed.setdefault((leader, record.term), set())
             before = len(nodes)
             nodes.add(record.node)
-            if before < len(nodes) == majority:
+            if before < len(nodes) == majority(len(contenders)):
                 yield record
 
 

@@ -97,7 +97,7 @@ def leader_changes(
     stalls = [record for record in records if type(record) is Stalled] if uses_log else []
     for replacement in line.replacements:
         old, new, lost_ns = replacement
-        contact_ns = contacts.get((lost_ns, old.node), lost_ns)
+        contact_ns = contacts.get((lost_ns, old.node), lost_ns)  # missing only if an exception ended the run
         silent_ns = min(contact_ns, _stalled_since(stalls, old, lost_ns))
         if silent_ns <= old.since_ns:  # some leaders need no contact, so the lack of any says nothing
             silent_ns = _latest_fault_ns(history, old.since_ns, lost_ns)

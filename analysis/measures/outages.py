@@ -2,8 +2,8 @@
 
 An *outage* is a period after the first effective leader in which some running client is not served, as
 `timeline` defines that. Failed requests and stalled writes that are less than the client timeout apart belong
-to one outage. If there was a leader throughout, and the period is longer neither than that timeout nor than a
-second, it only adds downtime.
+to one outage. If there was a leader throughout, a period of at most that timeout, and at most a second,
+only adds downtime.
 """
 
 from __future__ import annotations
@@ -136,7 +136,7 @@ def _listed(line: Timeline, timeout_ns: int) -> Iterator[tuple[int, int | None]]
             yield period.from_ns, period.to_ns
 
 
-_IN_TIMELINE = ("crash", "stop", "pause", "partition")
+_IN_TIMELINE = ("crash", "pause", "partition")
 """The categories of faults whose whole effect the timeline sees. Any other fault may prevent a leader."""
 
 

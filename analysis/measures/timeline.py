@@ -194,7 +194,7 @@ def timeline(records: Sequence[Record]) -> Timeline:
     return scan.finish()
 
 
-class _Stall(NamedTuple):
+class _Overdue(NamedTuple):
     """The stalled writes of a leadership, or the failures of a client, go up or down by `step`."""
 
     at_ns: int
@@ -211,19 +211,19 @@ class _Deadline(NamedTuple):
 def _with_marks(records: Sequence[Record], releases: Iterable[Release]) -> Sequence[Record]:
     """Insert the start and end of each stall and failure, and the deadline of each released lock."""
     end = records[-1]
-    marks: list[_Stall | _Deadline] = [
+    marks: list[_Overdue | _Deadline] = [
         _Deadline(each.due_ns) for each in releases if each.due_ns <= end.at_ns
     ]
     for record in records:
         if type(record) is Stalled:
-            marks.append(_Stall(record.since_ns, (record.node, record.term), 1))
+            marks.append(_Overdue(record.since_ns, (record.node, record.term), 1))
             # Unless the run ended with an effective leader, its end has only cut the stall short.
             if record.until_ns < end.at_ns or getattr(end, "reason", "") == "duration":
-                marks.append(_Stall(record.until_ns, (record.node, record.term), -1))
+                marks.append(_Overdue(record.until_ns, (record.node, record.term), -1))
         elif type(record) is ClientFailed:
-            marks.append(_Stall(record.since_ns, record.node, 1))
+            marks.append(_Overdue(record.since_ns, record.node, 1))
             if record.until_ns < end.at_ns:
-                marks.append(_Stall(record.until_ns, record.node, -1))
+                marks.append(_Overdue(record.until_ns, record.node, -1))
     return sorted([*records, *marks], key=_AT) if marks else records
 
 
@@ -233,7 +233,7 @@ class _Scan:
     def __init__(self, cluster: State, line: Timeline, releases: Mapping[tuple[int, str], Release]) -> None:
         self._cluster, self._line, self._releases = cluster, line, releases
         self._succession = Succession(cluster)
-        self._stalls: Counter[tuple[str, int] | str] = Counter()  # by (node, term), or by client
+        self._overdue: Counter[tuple[str, int] | str] = Counter()  # by (node, term), or by client
         self._stale: set[str] = set()
         self._faults: list[FaultStarted] = []  # those that have hit a node so far
         self._acting: tuple[int, FaultStarted | None] = -1, None  # when a fault last acted, and which
@@ -244,9 +244,9 @@ class _Scan:
     def apply(self, record: Record) -> bool:
         """Apply one event, and return whether it can change the timeline."""
         kind = type(record)
-        if kind is _Stall:
-            self._stalls[record.of] += record.step
-        if kind is _Stall or kind is _Deadline:
+        if kind is _Overdue:
+            self._overdue[record.of] += record.step
+        if kind is _Overdue or kind is _Deadline:
             return True
         if kind is NodeAssessed:
             self._line.impairments.update(record, self._cause, record.node == self._exited)
@@ -315,7 +315,7 @@ class _Scan:
         """Record the state that holds from `at_ns` on."""
         self._attribute_to(None, at_ns)
         cluster, line = self._cluster, self._line
-        stalled = [node for node, term in cluster.leader_terms.items() if self._stalls[node, term]]
+        stalled = [node for node, term in cluster.leader_terms.items() if self._overdue[node, term]]
         cluster.raise_fence(stalled)
         effective, can_elect = cluster.effective_leaders(stalled), cluster.can_elect()
         named = tuple(self._succession.leaders[node] for node in effective)
@@ -337,10 +337,10 @@ class _Scan:
 
     def _served(self, reached: float, effective: Collection[str]) -> float:
         clients = self._cluster.running_clients
-        if not any(self._stalls[client] for client in clients):
+        if not any(self._overdue[client] for client in clients):
             return reached
         reaching = [each for each in clients if reached == 1 or self._cluster.reaches_any(each, effective)]
-        return sum(not self._stalls[client] for client in reaching) / len(clients)
+        return sum(not self._overdue[client] for client in reaching) / len(clients)
 
     def _hindrance(self, reached: float, stalled: Collection[str]) -> Hindrance | None:
         cluster = self._cluster
@@ -383,7 +383,7 @@ class _Scan:
         return cluster.has_partial_partition()
 
     def _is_slow(self, node: str, term: int) -> bool:
-        return bool(self._stalls[node, term]) and self._cluster.reaches_resource(node)
+        return bool(self._overdue[node, term]) and self._cluster.reaches_resource(node)
 
     def finish(self) -> Timeline:
         """Close what is open at the end of the run, and return the timeline."""

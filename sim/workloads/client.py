@@ -324,9 +324,13 @@ class Client(Caller):
 
     def start(self) -> None:
         """Start the client's SimPy process. The simulator calls this, on a new client after each crash."""
-        process = self._kernel.task(self._process)
+        process = self._kernel.task(self._run())
         # Otherwise its cleanup would run whenever Python collects it.
         self._world.finalizers.append(process.cancel)
+
+    def _run(self) -> Steps:
+        yield from self._process
+        self.failures.interrupt()  # a client that has finished waits for no further success
 
     def sleep(self, duration_ns: int) -> Event:
         """Wait on the client's own clock. Only one sleep can be pending at a time.

@@ -31,10 +31,10 @@ class ClientFailures:
         self._timeout_ns = world.scenario.client_timeout_ns
         self._period = _Period()
         self._open: dict[int, tuple[int, _Period]] = {}  # when each request was sent, the oldest first
-        listeners = world.trace.of_node(client)
-        listeners["paused"].append(lambda node: self._interrupt())
-        listeners["crashed"].append(lambda node: self._interrupt())
-        world.finalizers.append(self._interrupt)
+        self._listeners = world.trace.of_node(client)
+        self._listeners["paused"].append(self.interrupt)
+        self._listeners["crashed"].append(self._on_crash)
+        world.finalizers.append(self.interrupt)
 
     def sent(self, serial: int, now_ns: int) -> None:
         """Note that a request was sent for the first time."""
@@ -60,12 +60,19 @@ class ClientFailures:
         waited_ns = self._world.now - next(waiting, self._world.now)
         return self._period.failed_ns is not None or 10 * waited_ns > self._timeout_ns
 
-    def _interrupt(self) -> None:
+    def interrupt(self, *event: object) -> None:
+        """Note that the client has stopped sending, or that the run has ended."""
         for sent_ns, period in self._open.values():
             if self._world.now - sent_ns > self._timeout_ns:
                 self._fail(sent_ns, period)
         self._open.clear()
         self._end_period(self._world.now)
+
+    def _on_crash(self, node: str) -> None:
+        self.interrupt()
+        # The next incarnation has listeners of its own. The old lists stay whole, since one is being read.
+        for kind, own in (("paused", self.interrupt), ("crashed", self._on_crash)):
+            self._listeners[kind] = [each for each in self._listeners[kind] if each != own]
 
     def _fail(self, sent_ns: int, period: _Period) -> None:
         if period.failed_ns is None or sent_ns < period.failed_ns:

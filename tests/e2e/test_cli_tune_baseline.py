@@ -39,7 +39,7 @@ def leadersim(folder: Path, *arguments: str) -> CompletedProcess[str]:
 
 def tune(folder: Path, *more: str) -> CompletedProcess[str]:
     """Try four election timeouts, with the leader to change only after the crash."""
-    no_other = "expect.detail.untimed_changes=0"
+    no_other = "expect.leader_changes=1"
     return leadersim(folder, "tune", "toy.yaml", "--vary", TIMEOUTS, "--set", no_other, *more)
 
 
