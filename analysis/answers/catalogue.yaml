@@ -197,7 +197,8 @@ findings:
       loss, latency and slow machines do to clients.
     about: >-
       Without them, downtime counts only the time without a leader, and the true figure may be worse. Add a
-      `workload:` such as `database-primary`, raise its rate, or put the limit on `no_leader_share`.
+      `workload:` such as `database-primary`, raise its rate, or put the limit on `no_leader_share`. The writes of a hosted
+      service to its own servers do not count here, because their replies are not timed.
   too-few-runs:
     severity: inconclusive
     title: too few runs
@@ -1237,7 +1238,7 @@ phrases:
   downtime-ongoing: the last outage had lasted {duration:seconds} when the run ended
   downtime-extended: the last outage had lasted {duration:seconds} when the extended run was given up
   nearly-all: nearly all
-  downtime-some-clients: this is the mean of all clients; some waited for {duration:seconds}
+  downtime-some-clients: this is the mean of all clients; an outage lasted {duration:seconds}
   downtime-beyond-duration: one outage outlasted the scenario's duration, and took {duration:seconds} in all
   leader-shares: "time with no leader {none:percent}, one {one:percent}, several {several:percent}"
 
@@ -1678,6 +1679,8 @@ phrases:
   year-not-recovered-label: failures to recover
   year-overdue-label: overdue recoveries
   year-unknown: unknown
+  year-time-with-leader: >-
+    The mean time with a leader is {availability:percent}. Only a workload shows whether requests succeed.
   year-availability: The mean availability is {availability:percent}.
   year-censored: Some incidents did not end, so a total is unknown or has only a lower bound (">").
   year-passed: Nothing unsafe happened in {count:simulated incident|simulated incidents}.

@@ -49,8 +49,10 @@ class Campaigns:
     def phases(self, onset_ns: int, old: Leader, new: Leader) -> Phases:
         """Return the phases of the election in which `new` replaced `old`."""
         elapsed_ns, elected_ns = self._line.electable_ns, new.since_ns
-        announced_ns = _delay(self._announced, onset_ns, new.term)
-        answered_ns = _delay(self._answered, onset_ns, new.term)
+        announced_ns = answered_ns = None
+        if (new.node, new.term) != (old.node, old.term):  # both are recorded only once for each term
+            announced_ns = _delay(self._announced, onset_ns, new.term)
+            answered_ns = _delay(self._answered, onset_ns, new.term)
         winning_ns = self._candidacy_ns.get((new.node, new.term))
         if winning_ns is None or not old.since_ns <= winning_ns <= elected_ns:
             return Phases(

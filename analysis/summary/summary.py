@@ -24,12 +24,14 @@ from analysis.answers import (
 )
 from analysis.confidence import Estimate
 from analysis.measures.columns import expectation_row
+from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import headlines
 from analysis.measures.verdict import (
     ACCEPTED,
     Outcome,
     allowing_for_missed_outages,
     decide,
+    outcome_of,
     outcome_of_percentile,
 )
 from analysis.summary.details import of_many_runs
@@ -120,6 +122,11 @@ class Summary(Runs, Displayed):
 
     def _outcome(self, condition: Condition) -> Outcome:
         outcome = outcome_of_percentile(condition, self.percentile(condition.metric, condition.percentile))
+        if outcome.ok is None and condition.metric in TIMES:
+            # One line may break the limit, although another has too few runs.
+            known = [line.percentile(condition.percentile) for line in self.times(condition.metric)]
+            bounded = outcome_of(condition, None, max((each.value for each in known if each), default=None))
+            return bounded if bounded.ok is False else outcome
         return allowing_for_missed_outages(outcome) if self.runs_with("may_miss_outages") else outcome
 
     def _with_notices(self, notices: Iterable[Finding]) -> Summary:

@@ -287,7 +287,7 @@ def figures_of(metrics: Metrics, since_ns: int) -> Row:
     facts = metrics.facts
     since_ns -= facts.start.client_timeout_ns
     outages = [outage for outage in facts.outages if outage.from_ns >= since_ns]
-    changes = [change for change in facts.leader_changes if change.new and change.from_ns >= since_ns]
+    changes = [change for change in facts.leader_changes if change.new and change.new.since_ns >= since_ns]
     first_ns = facts.duration_ns if facts.first_leader_ns is None else facts.first_leader_ns
     earlier_ns = [outage.to_ns for outage in facts.outages if outage.from_ns < since_ns]
     from_ns = max(since_ns, first_ns, *earlier_ns)

@@ -36,7 +36,9 @@ def table(
     ]
     legend = []
     if not figures["downtime"].censored:
-        legend.append(say("year-availability", availability=max(0.0, 1 - figures["downtime"].mean / YEAR_S)))
+        has_workload = "stale_writes" in figures or "lost_writes" in figures
+        key = "year-availability" if has_workload else "year-time-with-leader"
+        legend.append(say(key, availability=max(0.0, 1 - figures["downtime"].mean / YEAR_S)))
     if figures["split_brain_incidents"].hits and not is_fenced:
         legend.append(say("legend-split-brain"))
     if "stale_writes" not in figures and "lost_writes" not in figures:
