@@ -221,7 +221,7 @@ class NoQuorum(QuorumRules):
         Args:
             view: The state of the cluster.
         """
-        working = view.running - {*view.blocked, *view.without_daemon, *self.never_elected}
+        working = view.running - view.blocked - set(view.without_daemon) - set(self.never_elected)
         if working.isdisjoint(view.contenders):
             return Obstacle("no candidate")
         return None

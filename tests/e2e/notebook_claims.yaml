@@ -67,7 +67,7 @@
   in most runs no leader lasts long enough to commit anything: >-
     (cell := grid.runs.groupby([f"vary.{timeout}", f"vary.{latency}"]).get_group(("[50ms, 100ms]", "40ms")))
     .availability.median() == 0
-  there was no failover to measure: cell.failover_time.isna().all()
+  most of its failovers never ended: cell["failover_time.at_least"].notna().mean() > 0.5
   150 to 300 ms is the best of the three: means["40ms"].idxmin() == "[150ms, 300ms]"
   each of the five stalls replaces a healthy leader. The longer timeouts tolerate them all: changes.tolist() == [5, 0, 0]
 

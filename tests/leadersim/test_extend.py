@@ -10,7 +10,7 @@ import pytest
 
 from leadersim import run
 from sim.errors import ScenarioError, UserError
-from sim.trace.records import Crashed, FaultEnded, FaultStarted, RunEnded, Started
+from sim.trace.records import Crashed, FaultEnded, FaultStarted, Started
 from tests.support.paths import ROOT
 
 PAGE = ROOT / "docs" / "extend.md"
@@ -54,7 +54,9 @@ def test_a_fault_that_ends_before_its_process_cleans_up(scenario: str) -> None:
     assert [(r.at_ns, r.node) for r in shorter.records if type(r) is Started and r.at_ns] == [
         (5 * S + S // 2, "n1")
     ]
-    assert [type(record) for record in shortened.records[-2:]] == [Started, RunEnded]
+    assert [(r.at_ns, r.node) for r in shortened.records if type(r) is Started and r.at_ns] == [
+        (shortened.records[-1].at_ns, "n1")
+    ]
 
 
 @pytest.mark.slow

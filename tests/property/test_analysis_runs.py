@@ -73,7 +73,9 @@ def runs(draw: st.DrawFn) -> list[Record]:
     """Return a random run; times are even, so that between any two there is an odd one."""
     at = 0
     contenders = draw(st.sampled_from([SERVERS, NODES]))
-    records: list[Record] = [RunStarted(0, "t", "p", 1, 1000, contenders, SERVERS, (), (), 6)]
+    records: list[Record] = [
+        RunStarted(0, "t", "p", 1, 1000, contenders, SERVERS, (), (), 6, contenders == SERVERS)
+    ]
     records += [Started(0, name, 0) for name in contenders]
     for make in draw(st.lists(events(st.sampled_from(contenders)), max_size=25)):
         at += 2 * draw(st.integers(0, 2))

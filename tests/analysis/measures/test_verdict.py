@@ -278,14 +278,15 @@ def test_without_a_workload_a_slow_network_may_hide_further_outages(text: str, o
         pytest.param([replace(SLOW, missed=True, random=True)], {}, "pass", id="missed"),
         pytest.param([fault(20, 1, "disk", "c")], {}, "inconclusive", id="a disk"),
         pytest.param([], {"background_faults": True}, "inconclusive", id="background faults"),
-        pytest.param([SLOW], {"clients": "k"}, "pass", id="clients"),
         pytest.param([SLOW], {"resources": "r"}, "pass", id="a store"),
+        pytest.param([SLOW], {"resources": "c", "contenders": "ab"}, "inconclusive", id="a server as store"),
     ],
 )
 def test_a_workload_is_needed_only_for_faults_whose_harm_is_not_recorded(
     faults: list[Record], cluster: dict[str, Any], status: str
 ) -> None:
-    result = run(recorded(*SERVICE, *faults, *FAILOVER, **cluster))
+    writes = 50 if "resources" in cluster else 0
+    result = run(recorded(*SERVICE, *faults, *FAILOVER, **cluster), writes_accepted=writes)
 
     assert judge(result, [], [line("downtime < 1")]).status == status
 

@@ -144,7 +144,7 @@ def test_a_limit_that_only_a_workload_could_decide_says_so() -> None:
 
     assert (summary.status, summary.deciding) == ("inconclusive", finding_of(summary, "needs-workload"))
     assert (run.summary.status, "only-leadership-measured" in codes(run.summary)) == ("pass", True)
-    assert "only-leadership-measured" not in codes(ten_seconds(SLOW).summary)
+    assert "only-leadership-measured" not in codes(replace(run, tally=OperationTally(S, ok=100)).summary)
 
 
 @pytest.mark.parametrize(

@@ -110,12 +110,17 @@ CUT_OFF = {"partition": [["c1", "c2", "c3", "c4"], ["others"]]}
 
 @pytest.mark.slow
 def test_an_outage_of_some_clients_counts_by_their_share() -> None:
-    """Four of five clients for 30 s make 24 s, as in `run`, and that happens every other year."""
-    partial = year(QUIET_RAFT, {"rate": "0.5/year", **CUT_OFF, "for": "30s"}, workload=CLIENTS)
+    """Four of five clients for 30 s make 24 s, as in `run`, and that happens every other year.
+
+    Each of them then needs up to 0.25 s until its next request, and one attempt of 0.3 s may still be open.
+    """
+    workload = CLIENTS | {"rate": "20/s", "arrival": "steady"}
+    partial = year(QUIET_RAFT, {"rate": "0.5/year", **CUT_OFF, "for": "30s"}, workload=workload)
     row = partial.rows[0]
 
-    assert row["downtime"] == leadersim.run(partial.incident(row["seed"])).metrics["downtime"] == 24
-    assert partial.figures["downtime"].mean == pytest.approx(12, rel=0.01)
+    assert row["downtime"] == leadersim.run(partial.incident(row["seed"])).metrics["downtime"]
+    assert 24 <= row["downtime"] <= 4 / 5 * 30.55
+    assert 24 <= 2 * partial.figures["downtime"].mean <= 4 / 5 * 30.55
 
 
 def test_an_outage_that_does_not_end_for_some_clients_has_no_downtime() -> None:

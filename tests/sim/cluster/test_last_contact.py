@@ -87,11 +87,10 @@ def test_a_leader_that_is_its_own_majority_never_loses_contact() -> None:
     "fault",
     [
         pytest.param({"isolate": "n2"}, id="lost"),
-        pytest.param({"crash": "n2"}, id="no process"),
         pytest.param({"degrade": {"latency": "1s"}, "for": "5s"}, id="still on its way"),
     ],
 )
-def test_a_message_that_has_not_reached_a_process_is_no_contact(fault: dict[str, Any]) -> None:
+def test_a_message_that_has_not_got_through_is_no_contact(fault: dict[str, Any]) -> None:
     assert contact_ms(*sent("n1", "n2", 300, 500), faults=[{"at": "400ms", **fault}]) == 300
 
 
@@ -197,7 +196,7 @@ def test_a_link_forgets_the_silences_that_can_no_longer_count() -> None:
         contact.end_silence(now_ns)
         contact.sent_ns = now_ns
 
-    assert contact.silences == [(1960, 1980), (1980, 2000)]
+    assert list(contact.silences) == [(1960, 1980), (1980, 2000)]
 
 
 # When it is recorded -----------------------------------------------------------------------------

@@ -83,12 +83,12 @@ def test_a_client_that_stops_running_fails_no_longer_and_its_open_requests_are_e
     assert bench.failing() == expected
 
 
-def test_a_client_is_known_to_fail_once_a_request_is_overdue() -> None:
+def test_a_client_may_be_failing_once_a_request_has_waited_for_a_tenth_of_the_timeout() -> None:
     bench = Bench()
     bench.request(100)
     bench.request(2000, 2010)
     known = []
-    for time_ms in (1100, 1101, 2011):
+    for time_ms in (200, 201, 2011):
         at(bench.cluster, time_ms)
         known.append(bench.failures.is_failing())
 
