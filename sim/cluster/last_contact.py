@@ -48,7 +48,9 @@ class LastContacts:
         now_ns = self._world.now
         since_ns = self._contact_before(node, contacts, now_ns + 1)
         for contact in contacts.values():
-            for _, to_ns in contact.silences:
+            for own_ns, to_ns in contact.silences:
+                if now_ns - to_ns >= to_ns - own_ns:  # a silence of the quorum that it ended was no longer
+                    continue
                 from_ns = self._contact_before(node, contacts, to_ns)
                 if to_ns - from_ns > max(contact.long_silence_ns, now_ns - to_ns):
                     since_ns = min(since_ns, from_ns)

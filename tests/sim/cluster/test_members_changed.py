@@ -27,8 +27,8 @@ def test_the_first_configuration_and_the_leaders_become_trace_events() -> None:
 
 
 def quorate(*running: str, changed: MembersChanged | None = None) -> list[str]:
-    records = [recorded(servers=SERVERS)[0], *(Started(0, node, 0) for node in running), changed]
-    state = State(records[0])
+    start = recorded(servers=SERVERS)[0]
+    records, state = [start, *(Started(0, node, 0) for node in running), changed], State(start)
     for record in assessed([record for record in records if record]):
         state.apply(record)
     return [node for node in SERVERS if state.nodes[node].has_quorum]
