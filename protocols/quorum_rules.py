@@ -11,14 +11,15 @@ from __future__ import annotations
 
 from collections.abc import Collection, Set
 from dataclasses import dataclass, field, replace
-from typing import ClassVar, Literal, NamedTuple
+from typing import ClassVar, Literal
 
 from protocols.quorum import majority
 
 ObstacleReason = Literal["no candidate", "no quorum", "no server"]
 
 
-class Obstacle(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class Obstacle:
     """Why nobody can be elected.
 
     Attributes:

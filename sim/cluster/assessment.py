@@ -74,7 +74,8 @@ class Assessor:
         obstacle = rules.obstacle(view)
         if obstacle != self._obstacle:
             self._obstacle = obstacle
-            records.append(ElectionAssessed(at_ns, *(obstacle or (None, ""))))
+            reason, explanation = (obstacle.reason, obstacle.explanation) if obstacle else (None, "")
+            records.append(ElectionAssessed(at_ns, reason, explanation))
         return records
 
     def _impairment(self, node: str) -> ImpairmentReason | None:
