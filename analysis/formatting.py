@@ -5,7 +5,7 @@ Durations for scenario files are formatted by `sim.schema.quantities.written_dur
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import count
 from typing import Any
 
@@ -49,6 +49,15 @@ def format_duration(duration_ns: float, *, compact: bool = False) -> str:
     if seconds < 99.95:
         return f"{seconds:.1f} s"
     return f"{seconds:.0f} s"
+
+
+def format_seconds(seconds: float) -> str:
+    """Format a duration given in seconds, for a sentence.
+
+    >>> format_seconds(0.242)
+    '0.24 s'
+    """
+    return format_duration(seconds * SECOND)
 
 
 def format_time_of_day(since_midnight_ns: float, decimals: int = 1) -> str:
@@ -122,13 +131,50 @@ def format_frequency(per_year: float) -> str:
     return f"once in {format_estimate(1 / max(per_year, 1e-9))} years"
 
 
-def _percentage(fraction: float) -> str:
+def format_percent(fraction: float) -> str:
     """Format a fraction as a percentage, with enough digits that it is not rounded to 0% or 100%."""
     for digits in range(2, 9):
         text = f"{fraction * 100:.{digits}f}"
         if fraction in (0.0, 1.0) or float(text) not in (0, 100):
             break
     return text.rstrip("0").rstrip(".") + "%"
+
+
+def format_share(fraction: float) -> str:
+    """Format a fraction as a percentage with two significant digits, unless that would make a part the whole.
+
+    >>> format_share(0.7249), format_share(0.998)
+    ('72%', '99.8%')
+    """
+    rounded = float(f"{fraction:.2g}")
+    return format_percent(fraction if rounded == 1 else rounded)
+
+
+def counted(number: int, singular: str, plural: str = "") -> str:
+    """Return a number with its noun. The plural is the singular with an "s" unless it is given.
+
+    >>> counted(1, "write"), counted(1200, "write"), counted(2, "process", "processes")
+    ('1 write', '1,200 writes', '2 processes')
+    """
+    if number == 1:
+        return f"{number:,} {singular}"
+    return f"{number:,} {plural or singular + 's'}"
+
+
+def listed(items: Sequence[str], conjunction: str = "and") -> str:
+    """Join words as a sentence does.
+
+    >>> listed(["n1"]), listed(["n1", "n2", "n3"], "or")
+    ('n1', 'n1, n2 or n3')
+    """
+    if len(items) < 2:
+        return "".join(items)
+    return f"{', '.join(items[:-1])} {conjunction} {items[-1]}"
+
+
+def capitalised(text: str) -> str:
+    """Begin a sentence with a capital, unless its first word may be the name of a setting or a program."""
+    return text[0].upper() + text[1:] if text.startswith(("the ", "a ", "this ", "no ", "with ")) else text
 
 
 def _size(size_bytes: float) -> str:
@@ -140,7 +186,7 @@ def _size(size_bytes: float) -> str:
 
 _FORMATTERS: dict[str, Callable[[float], str]] = {
     "seconds": lambda seconds: format_duration(seconds * SECOND, compact=True),
-    "fraction": _percentage,
+    "fraction": format_percent,
     "count": lambda count: f"{count:,}" if isinstance(count, int) else f"{count:,.6g}",
     "bytes": _size,
     "per_second": lambda rate: three_digits(rate) + "/s",

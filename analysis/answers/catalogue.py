@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import cache
@@ -10,8 +10,15 @@ from pathlib import Path
 from string import Formatter
 from typing import Any
 
-from analysis.formatting import format_duration, format_frequency, format_value
-from protocols.api import SECOND
+from analysis.formatting import (
+    capitalised,
+    counted,
+    format_frequency,
+    format_percent,
+    format_seconds,
+    format_share,
+    listed,
+)
 
 
 class Severity(StrEnum):
@@ -95,41 +102,22 @@ class _Slots(Formatter):
     def format_field(self, value: Any, format_spec: str) -> str:
         """Format a value as `str.format` does, with the further formats of the catalogue."""
         if "|" in format_spec:
-            singular, plural = format_spec.split("|")
-            noun = singular if value == 1 else plural
-            return f"{value:,} {noun}"
+            return counted(value, *format_spec.split("|"))
         match format_spec:
             case "seconds":
-                return format_duration(value * SECOND)
+                return format_seconds(value)
             case "percent":
-                return format_value(value, "fraction")
+                return format_percent(value)
             case "share":
-                return format_value(_rounded_share(value), "fraction")
+                return format_share(value)
             case "often":
                 return format_frequency(value)
             case "and" | "or":
-                return _listed(value, format_spec)
+                return listed(value, format_spec)
             case "sentence":
-                return _capitalised(value)
+                return capitalised(value)
             case "title":
                 return catalogue().findings[value].title
             case "measured":
-                return say("not-measured") if value is None else str(value)
+                return "not measured" if value is None else str(value)
         return format(value, format_spec)
-
-
-def _rounded_share(fraction: float) -> float:
-    """Round to two significant digits, unless that would turn a part into the whole."""
-    rounded = float(f"{fraction:.2g}")
-    return fraction if rounded == 1 else rounded
-
-
-def _capitalised(text: str) -> str:
-    """Begin a sentence with a capital, unless its first word may be the name of a setting or a program."""
-    return text[0].upper() + text[1:] if text.startswith(("the ", "a ", "this ", "no ", "with ")) else text
-
-
-def _listed(items: Sequence[str], conjunction: str) -> str:
-    if len(items) < 2:
-        return "".join(items)
-    return f"{', '.join(items[:-1])} {conjunction} {items[-1]}"
