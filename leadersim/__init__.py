@@ -10,7 +10,7 @@ public API is in these submodules:
 - `leadersim.faults`: the faults of a `Scenario`, and writing your own.
 - `leadersim.protocol`: writing a protocol or a workload.
 - `leadersim.testing`: unit-testing a protocol without a simulated cluster.
-- `leadersim.examples`: small hand-made results for trying out tables and plots.
+- `leadersim.examples`: three short protocols to learn from, and small hand-made results.
 
 Every other module starts with an underscore. It is private, and may change in any release.
 

@@ -34,7 +34,6 @@ from protocols.api import (
     Preset,
     Process,
     ProtocolSpec,
-    Random,
     Refused,
     Remark,
     ReplicatedLog,
@@ -65,6 +64,7 @@ from protocols.lease.base import (
     shortened,
 )
 from protocols.quorum_rules import ClusterView, IndependentServers, NoQuorum, Obstacle, QuorumRules
+from protocols.randomness import Random
 from protocols.registry import get, names, register
 from protocols.script import Call, Gather, Script, ScriptRunner, Sleep
 from sim.workloads.client import Client, workload

@@ -27,6 +27,7 @@ from typing import (
 )
 
 from protocols.quorum_rules import QuorumRules
+from protocols.randomness import Random
 
 MS = 1_000_000
 """One millisecond. All times and durations are integer nanoseconds."""
@@ -106,37 +107,16 @@ def record(cls: type[T]) -> type[T]:
 class Timer(Protocol):
     """A named one-shot timer of a process, created by `Host.timer`. A crash cancels it."""
 
-    def set(self, after_ns: int) -> None:
+    def set(self, after_ns: float) -> None:
         """Start the timer, replacing any earlier deadline.
 
         Args:
             after_ns: The delay in nanoseconds, measured on the node's local clock, which may drift.
+                A float is rounded up, and a negative delay counts as 0.
         """
 
     def cancel(self) -> None:
         """Stop the timer. This has no effect if it is not set."""
-
-
-class Random(Protocol):
-    """A node's random stream. A seed gives the same draws on every machine and Python version."""
-
-    def random(self) -> float:
-        """Return a float in [0, 1)."""
-
-    def randrange(self, start: int, stop: int) -> int:
-        """Return an integer in [start, stop).
-
-        Args:
-            start: The lowest possible value.
-            stop: One more than the highest possible value.
-        """
-
-    def choice(self, items: Sequence[T]) -> T:
-        """Return an element of `items`, chosen uniformly.
-
-        Args:
-            items: A non-empty sequence.
-        """
 
 
 RestartPolicy = Literal["kubelet", "systemd", "never"] | int
@@ -201,11 +181,13 @@ class Host(Protocol):
             reason: A short explanation for the trace, such as "leader election lost".
         """
 
-    def lead(self, term: int) -> None:
+    def lead(self, term: int | None = None) -> None:
         """Report that this node considers itself the leader from now on.
 
         Args:
-            term: The term, epoch or fencing token of this leadership.
+            term: The term, epoch or fencing token of this leadership. A protocol that has none, such as a
+                plain lease, leaves it out. The simulator then numbers the leaderships, but no store can
+                use these numbers for fencing.
         """
 
     def follow(self, reason: str) -> None:
@@ -371,7 +353,10 @@ class SupportsLeads(Protocol):
     """
 
     def leads(self) -> int | None:
-        """Return the term in which the process leads, judged by its local clock, or None."""
+        """Return the term in which the process leads, judged by its local clock, or None.
+
+        A process may also answer True or False, which it must do if it has no terms.
+        """
 
 
 class SupportsResign(Protocol):
@@ -715,7 +700,8 @@ class ProtocolSpec:
         summary: A one-line description.
         parameters: A frozen dataclass whose fields are declared with `parameter`.
         roles: The kinds of node. Without a "server" role, the contenders are the servers too.
-        check: A function from the parameters to the rules that they break, one sentence for each.
+        check: A function from the parameters to the rules that they break, one sentence for each. By default
+            there are no rules.
         term_name: The protocol's own word for a term, such as "epoch" or "ballot".
         assumptions: The fault model under which the protocol is safe.
         assume: A function from the parameters to the assumptions. If given, it replaces `assumptions`.
@@ -772,7 +758,7 @@ class ProtocolSpec:
     summary: str
     parameters: type
     roles: tuple[Role, ...]
-    check: Callable[[Any], Iterable[str]]
+    check: Callable[[Any], Iterable[str]] = lambda parameters: ()
     term_name: str = "term"
     assumptions: Assumptions = Assumptions()
     assume: Callable[[Any], Assumptions] | None = None

@@ -9,9 +9,11 @@ from collections import deque
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property, partial
+from math import ceil
 from typing import Any, TypeVar
 
-from protocols.api import Group, NodeId, Process, ProtocolSpec, Random, Role
+from protocols.api import Group, NodeId, Process, ProtocolSpec, Role
+from protocols.randomness import Random
 from protocols.tcp import Stack
 
 T = TypeVar("T")
@@ -70,10 +72,10 @@ class LedNow:
     """The effect of `Host.lead`: the process considers itself the leader.
 
     Attributes:
-        term: The term of its leadership.
+        term: The term of its leadership, or None if the protocol has no terms.
     """
 
-    term: int
+    term: int | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,7 +158,7 @@ def barriers(effects: Sequence[Effect]) -> list[tuple[Sent, tuple[Any, ...]]]:
     return waiting
 
 
-class ScriptedRandom:
+class ScriptedRandom(Random):
     """A `Random` whose draws the test chooses. It is the attribute `script` of a `RecordingHost`.
 
     Attributes:
@@ -171,22 +173,16 @@ class ScriptedRandom:
         """Return the next fraction."""
         return self.fractions.popleft() if self.fractions else 0.0
 
-    def randrange(self, start: int, stop: int) -> int:
+    def randrange(self, start: int, stop: int | None = None) -> int:
         """Return the integer at the next fraction of a range.
 
         Args:
             start: The lowest value.
-            stop: One more than the highest value.
+            stop: One more than the highest value. Without it, the range is [0, start).
         """
+        if stop is None:
+            start, stop = 0, start
         return start + int(self.random() * (stop - start))
-
-    def choice(self, items: Sequence[T]) -> T:
-        """Return the item at the next fraction of a sequence.
-
-        Args:
-            items: The sequence, which must not be empty.
-        """
-        return items[self.randrange(0, len(items))]
 
 
 class RecordingTimer:
@@ -203,14 +199,14 @@ class RecordingTimer:
         self._callback = callback
         self._effects = effects
 
-    def set(self, after_ns: int) -> None:
+    def set(self, after_ns: float) -> None:
         """Set the timer and record a `TimerSet`.
 
         Args:
             after_ns: The delay in nanoseconds.
         """
-        self.after_ns = after_ns
-        self._effects.append(TimerSet(self.name, after_ns))
+        self.after_ns = max(0, ceil(after_ns))
+        self._effects.append(TimerSet(self.name, self.after_ns))
 
     def cancel(self) -> None:
         """Cancel the timer and record a `TimerCancelled`."""
@@ -305,11 +301,11 @@ class RecordingHost:
         """
         self.effects.append(Exited(reason))
 
-    def lead(self, term: int) -> None:
+    def lead(self, term: int | None = None) -> None:
         """Record a `LedNow`.
 
         Args:
-            term: The term of the leadership.
+            term: The term of the leadership, if the protocol has terms.
         """
         self.effects.append(LedNow(term))
 

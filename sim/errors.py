@@ -35,6 +35,10 @@ class TraceError(UserError):
     """A trace or result file is unreadable, truncated, corrupt, or of another format version."""
 
 
+class CannotBeFenced(UserError):
+    """The store checks fencing tokens, but a leader has none that it could check."""
+
+
 class NotSimulated(UserError):
     """A hosted service did something that the simulator cannot reproduce faithfully.
 

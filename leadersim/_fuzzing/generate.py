@@ -20,11 +20,11 @@ from __future__ import annotations
 import re
 from collections.abc import Collection
 from dataclasses import dataclass, replace
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import Any
 
 from leadersim._cases.oracle import STEPS
-from leadersim._fuzzing.probe import EventProfile, ProbeResult, probe, profile_events
+from leadersim._fuzzing.probe import EventProfile, ProbeResult, can_be_fenced, probe, profile_events
 from leadersim._fuzzing.random_faults import Entry, FaultContext, log_uniform, random_faults, us
 from leadersim._fuzzing.random_parameters import ParameterSampler, timeouts_of
 from leadersim._fuzzing.targeted_faults import bad_network, churn, lost_replies, targeted_faults
@@ -272,15 +272,24 @@ class CaseGenerator:
         supervisor = (
             {"nodes": {"restart": us(min(config.timeouts))}} if self.spec.restart == "kubelet" else {}
         )
-        return {
+        cluster = {
             "protocol": {"name": self.name, **self.sampler.to_settings(config.parameters)},
             **supervisor,
             "network": self._network(rng, context, quiescent, bool(within)),
             "clocks": self._clocks(rng, context, config.parameters),
             "disk": _disk(rng, fsync) if fsync else {},
             "tie_break": rng.choice(("fifo", "seeded")),
-            "workload": self._workload(rng, time_scale, config.latency_ns, fsync, within, quiescent),
         }
+        if self._has_workload:
+            cluster["workload"] = self._workload(rng, time_scale, config.latency_ns, fsync, within, quiescent)
+        return cluster
+
+    @cached_property
+    def _has_workload(self) -> bool:
+        """False for a protocol without fencing tokens, whose late writes any external store would accept."""
+        if self._log or self.spec.is_hosted or self.spec.replication:
+            return True
+        return can_be_fenced(self.name, 50 * sum(timeouts_of(self.spec, self.sampler.default)))
 
     def _sample_config(self, rng: Stream, quiescent: bool, recovers: bool, given: Any) -> SampledConfig:
         """Sample a latency and, unless `given`, settings. Prefer those with which a failover succeeds."""

@@ -19,6 +19,7 @@ from protocols.api import NOTES, ChangeMembers, TransferLeadership
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.engine.watchdog import EndlessLoop, watched
+from sim.errors import CannotBeFenced
 from sim.faults.triggers import EVENTS
 from sim.run import build, quiet_collector
 from sim.trace.records import Led
@@ -101,6 +102,24 @@ def _admin_commands(cluster: Cluster) -> tuple[str, ...]:
     if all(hasattr(process, "campaign") for process in contending):
         commands.append("campaign")
     return tuple(commands)
+
+
+def can_be_fenced(protocol: str, duration_ns: int) -> bool:
+    """Return whether the first leader of a protocol has a token that a fenced store can check."""
+    case = {
+        "schema": 2,
+        "name": "probe",
+        "description": "A leader writes to a fenced store.",
+        "seed": 0,
+        "duration": us(duration_ns),
+        "protocol": {"name": protocol},
+        "workload": {"name": "external-store", "fenced": True},
+    }
+    try:
+        run_case(case, STEPS)
+    except CannotBeFenced:
+        return False
+    return True
 
 
 # Event profiles -------------------------------------------------------------------------------------

@@ -401,6 +401,6 @@ class Scheduler:
     def _change_members(self, node: NodeId) -> None:
         rng, contenders = self._rng, self._world.group.contenders
         change: dict[str, tuple[NodeId, ...]] = defaultdict(tuple)
-        for member in rng.sample(contenders, rng.choice((1, 1, 1 + rng.randrange(0, len(contenders))))):
+        for member in rng.subset(contenders, rng.choice((1, 1, 1 + rng.randrange(0, len(contenders))))):
             change[rng.choice(("voters", "voters", "voters", "removed", "learners"))] += (member,)
         self._take(Step("members", node, ChangeMembers(**change)))

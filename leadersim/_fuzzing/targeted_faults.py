@@ -136,7 +136,7 @@ def targeted_faults(rng: Stream, context: FaultContext, profile: EventProfile) -
             target = "that node" if rng.chance(0.6) else rng.choice(TARGETS)
             faults.append(deepcopy(timing) | triggered_fault(rng, context, target))
     messages = [name for event, name in profile.events if event == "received"]
-    chosen = rng.sample(messages, min(len(messages), rng.choice((0, 1, 2, 2, 3))))
+    chosen = rng.subset(messages, min(len(messages), rng.choice((0, 1, 2, 2, 3))))
     rare_below = profile.duration_ns / context.failover_ns  # one message per failover time
     return faults + [
         _message_fault(rng, context, name, profile.events["received", name] < rare_below) for name in chosen

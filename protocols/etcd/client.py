@@ -33,7 +33,6 @@ from protocols.etcd.messages import (
 )
 from protocols.etcd.parameters import RENEWALS, RETRY_WAIT, EtcdParameters
 from protocols.script import Sleep
-from protocols.shuffling import shuffled
 from protocols.tcp import Connection, Connections
 
 BACKOFF_BASE = SECOND  # gRPC, doc/connection-backoff.md
@@ -93,7 +92,7 @@ class EtcdClient:
         self._parameters = parameters
         self._connections = Connections(host, self._delivered, self._closed)
         # gRPC's round-robin order is random, whatever the order of the configured endpoints.
-        self._endpoints = [Endpoint(name) for name in shuffled(servers, host.random)]
+        self._endpoints = [Endpoint(name) for name in host.random.sample(servers, len(servers))]
         self._pending: dict[int, PendingCall] = {}
         self._watches: dict[int, ClientWatch] = {}
         self._serial = 0

@@ -38,7 +38,6 @@ from protocols.raft.parameters import RaftParameters, inherited, service_conditi
 from protocols.raft.server import Raft
 from protocols.raft.service import NoService, Proposal
 from protocols.script import Script, ScriptRunner, Sleep
-from protocols.shuffling import shuffled
 from protocols.tcp import Connection, Connections, Timeouts
 
 TTL_MULTIPLIER = 2  # structs.SessionTTLMultiplier
@@ -493,7 +492,8 @@ class Lock(Contender):
     def __init__(self, host: Host, group: Group, parameters: ConsulLockParameters, image: Any) -> None:
         super().__init__(host, release_on_stop=parameters.release_on_stop)
         self.parameters = parameters
-        self.servers = shuffled(group.servers, host.random)  # as in the agent's RebalanceServers
+        # In random order, as in the agent's RebalanceServers.
+        self.servers = host.random.sample(group.servers, len(group.servers))
         self.server = self.servers[0]
         self.pool = Pool(host)
         self.session = Session(host.id, self.next_request())

@@ -11,7 +11,6 @@ from collections.abc import Callable
 from typing import Any
 
 from protocols.api import MS, Host, NodeId
-from protocols.shuffling import shuffled
 from protocols.tcp import Connection, Connections
 from protocols.zookeeper.messages import (
     CLIENT,
@@ -60,7 +59,7 @@ class ZooKeeperClient:
         self._event = event
         self._late = late
         self.connections = Connections(host, self._delivered, self._closed, lambda port: False)
-        self._servers = shuffled(servers, host.random)  # as in StaticHostProvider
+        self._servers = host.random.sample(servers, len(servers))  # as in StaticHostProvider
         self._next = 0
         self._last_connected = 0  # the index of that server
         self.state = DISCONNECTED

@@ -11,7 +11,7 @@ from sim.trace.records import Answered, Campaigned, LeaderKnown, MembersChanged,
 
 if TYPE_CHECKING:
     from protocols.api import Group
-    from sim.engine.node import AcquisitionOrder, Node
+    from sim.engine.node import Node, Terms
 
 
 class _Request(NamedTuple):
@@ -29,8 +29,19 @@ class LeaderEvents:
     """
 
     __slots__ = (
-        "_deserted", "_group", "_has_store", "_leader", "_nodes", "_numbering", "_pending", "_replaced",
-        "_served", "_timeout_ns", "_trace", "_unconfirmed", "newest_answer",
+        "_deserted",
+        "_group",
+        "_has_store",
+        "_leader",
+        "_nodes",
+        "_pending",
+        "_replaced",
+        "_served",
+        "_terms",
+        "_timeout_ns",
+        "_trace",
+        "_unconfirmed",
+        "newest_answer",
     )  # fmt: skip
 
     def __init__(
@@ -39,13 +50,13 @@ class LeaderEvents:
         nodes: dict[str, Node],
         client_timeout_ns: int,
         group: Group,
-        numbering: AcquisitionOrder | None,
+        terms: Terms,
         replication: bool = False,
     ) -> None:
         # Whether a leader waits for the confirmations of a store: an external one, or its own database.
         self._has_store = bool(group.resources or (replication and group.clients))
         self._group = group
-        self._numbering = numbering
+        self._terms = terms
         self._trace = trace
         self._nodes = nodes
         self._timeout_ns = client_timeout_ns
@@ -73,12 +84,12 @@ class LeaderEvents:
     def campaigned(self, node: str, term: int) -> None:
         """Record that a contender became a candidate."""
         if node in self._group.contenders:
-            self._trace.add_event(Campaigned(self._trace.now, node, self._number(term)))
+            self._trace.add_event(Campaigned(self._trace.now, node, self._terms.of(term)))
 
     def leader_known(self, node: str, leader: str, term: int) -> None:
         """Record that a contender learned of a leader."""
         if node in self._group.contenders:
-            self._trace.add_event(LeaderKnown(self._trace.now, node, leader, self._number(term)))
+            self._trace.add_event(LeaderKnown(self._trace.now, node, leader, self._terms.of(term)))
 
     def followed_by_quorum(self, node: str, has_quorum: bool) -> None:
         """Record the time without a quorum as a stall, unless the workload does not use the log."""
@@ -92,9 +103,6 @@ class LeaderEvents:
         term, since_ns = self._deserted.pop(node, (0, self._trace.now))
         if since_ns < self._trace.now:
             self._record_stall(node, term, since_ns)
-
-    def _number(self, term: int) -> int:
-        return term if self._numbering is None else self._numbering.of(term)
 
     def led(self, node: str, term: int) -> None:
         """Record that a leader without a log is ready, and watch the newest leader of a log for stalls."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from heapq import heappush
+from math import ceil
 
 from sim.engine.kernel import Kernel
 
@@ -123,8 +124,10 @@ class NodeTimer:
         self._held = 0  # the remaining time while the clock is frozen
         clock.timers.append(self)
 
-    def set(self, after_ns: int) -> None:
+    def set(self, after_ns: float) -> None:
         """Fire `after_ns` local nanoseconds from now, replacing any earlier deadline."""
+        if type(after_ns) is not int or after_ns < 0:
+            after_ns = max(0, ceil(after_ns))
         if rate_ppb := self._clock.rate_ppb:
             if rate_ppb == STOPPED_PPB:
                 self._held, after_ns = after_ns, _NEVER

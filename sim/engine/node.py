@@ -70,25 +70,32 @@ def _on_wakeup(source: str, wakeup: _Wakeup) -> None:
 Create = Callable[["NodeHost", Storage], Process]
 
 
-class AcquisitionOrder:
-    """Numbers the leaderships of a protocol whose own terms are unordered, from 1.
+class Terms:
+    """Gives each leadership the term under which records and invariants know it.
 
-    A term or fencing token shows which leader came later. A random value, as in Redlock, does not. Records
-    and invariants then use these numbers, while resources still see the protocol's own value.
+    A term shows which leader came later. If a protocol's own tokens are `ordered`, they are the terms. Random
+    values, as in Redlock, are numbered from 1 instead, while resources still see the protocol's own value.
     """
 
-    __slots__ = ("_numbers",)
+    __slots__ = ("_invented", "_numbers", "_ordered")
 
-    def __init__(self) -> None:
+    def __init__(self, ordered: bool) -> None:
+        self._ordered = ordered
         self._numbers: dict[int, int] = {}
+        self._invented = 0
 
-    def begin(self, value: int) -> int:
-        """Return the number of the acquisition `value`, assigning the next one if it is new."""
-        return self._numbers.setdefault(value, len(self._numbers) + 1)
+    def invent_token(self) -> int:
+        """Return a new token for a leader that has given none."""
+        self._invented += 1
+        return self._invented
 
-    def of(self, value: int) -> int:
-        """Return the number of `value`, or the number it would get next, without assigning it."""
-        return self._numbers.get(value, len(self._numbers) + 1)
+    def begin(self, token: int) -> int:
+        """Return the term of a leadership that begins, and assign the next number to a new random token."""
+        return token if self._ordered else self._numbers.setdefault(token, len(self._numbers) + 1)
+
+    def of(self, token: int) -> int:
+        """Return the term of a token, or the one that it would get next, without assigning it."""
+        return token if self._ordered else self._numbers.get(token, len(self._numbers) + 1)
 
 
 class Node:
@@ -110,6 +117,7 @@ class Node:
         "down_table",
         "frozen",
         "handlers",
+        "has_own_token",
         "host",
         "host_up",
         "inbox",
@@ -119,11 +127,11 @@ class Node:
         "leading_term",
         "name",
         "network",
-        "numbering",
         "paused",
         "process",
         "stopping",
         "tcp",
+        "terms",
         "token",
         "trace",
     )  # fmt: skip
@@ -152,9 +160,10 @@ class Node:
         self.incarnation = -1
         self.boots = 0  # how often the machine has come back after a failure
         self.contends = True  # false for a server that can only lead its own service
-        self.numbering: AcquisitionOrder | None = None
+        self.terms = Terms(ordered=True)
         self.leading_term: int | None = None  # set while the process considers itself leader
         self.token: int | None = None  # the protocol's own value for that term
+        self.has_own_token = True  # false if the protocol has no terms
         self.paused = False
         self.frozen = False  # the kernel is paused too
         self.tcp = Stack(self, clock.now, self._create_tcp_timer)
@@ -475,19 +484,22 @@ class Node:
     def leads(self) -> int | None:
         """Return the process's token if it considers itself leader now; see `SupportsLeads`."""
         ask = getattr(self.process, "leads", None)
-        token: int | None = self.token if ask is None else ask()
-        return token
+        answer: int | None = True if ask is None else ask()
+        if type(answer) is bool:
+            return self.token if answer else None
+        return answer
 
-    def start_leading(self, token: int) -> None:
-        """Record that the process considers itself leader."""
+    def start_leading(self, token: int | None) -> None:
+        """Record that the process considers itself leader; see `Host.lead`."""
+        self.has_own_token = token is not None
+        if token is None:
+            if self.token is not None:
+                return  # it has renewed its lease
+            token = self.terms.invent_token()
         self.token = token
-        self.leading_term = term = token if self.numbering is None else self.numbering.begin(token)
+        self.leading_term = term = self.terms.begin(token)
         led = Led if self.contends else ServiceLed
         self.trace.happened(led(self.now, self.name, term), term)
-
-    def term_of(self, token: int) -> int:
-        """Return the term that records use for the protocol's own token."""
-        return token if self.numbering is None else self.numbering.of(token)
 
     def stop_leading(self, reason: str) -> None:
         """Record that the process has stopped leading, if it was leading."""
@@ -589,7 +601,7 @@ class NodeHost:
         """End the process when its current handler returns."""
         self._node.exit(reason)
 
-    def lead(self, term: int) -> None:
+    def lead(self, term: int | None = None) -> None:
         """Record that the process considers itself leader."""
         self._node.start_leading(term)
 

@@ -190,8 +190,7 @@ class Fault(Model):
 
     def _as_written(self) -> dict[str, Any]:
         cls = type(self)
-        is_built_in = cls.__module__.startswith(f"{__package__}.")
-        name = {} if is_built_in else {"name": f"{cls.__module__}:{cls.__qualname__}"}
+        name = {} if cls._is_built_in() else {"name": f"{cls.__module__}:{cls.__qualname__}"}
         return name | super()._as_written()
 
     @classmethod
@@ -223,8 +222,19 @@ class Fault(Model):
             on: The occurrence, which has not begun yet. Its selectors have matched nodes.
         """
         if not on.targets:
-            return f"the cluster was hit by {with_article(self.noun)}"
-        return were(on.targets, f"hit by {with_article(self.noun)}")
+            return f"the cluster was hit by {self._in_a_sentence}"
+        return were(on.targets, f"hit by {self._in_a_sentence}")
+
+    @property
+    def _in_a_sentence(self) -> str:
+        """The noun with an article. The name of a class, such as `OneAtATime`, need not be a noun."""
+        if self.noun == kind_of(type(self)).replace("_", " ") and not self._is_built_in():
+            return f'the fault "{self.noun}"'
+        return with_article(self.noun)
+
+    @classmethod
+    def _is_built_in(cls) -> bool:
+        return cls.__module__.startswith(f"{__package__}.")
 
     @classmethod
     def fuzz_weight(cls, tolerated: Assumptions) -> int:
@@ -274,7 +284,7 @@ class Fault(Model):
         Args:
             on: The occurrence, which has not begun yet.
         """
-        event = f"{with_article(self.noun)} hit no node" if on.missed else self.describe_event(on)
+        event = f"{self._in_a_sentence} hit no node" if on.missed else self.describe_event(on)
         return self.start_record(on.world.now, on.index, on.targets, event, self.description)
 
     def begin(self, on: ActiveFault) -> Steps | None:

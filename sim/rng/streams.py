@@ -16,6 +16,8 @@ from typing import TypeVar
 import numpy as np
 import numpy.typing as npt
 
+from protocols.randomness import Random
+
 Words = npt.NDArray[np.uint64]
 T = TypeVar("T")
 
@@ -105,8 +107,8 @@ def _mix_all(mixed: Words) -> Words:
     return mixed
 
 
-class Stream:
-    """A sequence of random words; implements `protocols.api.Random`."""
+class Stream(Random):
+    """A sequence of random words, and the draws that are made from them."""
 
     __slots__ = ("_block", "_index", "_key")
 
@@ -145,8 +147,10 @@ class Stream:
         """Return a float in [0, 1), a multiple of 2**-53."""
         return (self.word() >> 11) * _UNIT
 
-    def randrange(self, start: int, stop: int) -> int:
+    def randrange(self, start: int, stop: int | None = None) -> int:
         """Return an integer in [start, stop), with a bias below (stop - start) / 2**64."""
+        if stop is None:
+            start, stop = 0, start
         # `word()` is inlined, because an election timeout is drawn at every heartbeat.
         try:
             word = self._block.pop()
@@ -158,12 +162,6 @@ class Stream:
         """Return True with that probability; draws one word, even for 0 and 1."""
         return (self.word() >> 11) * _UNIT < probability
 
-    def choice(self, items: Sequence[T]) -> T:
-        """Return one of `items`; IndexError if there are none."""
-        return items[self.randrange(0, len(items))]
-
-    def sample(self, items: Sequence[T], size: int) -> list[T]:
+    def subset(self, items: Sequence[T], size: int) -> list[T]:
         """Return `size` elements of `items` without replacement, in their original order."""
-        left = list(range(len(items)))
-        chosen = [left.pop(self.randrange(0, len(left))) for _ in range(size)]
-        return [items[index] for index in sorted(chosen)]
+        return [items[index] for index in sorted(self.sample(range(len(items)), size))]

@@ -123,7 +123,7 @@ class SelectorContext:
         leading = self.world.service_leader()
         fixed = () if leading is None or not leader else (leading,)
         others = [node for node in self.world.servers if leader is None or node != leading]
-        return (*fixed, *self.stream.sample(others, min(len(others), size - len(fixed))))
+        return (*fixed, *self.stream.subset(others, min(len(others), size - len(fixed))))
 
 
 WORDS: dict[str, Callable[[SelectorContext], Nodes]] = {

@@ -33,7 +33,7 @@ class _ConnectedHost(RecordingHost):
         super().exit(reason)
         self._world.exit(self.id, reason)
 
-    def lead(self, term: int) -> None:
+    def lead(self, term: int | None = None) -> None:
         super().lead(term)
         self._world.lead(self.id, term)
 

@@ -15,7 +15,7 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
-from math import inf
+from math import ceil, inf
 from typing import Any, Literal, NamedTuple
 
 from protocols import tcp
@@ -156,10 +156,12 @@ class _Timer:
         self._name = name
         self.callback = callback
 
-    def set(self, after_ns: int) -> None:
+    def set(self, after_ns: float) -> None:
         machine = self._machine
         machine.due.pop(self._name, None)  # timers that are due together fire in the order of their setting
-        machine.due[self._name] = machine.execution.now_ns - (-max(0, after_ns) * BILLION // machine.rate)
+        machine.due[self._name] = machine.execution.now_ns - (
+            -max(0, ceil(after_ns)) * BILLION // machine.rate
+        )
 
     def cancel(self) -> None:
         self._machine.due.pop(self._name, None)
@@ -168,7 +170,7 @@ class _Timer:
 class _NeverFires:
     """The retransmission timer of TCP, which a channel that loses nothing does not need."""
 
-    def set(self, after_ns: int) -> None:
+    def set(self, after_ns: float) -> None:
         pass
 
     def cancel(self) -> None:

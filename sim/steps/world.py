@@ -11,7 +11,7 @@ from typing import Any
 from protocols.api import Group, Handler, Host, NodeId, Process, ProtocolSpec, ReplicatedLog
 from sim import invariants
 from sim.engine.kernel import Livelock
-from sim.engine.node import AcquisitionOrder
+from sim.engine.node import Terms
 
 CALLS_MAX = 10_000
 """The number of calls within one step after which a protocol is taken to be in a busy loop."""
@@ -74,7 +74,7 @@ class World:
         self._report = report
         self._hosts: dict[NodeId, Host] = {}
         self._starts: Counter[NodeId] = Counter()
-        self._numbering = None if spec.ordered_terms else AcquisitionOrder()
+        self._terms, self._service_terms = Terms(spec.ordered_terms), Terms(ordered=True)
         self._listeners: defaultdict[str, list[Callable[..., None]]] = defaultdict(list)
         self._conditions = spec.conditions(parameters)
         self.lapsed = {name for name, condition in self._conditions.items() if condition is None}
@@ -153,12 +153,15 @@ class World:
             if calls > CALLS_MAX:
                 raise EndlessStep(f"more than {CALLS_MAX:,} events within one step")
 
-    def lead(self, node: NodeId, term: int) -> None:
+    def lead(self, node: NodeId, term: int | None = None) -> None:
         """Record that a process considers itself leader."""
         contends = node in self.group.contenders
-        if contends and self._numbering is not None:
-            term = self._numbering.begin(term)
-        self.leading[node] = term
+        terms = self._terms if contends else self._service_terms
+        if term is None:
+            if node in self.leading:
+                return  # it has renewed its lease
+            term = terms.invent_token()
+        self.leading[node] = term = terms.begin(term)
         self.note(node, "led" if contends else "service_led", term)
 
     def follow(self, node: NodeId, reason: str) -> None:

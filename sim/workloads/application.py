@@ -12,6 +12,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import Handler, Host, NodeId, Reply, Request
+from sim.errors import CannotBeFenced
 from sim.rng.distributions import Constant, Distribution
 from sim.rng.sampling import Draws, Sampler
 from sim.workloads.connection_pool import ConnectionPool
@@ -128,6 +129,7 @@ class Application:
         assert node.host is not None
         self.node = node
         self.host: Host = node.host
+        self.fenced = fenced
         needs_claim = fenced and not world.protocol.ordered_terms
         self.calls = Calls(node, retry_ns, needs_claim, world.scenario.client_timeout_ns)
         self.claim = self.calls.claim
@@ -154,7 +156,7 @@ class Application:
 
     def answer(self, request: Request, outcome: Any, value: Any = None, term: int = -1) -> None:
         """Reply to a client. Omit `term` if the node did not serve the request."""
-        number = self.node.term_of(term)
+        number = self.node.terms.of(term)
         self.host.send(request.client, Reply(request.client, request.serial, outcome, value, None, number))
 
 
@@ -187,11 +189,19 @@ class Applications:
             claim.begin(token)
 
     def _led(self, name: str, term: int) -> None:
-        application, token = self._running[name], self._world.nodes[name].token
-        assert token is not None
-        if application.claim is not None:
-            application.claim.check(self._world.protocol.name, token)
-        application.start(token)
+        application, node = self._running[name], self._world.nodes[name]
+        assert node.token is not None
+        if application.fenced and not node.has_own_token:
+            raise self._cannot_be_fenced("leads without a term", "pass a term to `host.lead`")
+        if application.claim is not None and not application.claim.has_begun(node.token):
+            raise self._cannot_be_fenced("has unordered terms", "note `acquiring` before each attempt")
+        application.start(node.token)
+
+    def _cannot_be_fenced(self, problem: str, fix: str) -> CannotBeFenced:
+        return CannotBeFenced(
+            f"{self._world.protocol.name} {problem}, so its writes cannot be fenced; "
+            f"use --set workload.fenced=false, or {fix}"
+        )
 
     def _followed(self, name: str, reason: str) -> None:
         if reason != "crashed":  # a crashed process runs no more code
@@ -212,4 +222,4 @@ class Applications:
             for (resource, _), write in writes.items():
                 image: Any = world.nodes[resource].disk.image
                 if image.is_changed_by(name, write):
-                    report_pending_write(world, resource, name, node.term_of(write.term))
+                    report_pending_write(world, resource, name, node.terms.of(write.term))

@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import MS, Handler, Host, NodeId, Refused, Reply, Request, Storage, parameter
-from protocols.shuffling import shuffled
 from sim.engine.kernel import Event, Steps
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential
@@ -133,7 +132,8 @@ class Caller:
         self._world = world
         self._kernel = world.kernel
         self._parameters = parameters
-        self._servers = shuffled(world.contenders, world.seed.stream(f"{host.id} servers"))
+        self._servers = list(world.contenders)
+        world.seed.stream(f"{host.id} servers").shuffle(self._servers)
         self._target = self._servers[0]
         if parameters.loyal:
             self._target = world.contenders[world.group.clients.index(host.id) % len(world.contenders)]

@@ -22,7 +22,6 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from protocols.api import message, record
-from sim.errors import UserError
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -146,13 +145,9 @@ class Claim:
         """Fix the expected predecessor, because the protocol starts to acquire the lock under `token`."""
         self._attempt = token, None if self._known is None else self._known.token
 
-    def check(self, protocol: str, token: int) -> None:
-        """Raise `UserError` if the protocol leads under `token` without having announced the attempt."""
-        if self._attempt is None or self._attempt[0] != token:
-            raise UserError(
-                f"{protocol} has unordered terms and does not note `acquiring` before it acquires one, "
-                "so its writes cannot be fenced"
-            )
+    def has_begun(self, token: int) -> bool:
+        """Return whether the protocol has announced the attempt to acquire the lock under `token`."""
+        return self._attempt is not None and self._attempt[0] == token
 
     def expected(self, token: int) -> int | None:
         """Return the expected predecessor of the leadership with this token, or None if it is unknown."""

@@ -268,7 +268,7 @@ class Resource:
         """Report a durable request to the checker, and reply. Requests complete in order of arrival."""
         request = durable.request
         if isinstance(request, StoreWrite):
-            term = self.checker.world.nodes[durable.source].term_of(request.term)
+            term = self.checker.world.nodes[durable.source].terms.of(request.term)
             if durable.accepted and term < self._highest_term and not durable.changes_data:  # late, not stale
                 self.checker.on_write(self.host.id, durable.source, term, request.action, durable.result)
             else:
@@ -282,14 +282,14 @@ class Resource:
 
     def _record_read(self, node: NodeId, read: StoreRead) -> None:
         """Record a read. The leader will act on it, so any later write from an older term is stale."""
-        term = self.checker.world.nodes[node].term_of(read.term)
+        term = self.checker.world.nodes[node].terms.of(read.term)
         self._highest_term = max(self._highest_term, term)
         self.checker.world.trace.emit("answered_leader", self.host.id, node, term)
         self.checker.on_access(term)
 
     def _record_write(self, node: NodeId, write: StoreWrite, accepted: bool, result: Any) -> None:
         world, resource, highest = self.checker.world, self.host.id, self._highest_term
-        term = world.nodes[node].term_of(write.term)
+        term = world.nodes[node].terms.of(write.term)
         self._highest_term = max(highest, term)
         world.writes_accepted += accepted
         world.trace.emit("store_write", resource, node, term, accepted, self.fence.fenced)

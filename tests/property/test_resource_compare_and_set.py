@@ -62,9 +62,7 @@ class Contender:
         """Think that it leads, even if others do too."""
         if self.attempt is not None:
             self.leads, self.attempt = self.attempt, None
-            numbering = self.cluster.nodes[self.name].numbering
-            assert numbering is not None
-            numbering.begin(self.leads[0])
+            self.cluster.nodes[self.name].terms.begin(self.leads[0])
 
     def act(self) -> None:
         """Do something at the resource."""

@@ -14,7 +14,7 @@ from leadersim._loading import from_dict
 from protocols.api import MS, EmptyStorage, Group, Handler, Host, ProtocolSpec, Role
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
-from sim.engine.node import AcquisitionOrder
+from sim.engine.node import Terms
 from sim.trace.records import Campaigned, Followed, LeaderKnown, Led, Served, ServiceFollowed, ServiceLed
 from sim.workloads.registry import NoStorage
 from tests.support.faults import scenario
@@ -154,7 +154,7 @@ def test_terms_without_order_are_counted() -> None:
 
 def test_acquisition_order() -> None:
     """Numbers from 1; what has none yet is asked for as the next one."""
-    order = AcquisitionOrder()
+    order = Terms(ordered=False)
 
     assert (order.begin(50), order.begin(7), order.begin(50)) == (1, 2, 1)
     assert (order.of(7), order.of(99)) == (2, 3)

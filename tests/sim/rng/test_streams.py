@@ -169,9 +169,9 @@ def test_choice_and_sample() -> None:
     with pytest.raises(IndexError):
         stream.choice(())
 
-    samples = Counter(tuple(stream.sample(items, 2)) for _ in range(5000))
+    samples = Counter(tuple(stream.subset(items, 2)) for _ in range(5000))
     assert all(list(pair) == sorted(set(pair)) for pair in samples)
     assert len(samples) == 10
     assert stats.chisquare(list(samples.values())).pvalue > 0.001
-    assert list(items) == stream.sample(items, 5)
-    assert stream.sample(items, 0) == []
+    assert list(items) == stream.subset(items, 5)
+    assert stream.subset(items, 0) == []

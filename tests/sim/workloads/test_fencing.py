@@ -11,7 +11,7 @@ import pytest
 from leadersim._loading import from_dict
 from protocols.api import MS
 from sim.cluster.cluster import Cluster
-from sim.errors import UserError
+from sim.errors import CannotBeFenced
 from sim.run import simulate
 from sim.trace.records import Followed, Led, WriteJudged
 from sim.workloads.application import Application
@@ -151,5 +151,5 @@ def test_a_protocol_that_does_not_say_that_it_acquires_is_refused() -> None:
     fenced = from_dict(scenario(protocol={"name": "lock-server"}, workload=FENCED))
     silent = replace(fenced.protocol.spec, ordered_terms=False)
 
-    with pytest.raises(UserError, match="lock-server has unordered terms and does not note `acquiring`"):
+    with pytest.raises(CannotBeFenced, match="acquiring"):
         simulate(fenced, 1, protocol=silent)

@@ -1,0 +1,19 @@
+"""Three short protocols to learn from, and small hand-made results.
+
+The modules `raft`, `lease` and `zookeeper` each show one way to elect a leader, and use only
+`leadersim.protocol`. Run one with `--protocol leadersim.examples.raft:SPEC`, or copy it to start your own.
+
+The functions return results for trying out tables and plots without running a simulation.
+
+Example:
+    >>> import leadersim
+    >>> from leadersim.examples import three_elections
+    >>> len(leadersim.leader_changes(three_elections()))
+    2
+"""
+
+from __future__ import annotations
+
+from analysis.examples import nothing_happened, split_brain, three_elections
+
+__all__ = ["nothing_happened", "split_brain", "three_elections"]
