@@ -6,7 +6,7 @@ from sim.engine.clock import BILLION, Clock
 from sim.engine.disk import Disk
 from sim.engine.kernel import Kernel, Steps
 from sim.engine.world import World
-from sim.rng.sampling import Draws, Sampler
+from sim.rng.sampling import Sampler
 from sim.rng.streams import Stream
 from sim.scenario.hardware import Ntp, RandomWalk
 from sim.scenario.model import Scenario
@@ -23,13 +23,13 @@ def start_background(world: World, scenario: Scenario) -> None:
             pieces = ((piece.at_ns, piece.rate_ppb) for piece in drift.piecewise)
             env.call_each(pieces, world.reserve_keys(len(drift.piecewise)), node.clock.set_rate)
         if ntp is not None:
-            errors = Draws(Sampler(ntp.error, seed.key(f"{name} ntp error")))
+            errors = Sampler(ntp.error, seed.key(f"{name} ntp error"))
             correct = ntp_step if ntp.mode == "step" else ntp_slew
             env.task(correct(env, node.clock, errors, ntp))
     if stalling is not None:
         for name in dict.fromkeys((*world.contenders, *world.servers)):
-            gaps = Draws(Sampler(stalling.every, seed.key(f"{name} disk stall gaps")))
-            durations = Draws(Sampler(stalling.length, seed.key(f"{name} disk stalls")))
+            gaps = Sampler(stalling.every, seed.key(f"{name} disk stall gaps"))
+            durations = Sampler(stalling.length, seed.key(f"{name} disk stalls"))
             env.task(stalls(env, world.nodes[name].disk, gaps, durations))
 
 
@@ -41,14 +41,14 @@ def walk(env: Kernel, clock: Clock, stream: Stream, drift: RandomWalk) -> Steps:
         clock.set_rate(max(-drift.limit_ppb, min(drift.limit_ppb, rate_ppb)))
 
 
-def ntp_step(env: Kernel, clock: Clock, errors: Draws, ntp: Ntp) -> Steps:
+def ntp_step(env: Kernel, clock: Clock, errors: Sampler, ntp: Ntp) -> Steps:
     """Periodically measure a wall clock's error and step it away. `errors` is the measurement noise."""
     while True:
         yield env.timeout(ntp.every_ns)
         clock.step(-(clock.error_ns() + errors.draw()))
 
 
-def ntp_slew(env: Kernel, clock: Clock, errors: Draws, ntp: Ntp) -> Steps:
+def ntp_slew(env: Kernel, clock: Clock, errors: Sampler, ntp: Ntp) -> Steps:
     """Periodically measure the error and slew it away. As on Linux, this affects both clocks."""
     slew_ppb, poll = ntp.slew_rate_ppb, env.timeout(ntp.every_ns)
     while True:
@@ -67,7 +67,7 @@ def ntp_slew(env: Kernel, clock: Clock, errors: Draws, ntp: Ntp) -> Steps:
             clock.slew(0)
 
 
-def stalls(env: Kernel, disk: Disk, gaps: Draws, durations: Draws) -> Steps:
+def stalls(env: Kernel, disk: Disk, gaps: Sampler, durations: Sampler) -> Steps:
     """Stall a disk repeatedly, with random gaps and durations."""
     yield env.timeout(gaps.draw())
     while True:

@@ -18,7 +18,7 @@ from sim.engine.disk import Disk, DiskFull
 from sim.engine.kernel import Call
 from sim.engine.network.network import loopback
 from sim.engine.supervisor import Supervisor
-from sim.rng.sampling import Draws
+from sim.rng.sampling import Sampler
 from sim.trace.records import (
     Crashed,
     Exited,
@@ -440,7 +440,7 @@ class Node:
             self.trace.detail(TimerFired(self.now, self.name, timer.name))
         timer.callback()
 
-    def set_service_time(self, service: Draws | None, factor: float = 1) -> None:
+    def set_service_time(self, service: Sampler | None, factor: float = 1) -> None:
         """Handle messages and timers serially, each taking a draw of `service` times `factor`."""
         if self._cpu is not None:
             self._cpu.set_speed(service, factor)  # queued work keeps its order
@@ -657,15 +657,15 @@ class Cpu:
 
     __slots__ = ("_factor", "_generation", "_held", "_node", "_service", "_waiting")
 
-    def __init__(self, node: Node, service: Draws, factor: float) -> None:
+    def __init__(self, node: Node, service: Sampler, factor: float) -> None:
         self._node = node
-        self._service: Draws | None = service
+        self._service: Sampler | None = service
         self._factor = factor
         self._held = False  # a piece of work ended during a pause
         self._generation = 0
         self._waiting: deque[Callable[[], None]] = deque()
 
-    def set_speed(self, service: Draws | None, factor: float) -> None:
+    def set_speed(self, service: Sampler | None, factor: float) -> None:
         """Set the service time of work that starts from now on. None means no delay."""
         self._service = service
         self._factor = factor

@@ -13,7 +13,7 @@ from sim.engine.world import World
 from sim.faults import Fault
 from sim.faults.base import ActiveFault, Held, TimeRange
 from sim.rng.distributions import Distribution, Exponential
-from sim.rng.sampling import Draws, Sampler
+from sim.rng.sampling import Sampler
 from sim.rng.streams import Stream
 from sim.schema.selectors import SelectorContext, resolve_all
 from sim.trace.records import FaultContinued, FaultEnded
@@ -30,7 +30,7 @@ class Nemesis:
         self._heal_at_ns = heal_at_ns
         self._active: dict[ActiveFault, None] = {}  # in the order in which they began
         self._held: Held = {}
-        self._durations: dict[int, Draws] = {}  # by index, for faults with a random duration
+        self._durations: dict[int, Sampler] = {}  # by index, for faults with a random duration
         self._pending = 0  # occurrences that have yet to begin, or to reach the end of their duration
         self._done: Callable[[], None] = lambda: None
         for index, fault in enumerate(faults):
@@ -77,7 +77,7 @@ class Nemesis:
                 yield time_ns + _jitter(fault, stream)
         elif (rate := fault.cluster_rate(self._world.group)) is not None:
             key = self._world.seed.key(f"fault {fault.stream_at(index)} gaps")
-            gaps = Draws(Sampler(Exponential(rate.period_ns), key))
+            gaps = Sampler(Exponential(rate.period_ns), key)
             time_ns = first + gaps.draw()
             while time_ns < until:
                 yield time_ns
@@ -117,7 +117,7 @@ class Nemesis:
             return duration
         if on.index not in self._durations:
             key = self._world.seed.key(f"fault {on.stream_number} lengths")
-            self._durations[on.index] = Draws(Sampler(duration, key))
+            self._durations[on.index] = Sampler(duration, key)
         return max(1, self._durations[on.index].draw())
 
     def _follow(self, on: ActiveFault, steps: Steps) -> Steps:

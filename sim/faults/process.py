@@ -372,9 +372,9 @@ class Slow(Fault):
         if factor is None:
             on.world.reset_service_time(node)
             return
-        from sim.rng.sampling import Draws, Sampler  # late, since it imports numpy
+        from sim.rng.sampling import Sampler  # late, since it imports numpy
 
         normal = on.world.scenario.nodes.service_time
         base = Constant(SLOW_BASE_NS) if normal == Constant(0) else normal
         key = on.world.seed.key(f"{node.name} service fault {on.stream_number}")
-        node.set_service_time(Draws(Sampler(base, key)), factor)
+        node.set_service_time(Sampler(base, key), factor)

@@ -13,7 +13,7 @@ import numpy as np
 import numpy.typing as npt
 
 from sim.rng.distributions import GRID, Constant, Distribution, Empirical, Histogram, Uniform
-from sim.rng.streams import BLOCK, Words, block_after, words
+from sim.rng.streams import Words, block_after, words
 
 Values = npt.NDArray[np.int64]
 Transform = Callable[[Words], Values]
@@ -23,28 +23,30 @@ _UNIT = 2.0**-53
 
 
 class Sampler:
-    """Draws of one distribution from one stream, in blocks.
+    """Draws of one distribution from one stream. They are computed in blocks.
 
     >>> from sim.rng.streams import Seed
-    >>> Sampler(Constant(5), Seed(1).key("x")).block()[:3]
-    [5, 5, 5]
+    >>> Sampler(Constant(5), Seed(1).key("x")).draw()
+    5
     """
 
-    __slots__ = ("_key", "_transform", "drawn")
+    __slots__ = ("_block", "_key", "_transform", "drawn")
 
     def __init__(self, distribution: Distribution, key: int, drawn: int = 0) -> None:
         """Start after the first `drawn` draws of the stream `key`."""
         self._transform = transform(distribution)
         self._key = key
         self.drawn = drawn
+        self._block: list[int] = []
 
-    def block(self) -> list[int]:
-        """Return the next draws in reverse order, so that `pop()` takes them in order."""
-        drawn: list[int] = self.array().tolist()
-        return drawn
+    def draw(self) -> int:
+        """Return the next value."""
+        if not self._block:
+            self._block = self.array().tolist()
+        return self._block.pop()
 
     def array(self) -> Values:
-        """Return the next block as an array."""
+        """Return the next block of values in reverse order. Use either this or `draw`, not both."""
         size = block_after(self.drawn)
         drawn = self._transform(words(self._key, self.drawn, size))
         self.drawn += size
@@ -104,38 +106,3 @@ def _lookup(nodes: Words, quantiles: list[int]) -> Transform:
         return offset.astype(np.int64)
 
     return draw
-
-
-class Chances:
-    """Independent Bernoulli trials, each of which consumes one random word."""
-
-    __slots__ = ("_block", "_drawn", "_key", "_limit")
-
-    def __init__(self, probability: float, key: int) -> None:
-        self._key = key
-        self._limit = np.uint64(min(int(probability * 2.0**64), (1 << 64) - 1))
-        self._block: list[bool] = []
-        self._drawn = 0
-
-    def draw(self) -> bool:
-        """Return the outcome of the next trial."""
-        if not self._block:
-            self._block = (words(self._key, self._drawn, BLOCK) < self._limit).tolist()
-            self._drawn += BLOCK
-        return self._block.pop()
-
-
-class Draws:
-    """Draws of a distribution, one by one."""
-
-    __slots__ = ("_block", "_sampler")
-
-    def __init__(self, sampler: Sampler) -> None:
-        self._sampler = sampler
-        self._block: list[int] = []
-
-    def draw(self) -> int:
-        """Return the next value."""
-        if not self._block:
-            self._block = self._sampler.block()
-        return self._block.pop()

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from protocols.api import Handler, Host, NodeId, Reply, Request
 from sim.errors import CannotBeFenced
 from sim.rng.distributions import Constant, Distribution
-from sim.rng.sampling import Draws, Sampler
+from sim.rng.sampling import Sampler
 from sim.workloads.connection_pool import ConnectionPool
 from sim.workloads.fencing import Claim, OwnerQuery, OwnerReply
 from sim.workloads.registry import RESOURCE
@@ -134,7 +134,7 @@ class Application:
         self.calls = Calls(node, retry_ns, needs_claim, world.scenario.client_timeout_ns)
         self.claim = self.calls.claim
         self.handlers: dict[type, Handler] = {}
-        durations = Draws(Sampler(work, world.seed.key(f"{node.name} work")))
+        durations = Sampler(work, world.seed.key(f"{node.name} work"))
         self._work_durations = None if work == Constant(0) else durations
         self._work: TimerQueue[Callable[[], None]] = TimerQueue(self.host, "work", lambda then: then())
 

@@ -15,7 +15,7 @@ from protocols.api import MS, Handler, Host, NodeId, Refused, Reply, Request, St
 from sim.engine.kernel import Event, Steps
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential
-from sim.rng.sampling import Draws, Sampler
+from sim.rng.sampling import Sampler
 from sim.trace.records import Operation
 from sim.workloads.client_failures import ClientFailures
 from sim.workloads.registry import ExtraNode, WorkloadSpec, keeps_log
@@ -288,7 +288,7 @@ class OpenLoopClient(Caller):
         self._position = world.group.clients.index(host.id)
         mean = parameters.rate * parameters.clients
         gaps = Constant(mean) if parameters.arrival == "steady" else Exponential(mean)
-        self._gaps = Draws(Sampler(gaps, world.seed.key(f"{host.id} arrivals")))
+        self._gaps = Sampler(gaps, world.seed.key(f"{host.id} arrivals"))
         self._choices = world.seed.stream(f"{host.id} commands")
         self._next = host.timer("next command", self._invoke)
 

@@ -11,7 +11,6 @@ import pytest
 from protocols.api import MS
 from sim.engine.network.spec import LinkSpec, Loss
 from sim.rng.distributions import Constant, Distribution, Exponential, Uniform
-from sim.rng.sampling import Chances
 from sim.rng.streams import Seed
 from tests.support.world import US, Heavy, S, World
 
@@ -223,14 +222,6 @@ def test_the_fraction_of_messages_that_are_held_back() -> None:
 
     assert {MS, 11 * MS} == set(times)
     assert abs(times.count(11 * MS) - 0.1 * COUNT) < 5 * (0.1 * 0.9 * COUNT) ** 0.5
-
-
-@pytest.mark.parametrize("probability", [0.0, 1.0])
-def test_chances_are_certain_at_the_ends(probability: float) -> None:
-    """Never, and (but for one word in 2**64) always."""
-    chances = Chances(probability, Seed(1).key("x"))
-
-    assert {bool(probability)} == {chances.draw() for _ in range(1000)}
 
 
 # Order -------------------------------------------------------------------------------------------

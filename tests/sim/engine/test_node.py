@@ -6,14 +6,14 @@ import pytest
 
 from protocols.api import MS
 from sim.rng.distributions import Constant, Uniform
-from sim.rng.sampling import Draws, Sampler
+from sim.rng.sampling import Sampler
 from sim.rng.streams import Seed
 from sim.trace.records import Crashed, Followed, Led, Resumed, Started
 from tests.support.world import Kept, Ping, Pong, Refused, S, Unheard, World
 
 
-def _lengths(ns: int) -> Draws:
-    return Draws(Sampler(Constant(ns), Seed(1).key("service")))
+def _lengths(ns: int) -> Sampler:
+    return Sampler(Constant(ns), Seed(1).key("service"))
 
 
 # Crash and restart ---------------------------------------------------------------------------------

@@ -6,14 +6,14 @@ import pytest
 
 from protocols.api import MS
 from sim.rng.distributions import Constant
-from sim.rng.sampling import Draws, Sampler
+from sim.rng.sampling import Sampler
 from sim.rng.streams import Seed
 from sim.trace.records import Followed, Paused, Resumed
 from tests.support.world import Probe, S, World
 
 
-def _lengths(ns: int) -> Draws:
-    return Draws(Sampler(Constant(ns), Seed(1).key("service")))
+def _lengths(ns: int) -> Sampler:
+    return Sampler(Constant(ns), Seed(1).key("service"))
 
 
 # Pause ---------------------------------------------------------------------------------------------

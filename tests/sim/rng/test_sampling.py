@@ -50,7 +50,7 @@ def _draws(distribution: Distribution, size: int, seed: int = 1) -> list[int]:
     sampler = Sampler(distribution, Seed(seed).key("test"))
     found: list[int] = []
     while len(found) < size:
-        found.extend(sampler.block()[::-1])
+        found.extend(sampler.array().tolist()[::-1])
     return found[:size]
 
 
@@ -176,7 +176,7 @@ def test_a_draw_does_not_depend_on_its_block(name: str) -> None:
     whole = _draws(ALL[name], 400)
     for drawn in (1, 31, 32, 95, 96, 97):
         sampler = Sampler(ALL[name], Seed(1).key("test"), drawn)
-        assert whole[drawn : drawn + 32] == sampler.block()[::-1][:32]
+        assert whole[drawn : drawn + 32] == sampler.array().tolist()[::-1][:32]
 
 
 def _slow_draws(distribution: Distribution, size: int) -> list[int]:
