@@ -1,1 +1,4 @@
-"""The network: directed links, each with its own behaviour, and the cuts between them."""
+"""The network: directed links, each with its own behaviour, and the cuts between them.
+
+`link` says where a message is delayed, dropped and delivered.
+"""
