@@ -46,7 +46,7 @@ def three_elections() -> Result:
     """
     return _run(
         *_election("n1", 1, 100), *_crash(10_000, 0, "n1", 1), *_election("n2", 2, 10_200),
-        *_crash(25_000, 1, "n2", 2), NodeAssessed(25_000 * MS, "n3", "no quorum", False, False),
+        *_crash(25_000, 1, "n2", 2), NodeAssessed(25_000 * MS, "n3", True, False, False),
         ElectionAssessed(25_000 * MS, "no quorum", ""), end=30_000,
     )  # fmt: skip
 
@@ -79,12 +79,12 @@ def split_brain() -> Result:
             "partition",
         ),
         LinksCut(5000 * MS, cut),
-        NodeAssessed(5000 * MS, "n1", "no quorum", False, True),
+        NodeAssessed(5000 * MS, "n1", True, False, True),
         *_election("n2", 2, 5200),
         WriteJudged(7000 * MS, "store", "n1", 1, True, 2),
         FaultEnded(8000 * MS, 0, "partition", ("n1", "n2", "n3")),
         LinksHealed(8000 * MS, cut),
-        NodeAssessed(8000 * MS, "n1", None, True, False),
+        NodeAssessed(8000 * MS, "n1", False, True, False),
         Followed(8010 * MS, "n1", 1, "higher term"),
     ]
     accepted = [WriteJudged(at * MS, "store", "n2", 2, True, 2) for at in (6000, 6500)]
@@ -118,7 +118,7 @@ def _run(*events: Record, end: int, stores: tuple[str, ...] = ()) -> Result:
     records = [
         start,
         *(Started(0, node, 0) for node in (*NODES, *stores, "c1")),
-        *(NodeAssessed(0, node, None, True, False) for node in NODES),
+        *(NodeAssessed(0, node, False, True, False) for node in NODES),
         *events,
         RunEnded(end * MS, "duration"),
     ]
@@ -142,5 +142,5 @@ def _crash(at: int, number: int, node: str, term: int) -> list[Record]:
         FaultStarted(at * MS, number, "crash", (node,), "", "crash", f"{node} crashed", "crash"),
         Followed(at * MS, node, term, "crashed"),
         Crashed(at * MS, node, "crash", True),
-        NodeAssessed(at * MS, node, "down", False, False),
+        NodeAssessed(at * MS, node, True, False, False),
     ]

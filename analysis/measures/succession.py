@@ -206,7 +206,7 @@ class Impairments:
         """Record an assessment, which `fault` caused, or the node's own exit."""
         spans, at_ns = self._by_node[record.node], record.at_ns
         was_impaired = bool(spans) and spans[-1].to_ns is None
-        if was_impaired == (record.impairment is not None):
+        if was_impaired == record.is_impaired:
             return
         if was_impaired:
             spans[-1].to_ns = at_ns

@@ -12,7 +12,6 @@ from sim.trace.records import (
     ElectionAssessed,
     FaultEnded,
     FaultStarted,
-    ImpairmentReason,
     MembersChanged,
     NodeAssessed,
     Record,
@@ -28,7 +27,7 @@ class Assessor:
         self._state = state = State(start)
         self._blocked: set[str] = set()
         self._daemon_faults: Counter[tuple[int, tuple[str, ...]]] = Counter()  # by (index, targets)
-        self._answers: dict[str, tuple[ImpairmentReason | None, bool, bool]] = {}
+        self._answers: dict[str, tuple[bool, bool, bool]] = {}
         self._obstacle: Obstacle | None = None
         # The view shares the collections that `apply` updates.
         self.view = ClusterView(
@@ -55,8 +54,10 @@ class Assessor:
                 self._blocked.discard(record.node)
             case FaultStarted(category="daemon", at_once=False):
                 self._daemon_faults[record.fault, record.targets] += 1
-            case FaultEnded():
+            case FaultEnded() if (record.fault, record.targets) in self._daemon_faults:
                 self._daemon_faults -= Counter([(record.fault, record.targets)])
+            case FaultStarted() | FaultEnded() if record.action != "stop":
+                return False  # the effects of the other faults have records of their own
         self.view.without_daemon = [node for _, targets in self._daemon_faults for node in targets]
         return True
 
@@ -67,7 +68,7 @@ class Assessor:
         for node in self._state.peers:
             has_quorum = node in view.running and rules.has_quorum(view, node)
             is_partitioned = node in view.running and not has_quorum and rules.is_partitioned(view, node)
-            answer = self._impairment(node), has_quorum, is_partitioned
+            answer = self._is_impaired(node), has_quorum, is_partitioned
             if answer != self._answers.get(node):
                 self._answers[node] = answer
                 records.append(NodeAssessed(at_ns, node, *answer))
@@ -78,14 +79,10 @@ class Assessor:
             records.append(ElectionAssessed(at_ns, reason, explanation))
         return records
 
-    def _impairment(self, node: str) -> ImpairmentReason | None:
+    def _is_impaired(self, node: str) -> bool:
         state = self._state
         if node not in state.start.contenders:
-            return None
-        if node not in state.running:
-            return "paused" if node in state.live else "down"
-        if node in state.stopping:
-            return "stopping"
-        if node in self.view.without_daemon:
-            return "daemon down"
-        return None if self._rules.can_remain_leader(self.view, node) else "no quorum"
+            return False
+        if node not in state.running or node in state.stopping or node in self.view.without_daemon:
+            return True
+        return not self._rules.can_remain_leader(self.view, node)

@@ -49,7 +49,8 @@ class LastContacts:
         since_ns = self._contact_before(node, contacts, now_ns + 1)
         for contact in contacts.values():
             for own_ns, to_ns in contact.silences:
-                if now_ns - to_ns >= to_ns - own_ns:  # a silence of the quorum that it ended was no longer
+                # The quorum's silence began no earlier than this server's, nor before the election.
+                if now_ns - to_ns >= to_ns - max(own_ns, self._elected_ns[node]):
                     continue
                 from_ns = self._contact_before(node, contacts, to_ns)
                 if to_ns - from_ns > max(contact.long_silence_ns, now_ns - to_ns):

@@ -60,7 +60,7 @@ class State:
         self.cut: set[tuple[str, str]] = set()
         self.leader_terms: dict[str, int] = {}  # node -> term, for nodes that consider themselves leader
         self.service_leaders: dict[str, int] = {}  # node -> term, for leaders that are only servers
-        self.nodes = {node: NodeAssessed(0, node, None, False, False) for node in self.peers}
+        self.nodes = {node: NodeAssessed(0, node, False, False, False) for node in self.peers}
         self.election = ElectionAssessed(0, None, "")
         self._ready: set[tuple[str, int]] = set()  # the leaders that have been ready, and in which term
         self._fence = -1  # the lowest term whose writes a fenced store accepts
@@ -115,7 +115,7 @@ class State:
 
     def is_impaired(self, node: str) -> bool:
         """Return whether a contender lacks something that it needs in order to remain leader."""
-        return self.nodes[node].impairment is not None
+        return self.nodes[node].is_impaired
 
     def can_elect(self) -> bool:
         """Return whether some contender could be elected."""

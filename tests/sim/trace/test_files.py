@@ -95,7 +95,7 @@ SAMPLE: list[Record] = [
     ServiceFollowed(20, "s1", 7, "no quorum"),
     Followed(21, "n1", 1, "crashed"),
     Crashed(21, "n1", "crash", False),
-    NodeAssessed(21, "n1", "down", False, False), NodeAssessed(21, "n2", None, True, False),
+    NodeAssessed(21, "n1", True, False, False), NodeAssessed(21, "n2", False, True, False),
     ElectionAssessed(21, "no quorum", "One of two."), ElectionAssessed(21, None, ""),
     LastContact(21, "n1", 14), ClientFailed(21, "c1", 5, 21),
     Exited(21, "n2", "lease lost", -1),

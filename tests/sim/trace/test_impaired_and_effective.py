@@ -35,32 +35,30 @@ DAEMON = replace(fault(2, 0, "crash", "a"), category="daemon")
 
 
 @pytest.mark.parametrize(
-    ("events", "impairment"),
+    ("events", "is_impaired"),
     [
-        pytest.param([], None, id="sound"),
-        pytest.param(crash(2, "a"), "down", id="down"),
-        pytest.param([Paused(2, "a")], "paused", id="paused"),
-        pytest.param([Paused(2, "a"), Resumed(3, "a")], None, id="resumed"),
-        pytest.param([STOP], "stopping", id="stopping"),
-        pytest.param([STOP, *crash(3, "a"), Started(4, "a", 1)], None, id="stopped and restarted"),
-        pytest.param([*crash(1, "a"), STOP, Started(4, "a", 1)], None, id="stopped while down"),
-        pytest.param([DAEMON], "daemon down", id="daemon down"),
-        pytest.param([replace(DAEMON, targets=("b",))], None, id="daemon of a peer down"),
-        pytest.param([DAEMON, FaultEnded(3, 0, "crash", ("a",))], None, id="daemon back"),
-        pytest.param(
-            [DAEMON, DAEMON, FaultEnded(3, 0, "crash", ("a",))], "daemon down", id="one of two ended"
-        ),
-        pytest.param([replace(DAEMON, at_once=True)], None, id="daemon restarted at once"),
-        pytest.param([cut("a", "b")], None, id="cut from a minority"),
-        pytest.param([cut("a", "bc")], "no quorum", id="cut from the majority"),
-        pytest.param(PEERS_DOWN, "no quorum", id="majority down"),
-        pytest.param([cut("a", "kr")], None, id="cut from its client and its store"),
+        pytest.param([], False, id="sound"),
+        pytest.param(crash(2, "a"), True, id="down"),
+        pytest.param([Paused(2, "a")], True, id="paused"),
+        pytest.param([Paused(2, "a"), Resumed(3, "a")], False, id="resumed"),
+        pytest.param([STOP], True, id="stopping"),
+        pytest.param([STOP, *crash(3, "a"), Started(4, "a", 1)], False, id="stopped and restarted"),
+        pytest.param([*crash(1, "a"), STOP, Started(4, "a", 1)], False, id="stopped while down"),
+        pytest.param([DAEMON], True, id="daemon down"),
+        pytest.param([replace(DAEMON, targets=("b",))], False, id="daemon of a peer down"),
+        pytest.param([DAEMON, FaultEnded(3, 0, "crash", ("a",))], False, id="daemon back"),
+        pytest.param([DAEMON, DAEMON, FaultEnded(3, 0, "crash", ("a",))], True, id="one of two ended"),
+        pytest.param([replace(DAEMON, at_once=True)], False, id="daemon restarted at once"),
+        pytest.param([cut("a", "b")], False, id="cut from a minority"),
+        pytest.param([cut("a", "bc")], True, id="cut from the majority"),
+        pytest.param(PEERS_DOWN, True, id="majority down"),
+        pytest.param([cut("a", "kr")], False, id="cut from its client and its store"),
     ],
 )
-def test_a_leader_needs_to_run_and_to_have_its_quorum(events: list[Record], impairment: str | None) -> None:
+def test_a_leader_needs_to_run_and_to_have_its_quorum(events: list[Record], is_impaired: bool) -> None:
     state = state_after(*events, clients="k", resources="r")
 
-    assert (state.nodes["a"].impairment, state.is_impaired("a")) == (impairment, impairment is not None)
+    assert state.is_impaired("a") == is_impaired
 
 
 def test_without_quorums_only_cut_links_impair_a_leader() -> None:
