@@ -34,7 +34,7 @@ class Word:
 
 
 @dataclass(frozen=True, slots=True)
-class Node:
+class NodeName:
     """One node, by its default name."""
 
     name: str
@@ -44,7 +44,7 @@ class Node:
 
 
 @dataclass(frozen=True, slots=True)
-class Role:
+class RoleName:
     """Every node of a role: "contenders", "servers", "clients" or "resources"."""
 
     name: str
@@ -73,7 +73,7 @@ class Several:
         return ", ".join(map(str, self.parts))
 
 
-Single = Word | Node | Role | Region
+Single = Word | NodeName | RoleName | Region
 Selector = Single | Several
 
 # Resolving --------------------------------------------------------------------------------------
@@ -166,10 +166,10 @@ WORDS_BY_ROLE = {
 
 
 def candidates(selector: Selector, group: Group) -> Nodes:
-    """Return the nodes that a selector may match in some run; all contenders and servers if in doubt."""
+    """Return the nodes that a selector may match in some run: those of its role, or else all members."""
     if isinstance(selector, Several):
         return tuple(node for part in selector.parts for node in candidates(part, group))
-    if isinstance(selector, Node):
+    if isinstance(selector, NodeName):
         return (selector.name,)
     name = "clients" if str(selector) == "a client" else str(selector)
     role = next((role for role, words in WORDS_BY_ROLE.items() if name in words), name)
@@ -182,7 +182,7 @@ def resolve(selector: Selector, context: SelectorContext) -> Nodes:
         return tuple(dict.fromkeys(node for part in selector.parts for node in resolve(part, context)))
     if isinstance(selector, Word):
         return WORDS[selector.word](context)
-    if isinstance(selector, Node):
+    if isinstance(selector, NodeName):
         return (selector.name,)
     if isinstance(selector, Region):
         return tuple(node for node, region in context.world.regions.items() if region == selector.name)
@@ -239,7 +239,7 @@ def _single(value: Any, names: Names | None, words: tuple[str, ...]) -> Single:
     if text in ROLES:
         if names is not None and not names.roles[text]:
             raise ValueError(f"found '{text}', but this scenario has none (clients come with a workload)")
-        return Role(text)
+        return RoleName(text)
     if text.startswith("region "):
         return _region(text.removeprefix("region "), names)
     return _node(text, names, words)
@@ -252,14 +252,14 @@ def _region(name: str, names: Names | None) -> Region:
     return Region(name)
 
 
-def _node(name: str, names: Names | None, words: tuple[str, ...]) -> Node:
+def _node(name: str, names: Names | None, words: tuple[str, ...]) -> NodeName:
     if names is None and NAME.fullmatch(name) and name not in WORDS:
-        return Node(name)
+        return NodeName(name)
     known: dict[str, str] = {}  # any name -> the default name
     if names is not None:
         known = {node: node for node in names.nodes} | {given: node for node, given in names.given.items()}
         if name in known:
-            return Node(known[name])
+            return NodeName(known[name])
         if DEFAULT_NAME.fullmatch(name):
             nodes = ", ".join((node_ranges(names), *names.given.values()))
             raise ValueError(f"found '{name}', expected one of the nodes {nodes}")
@@ -279,9 +279,9 @@ def static_nodes(selector: Selector, names: Names, regions: dict[str, str]) -> t
         parts = [static_nodes(part, names, regions) for part in selector.parts]
         known = [part for part in parts if part is not None]
         return None if len(known) < len(parts) else tuple(dict.fromkeys(n for part in known for n in part))
-    if isinstance(selector, Node):
+    if isinstance(selector, NodeName):
         return (selector.name,)
-    if isinstance(selector, Role):
+    if isinstance(selector, RoleName):
         return names.roles[selector.name]
     if isinstance(selector, Region):
         return tuple(node for node, region in regions.items() if region == selector.name)
@@ -292,7 +292,7 @@ def static_nodes(selector: Selector, names: Names, regions: dict[str, str]) -> t
 def _precedence(selector: Selector) -> int:
     if isinstance(selector, Word):
         return 1
-    if isinstance(selector, Node):
+    if isinstance(selector, NodeName):
         return 3
     return 2
 

@@ -16,7 +16,7 @@ from sim.faults.base import TimeRange
 from sim.faults.triggers import EVENTS, TermCondition
 from sim.rng.distributions import Constant, Exponential, Uniform
 from sim.schema.quantities import ObservedCount, rate
-from sim.schema.selectors import EACH, WORDS, Node, Region, Role, Selector, Several, Word
+from sim.schema.selectors import EACH, WORDS, NodeName, Region, RoleName, Selector, Several, Word
 
 SMALL = """\
 schema: 2
@@ -100,19 +100,19 @@ def test_term_condition() -> None:
         ("crash: leader", {"crash": LEADER, "duration_ns": None}),
         (
             "power_off: [n1, n2], restart_after: 5s",
-            {"power_off": Several((Node("n1"), Node("n2"))), "duration_ns": 5 * S},
+            {"power_off": Several((NodeName("n1"), NodeName("n2"))), "duration_ns": 5 * S},
         ),
         ("stop: leader, restart_after: 5s", {"stop": LEADER, "duration_ns": 5 * S}),
-        ("campaign: n1", {"campaign": Node("n1")}),
-        ("transfer: leader, to: n1", {"selectors": (LEADER, Node("n1"))}),
-        ("members: {voters: n1, remove: n2}", {"selectors": (LEADER, Node("n1"), Node("n2"))}),
-        ("pause: n1, for: 2s", {"pause": Node("n1"), "duration_ns": 2 * S}),
+        ("campaign: n1", {"campaign": NodeName("n1")}),
+        ("transfer: leader, to: n1", {"selectors": (LEADER, NodeName("n1"))}),
+        ("members: {voters: n1, remove: n2}", {"selectors": (LEADER, NodeName("n1"), NodeName("n2"))}),
+        ("pause: n1, for: 2s", {"pause": NodeName("n1"), "duration_ns": 2 * S}),
         ("pause: n1, for: {uniform: [5s, 40s]}", {"duration_ns": Uniform(5 * S, 40 * S)}),
         ("crash: n1, restart_after: {exponential: {mean: 1min}}", {"duration_ns": Exponential(60 * S)}),
-        ("slow: servers, factor: 10x, for: 2s", {"slow": Role("servers"), "factor": 10.0}),
+        ("slow: servers, factor: 10x, for: 2s", {"slow": RoleName("servers"), "factor": 10.0}),
         (
             "partition: [[leader, n1], others]",
-            {"selectors": (Several((LEADER, Node("n1"))), OTHERS), "mode": "drop"},
+            {"selectors": (Several((LEADER, NodeName("n1"))), OTHERS), "mode": "drop"},
         ),
         (
             "partition: [minority with the leader, others], mode: hold",
@@ -121,7 +121,7 @@ def test_term_condition() -> None:
         ("cut: {from: leader, to: followers}", {"selectors": (LEADER, FOLLOWERS)}),
         ("isolate: region eu, direction: in", {"isolate": Region("eu"), "direction": "in"}),
         ("isolate: n1, direction: out, silent_after: 400ms", {"silent_after": 400 * MS}),
-        ("bridge: n3", {"bridge": Node("n3"), "duration_ns": None}),
+        ("bridge: n3", {"bridge": NodeName("n3"), "duration_ns": None}),
         ("ring: true, for: 5s", {"ring": True, "selectors": (), "duration_ns": 5 * S}),
         (
             "flap: {between: [leader, a follower], up: 100ms, down: 50ms}, for: 5s",
@@ -158,7 +158,10 @@ def test_actions(written: str, expected: dict[str, Any]) -> None:
 
 def test_restart_follows_a_crash() -> None:
     """A restart is an action of its own, for what does not restart by itself."""
-    check(faults("at: 10s, crash: n1", "at: 15s, restart: n1")[1], {"name": "restart", "restart": Node("n1")})
+    check(
+        faults("at: 10s, crash: n1", "at: 15s, restart: n1")[1],
+        {"name": "restart", "restart": NodeName("n1")},
+    )
 
 
 @pytest.mark.parametrize("word", [word for word in WORDS if word not in ("that node", *EACH)])
@@ -169,7 +172,12 @@ def test_words(word: str) -> None:
 
 @pytest.mark.parametrize(
     ("written", "expected"),
-    [("n5", Node("n5")), ("c3", Node("c3")), ("clients", Role("clients")), ("region us", Region("us"))],
+    [
+        ("n5", NodeName("n5")),
+        ("c3", NodeName("c3")),
+        ("clients", RoleName("clients")),
+        ("region us", Region("us")),
+    ],
 )
 def test_names(written: str, expected: Selector) -> None:
     """Nodes are named by role, and counted by the parameters of protocol and workload."""
