@@ -3,10 +3,10 @@
 A protocol assumes bounds on clocks, pauses and delays (`protocols.api.Assumptions`), and a scenario may state
 bounds that it `must_tolerate`. A violation is *beyond the assumptions* if the run has exceeded both. If it
 has exceeded only the protocol's bound, the violation counts, because the protocol does not fit the scenario.
-A bound that the protocol does not assume never excuses a violation.
+A bound that the protocol does not assume cannot put a violation beyond the assumptions.
 
 Parameters that break a rule, and lying disks under a protocol that needs stable storage, are also beyond the
-assumptions. Two leaders in one term are never excused.
+assumptions. Two leaders in one term fail a run whatever assumption it has broken.
 
 Only contenders and servers are measured, and only up to the time of the violation.
 """
@@ -27,10 +27,16 @@ if TYPE_CHECKING:
     from sim.scenario import Scenario
 
 PPB_PER_PPM = 1000
-NEVER_EXCUSED = "election_safety"
+UNCONDITIONAL = "election_safety"
 """The property whose violation fails a run whatever assumption was broken before."""
 Measured = tuple[int, str]
 """The worst value so far, and its node or link ("n1>n2"). The name may be empty if the value is 0."""
+_MEANINGS = {
+    "clock_rate": "the clock of {} had a rate error of",
+    "clock_error": "the wall clock of {} was off by",
+    "pause": "{} was paused for",
+    "delay": "a message on {} took",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +47,6 @@ class Bound:
     """
 
     name: str
-    meaning: str
     assumed: int | None
     must_tolerate: int | None
 
@@ -59,21 +64,14 @@ class Bound:
         return self.is_broken(measured) and (self.must_tolerate is None or measured > self.must_tolerate)
 
 
-def bounds_of(world: World, scenario: Scenario) -> tuple[Bound, ...]:
-    """Return the bounds of a cluster's protocol and scenario."""
-    assumed, must_tolerate = world.protocol.assumed(world.parameters), scenario.must_tolerate
-    rate = None if assumed.clock_rate_ppm is None else assumed.clock_rate_ppm * PPB_PER_PPM
-    return (
-        Bound("clock_rate", "the clock of {} had a rate error of", rate, must_tolerate.clock_rate_ppb),
-        Bound(
-            "clock_error",
-            "the wall clock of {} was off by",
-            assumed.clock_error_ns,
-            must_tolerate.clock_error_ns,
-        ),
-        Bound("pause", "{} was paused for", assumed.pause_ns, must_tolerate.pause_ns),
-        Bound("delay", "a message on {} took", assumed.delay_ns, must_tolerate.delay_ns),
-    )
+def _limits(assumed: Assumptions) -> dict[str, int | None]:
+    """Return the limits of a fault model by the name of their bound, in ppb or nanoseconds."""
+    return {
+        "clock_rate": assumed.clock_rate_ppm and assumed.clock_rate_ppm * PPB_PER_PPM,
+        "clock_error": assumed.clock_error_ns,
+        "pause": assumed.pause_ns,
+        "delay": assumed.delay_ns,
+    }
 
 
 def strictest_assumptions(spec: ProtocolSpec, parameters: Any) -> Assumptions:
@@ -92,8 +90,14 @@ class FaultModel:
     def __init__(self, world: World, scenario: Scenario) -> None:
         self._world = world
         self._nodes: list[Node] = [world.nodes[name] for name in world.roles]
-        self.bounds = bounds_of(world, scenario)
-        assumed = world.protocol.assumed(world.parameters)
+        assumed, required = world.protocol.assumed(world.parameters), scenario.must_tolerate
+        limits = _limits(assumed)
+        self._bounds = (
+            Bound("clock_rate", limits["clock_rate"], required.clock_rate_ppb),
+            Bound("clock_error", limits["clock_error"], required.clock_error_ns),
+            Bound("pause", limits["pause"], required.pause_ns),
+            Bound("delay", limits["delay"], required.delay_ns),
+        )
         self._stable_storage, self._down_at_once = assumed.stable_storage, assumed.down_at_once
         self._conditions = dict(world.protocol.conditions(world.parameters))
         self._down: set[str] = set()
@@ -116,10 +120,11 @@ class FaultModel:
         world.trace.listen("resumed", self._resumed)
         world.trace.listen("crashed", self._resumed)
         world.trace.listen("condition_broken", self._lapse)
-        if any(
-            condition and condition.down_at_once is not None
-            for condition in (assumed, *self._conditions.values())
-        ):
+        every = [assumed, *filter(None, self._conditions.values())]
+        self._has_delay_bound = required.delay_ns is not None or any(
+            each.delay_ns is not None for each in every
+        )
+        if any(each.down_at_once is not None for each in every):
             self._track_down_nodes(not self._stable_storage)
 
     def break_assumption(self, assumption: str) -> None:
@@ -133,8 +138,7 @@ class FaultModel:
         Timing messages is slow, so runs without such a bound skip it.
         """
         roles, link = self._world.roles, f"{source}>{target}"
-        bounded = any(condition and condition.delay_ns is not None for condition in self._conditions.values())
-        if source not in roles or target not in roles or not (self.bounds[-1].of_interest or bounded):
+        if not (self._has_delay_bound and source in roles and target in roles):
             return None
 
         def took(delay_ns: int) -> None:
@@ -147,11 +151,11 @@ class FaultModel:
         """Describe the assumptions that the run has broken so far.
 
         Returns:
-            Two strings, each of which may be empty. The first lists what excuses a violation. The second
-            lists exceeded bounds that do not excuse one, because the scenario requires the protocol to
-            tolerate them.
+            Two strings, each of which may be empty. The first lists what puts a violation beyond the
+            assumptions. The second lists exceeded bounds that do not, because the scenario requires the
+            protocol to tolerate them.
         """
-        measured = [(bound, *self._measures[bound.name]()) for bound in self.bounds]
+        measured = [(bound, *self._measures[bound.name]()) for bound in self._bounds]
         outside = [self._describe(*row) for row in measured if row[0].is_outside(row[1])]
         tolerated = [self._describe(*row) for row in measured if row[0].is_broken(row[1])]
         return "; ".join(filter(None, (self._broken, *outside))), "" if outside else "; ".join(tolerated)
@@ -163,16 +167,13 @@ class FaultModel:
 
     def is_guaranteed(self, property: str) -> bool:
         """Return whether the property's condition, if it has one, has held so far."""
-        condition = self._conditions.get(property, Assumptions())
+        if property not in self._conditions:
+            return True
+        condition = self._conditions[property]
         if condition is None:
             return False
-        limits = {
-            "clock_rate": condition.clock_rate_ppm and condition.clock_rate_ppm * PPB_PER_PPM,
-            "clock_error": condition.clock_error_ns,
-            "pause": condition.pause_ns,
-            "delay": condition.delay_ns,
-        }
-        kept = all(self._measures[name]()[0] <= limit for name, limit in limits.items() if limit is not None)
+        limits = _limits(condition).items()
+        kept = all(self._measures[name]()[0] <= limit for name, limit in limits if limit is not None)
         return kept and (condition.down_at_once is None or self._most_down <= condition.down_at_once)
 
     def _lapse(self, node: str, property: str) -> None:
@@ -183,7 +184,8 @@ class FaultModel:
         assert bound.assumed is not None
         show = ratio if bound.name == "clock_rate" else _duration
         protocol, excess = self._world.protocol.name, show(measured - bound.assumed)
-        text = f"{bound.meaning.format(where)} {show(measured)}; {protocol} tolerates {show(bound.assumed)}"
+        meaning = _MEANINGS[bound.name].format(where)
+        text = f"{meaning} {show(measured)}; {protocol} tolerates {show(bound.assumed)}"
         if bound.must_tolerate is not None:
             text += f", must_tolerate is {show(bound.must_tolerate)}"
         return f"{bound.name}: {text} (exceeded by {excess})"
@@ -222,7 +224,7 @@ class FaultModel:
 
     def _close(self) -> None:
         """Record the worst value of each bound that the protocol or the scenario names."""
-        for bound in self.bounds:
+        for bound in self._bounds:
             if bound.of_interest:
                 worst, where = self._measures[bound.name]()
                 record = BoundMeasured(

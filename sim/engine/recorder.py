@@ -129,7 +129,7 @@ class Trace:
         """Return one node's listeners. They include the global ones, and callers may add more."""
         node_listeners = self._by_node.get(node)
         if node_listeners is None:
-            copies = {kind: listeners.copy() for kind, listeners in self.listeners.items()}
+            copies = {kind: [*listeners] for kind, listeners in self.listeners.items()}
             node_listeners = self._by_node[node] = defaultdict(list, copies)
         return node_listeners
 

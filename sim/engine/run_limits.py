@@ -170,7 +170,7 @@ class RunLimits:
                 _refuse("need", events * duration_ns // now_ns, "events", duration_ns)
             if records > _SAMPLE_RECORDS and records * duration_ns > RECORDS_MAX * now_ns:
                 _refuse("keep", records * duration_ns // now_ns, "records", duration_ns)
-            schedule(2 * now_ns)
+            schedule(_doubled_past_next_event(trace.kernel))
 
         def schedule(time_ns: int) -> None:
             if time_ns < duration_ns:  # a fixed key leaves the keys of other events unchanged
@@ -178,6 +178,14 @@ class RunLimits:
 
         trace.kernel.checks.append(check)
         schedule(_FIRST_NS)
+
+
+def _doubled_past_next_event(kernel: Kernel) -> int:
+    """Return the present time, doubled until an event precedes it. Before that, no count can change."""
+    time_ns = 2 * kernel._now
+    while kernel.queue and time_ns <= kernel.queue[0][0]:
+        time_ns *= 2
+    return time_ns
 
 
 def _refuse(verb: str, expected: int, what: str, duration_ns: int) -> None:

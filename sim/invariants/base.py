@@ -11,6 +11,7 @@ happens. A fault that an event triggers must therefore be applied after the even
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Sequence
+from functools import cache
 from typing import Any, ClassVar, Generic, Protocol, TypeVar
 
 from protocols.api import NOTES, Entry, ReplicatedLog
@@ -39,15 +40,10 @@ KINDS: dict[str, tuple[str, ...]] = {
 """The kinds of event and their values. A handler is called as `handler(node, *values)`."""
 
 
-_handled_kinds: dict[type, tuple[str, ...]] = {}
-
-
-def handlers(checker: object) -> dict[str, Handler]:
-    """Return the checker's handlers by kind of event. A handler is a method named after its kind."""
-    cls = type(checker)
-    if cls not in _handled_kinds:
-        _handled_kinds[cls] = tuple(kind for kind in KINDS if hasattr(cls, kind))
-    return {kind: getattr(checker, kind) for kind in _handled_kinds[cls]}
+@cache
+def handled_kinds(cls: type) -> tuple[str, ...]:
+    """Return the kinds of event that a checker handles. A handler is a method named after its kind."""
+    return tuple(kind for kind in KINDS if hasattr(cls, kind))
 
 
 class View(Protocol):

@@ -14,7 +14,7 @@ class ElectionSafety(Invariant):
     """At most one node is ever leader in a given term (Raft §5.2, Figure 3).
 
     This also rules out two successive leaders of one term. It applies whether a protocol's terms are Raft
-    terms, revisions or fencing tokens, and no fault excuses a violation. The latest `RETAINED_MAX` terms are
+    terms, revisions or fencing tokens, and under any fault. The latest `RETAINED_MAX` terms are
     retained.
     """
 
@@ -144,8 +144,8 @@ class MonotoneTerm(Invariant):
 
     The current term may decrease across a restart, because a term that was not yet durable is lost. The term
     that a node leads may not: it was granted by a majority or a lock service, which never accepts a lower
-    term again. Leading the same term again is allowed, because a lease that was in doubt and is then renewed
-    keeps its token.
+    term again. Leading the same term again is allowed, because a lease that is renewed after an uncertain
+    period keeps its token.
     """
 
     name = "monotone_term"

@@ -12,7 +12,7 @@ from typing import Any
 from protocols.api import ProtocolSpec
 from sim.errors import UserError
 from sim.invariants import leadership, log, programs, sessions
-from sim.invariants.base import FILTERED_KINDS, Handler, History, Invariant, Report, View, handlers
+from sim.invariants.base import FILTERED_KINDS, Handler, History, Invariant, Report, View, handled_kinds
 
 Listen = Callable[[str, Handler], None]
 
@@ -117,9 +117,10 @@ def attach_classes(
     history = History(view)
     invariants = tuple(cls(history, report) for cls in classes)
     # The history subscribes first, because invariants query it about the event that they are handling.
-    for kind, handler in handlers(history).items():
-        listen(kind, handler)
+    for kind in handled_kinds(History):
+        listen(kind, getattr(history, kind))
     for invariant in invariants:
-        for kind, handler in handlers(invariant).items():
-            (history.subscribe if kind in FILTERED_KINDS else listen)(kind, handler)
+        for kind in handled_kinds(type(invariant)):
+            subscribe = history.subscribe if kind in FILTERED_KINDS else listen
+            subscribe(kind, getattr(invariant, kind))
     return invariants

@@ -194,7 +194,7 @@ def _in_document(location: Sequence[str | int], value: Any) -> tuple[Path, Path]
 def _withdraw_allowances(document: Document, protocol: str, metrics: Mapping[str, MetricInfo]) -> list[str]:
     """Remove the expectations that only allow harm, if they were written for another protocol.
 
-    Otherwise a user's service would be excused by the example with which it is tried. Return their keys.
+    Otherwise a user's service would inherit the allowances of the example that it runs in. Return their keys.
     """
     block, expect = document.values.get("protocol"), document.values.get("expect")
     if not isinstance(block, Mapping) or block.get("name") == protocol or not isinstance(expect, Mapping):

@@ -73,8 +73,8 @@ class Initial(Model):
 class MustTolerate(Model):
     """Limits within which the protocol must be safe, even if they exceed its own assumptions.
 
-    A violation within these limits fails the run. It is excused only if the run exceeded both the limit given
-    here and the protocol's assumption.
+    A violation within these limits fails the run. It is beyond the assumptions only if the run exceeded
+    both the limit given here and the protocol's assumption.
     """
 
     clock_rate_ppb: RateBound | None = Field(None, alias="clock_rate", description="maximum clock rate error")

@@ -151,6 +151,8 @@ def _frozen(value: Any, path: Path, document: Document) -> Any:
 
 def _as_in_a_file(value: Any) -> Any:
     """Convert a block such as `Crash(...)`, a path, or a numpy value. Return others unchanged."""
+    if type(value) in (str, int, dict, tuple):  # nearly all values
+        return value
     for method in ("_as_written", "tolist"):
         if hasattr(type(value), method):
             return getattr(value, method)()

@@ -160,7 +160,7 @@ class ScheduleChecker(AnomalyChecker):
         self._has_had_leader = False
 
     def on_access(self, term: int) -> None:
-        """Excuse the jobs that were already due when the first leader asked for the last one."""
+        """Leave out the jobs that were already due when the first leader asked for the last one."""
         if not self._has_had_leader:
             self._has_had_leader = True
             self._first_job = self.world.now // self._parameters.interval + 1

@@ -143,7 +143,7 @@ def test_protocol_that_assumes_nothing_has_no_excuse() -> None:
 )
 def test_bound(assumed: Any, must_tolerate: Any, measured: int, broken: bool, outside: bool) -> None:
     """Every case of two limits and a value."""
-    bound = Bound("pause", "", assumed, must_tolerate)
+    bound = Bound("pause", assumed, must_tolerate)
 
     assert (bound.is_broken(measured), bound.is_outside(measured)) == (broken, outside)
 
