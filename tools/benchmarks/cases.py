@@ -6,6 +6,7 @@ a case alternate in one process, each round gives a ratio of two times, and the 
 
 from __future__ import annotations
 
+import cProfile
 import gc
 import os
 import resource
@@ -218,6 +219,33 @@ def trials(rounds: int) -> Iterator[Measurement]:
     yield Measurement("crash trial / floor", timings.ratio("whole", "floor"))
     yield Measurement("crash trial, stopped at the re-election / floor", timings.ratio("stopped", "floor"))
     yield Measurement("building a world / crash trial", timings.ratio("build", "whole"), "<= 0.25")
+
+
+def calls(rounds: int) -> Iterator[Measurement]:
+    """Function calls from a loaded scenario to its verdict. Unlike times, they do not depend on the load."""
+    kubernetes = scenario(
+        "120s",
+        protocol="kubernetes",
+        network={"latency": {"uniform": ["1ms", "5ms"]}},
+        workload={"name": "external-store", "rate": "1/s"},
+        faults=[{"at": "60s", "crash": "leader"}],
+    )
+    yield Measurement("function calls, crash trial of Raft", _calls_per_run(crash_trial()), "<= 9700")
+    yield Measurement("function calls, two minutes of Kubernetes", _calls_per_run(kubernetes), "<= 51000")
+
+
+def _calls_per_run(document: Mapping[str, Any]) -> float:
+    """Return the mean number of calls over ten seeds, including those of built-in functions."""
+    loaded = from_dict(document)
+
+    def verdicts(seeds: range) -> list[object]:
+        return [leadersim.run(loaded, seed=seed).verdict for seed in seeds]
+
+    verdicts(range(10, 11))  # what is imported and cached once does not count
+    with cProfile.Profile() as profile:
+        verdicts(range(10))
+    # `pstats` would merge the generated methods of all dataclasses, and count only one of them.
+    return sum(entry.callcount for entry in profile.getstats()) / 10
 
 
 def services(rounds: int) -> Iterator[Measurement]:
@@ -472,6 +500,6 @@ def hosted(rounds: int) -> Iterator[Measurement]:
 # An earlier commit ---------------------------------------------------------------------------------
 
 CASES: tuple[Callable[[int], Iterator[Measurement]], ...] = (
-    kernel, writes, heartbeats, trials, services, hosted, memory, command_line, check, drags,
+    kernel, writes, heartbeats, trials, calls, services, hosted, memory, command_line, check, drags,
     sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask,
 )  # fmt: skip
