@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from protocols.api import RELEASED
 from sim.trace.cluster_state import State
 from sim.trace.records import FaultEnded, FaultStarted, Followed, Led, Record
-from sim.workloads.client import Caller
+from sim.workloads.client import RetryingClient
 
 if TYPE_CHECKING:
     from sim.engine.world import World
@@ -59,7 +59,7 @@ class RunEnd:
 
     def _is_failing(self, client: str) -> bool:
         process = self._world.nodes[client].process
-        return isinstance(process, Caller) and process.failures.is_failing()
+        return isinstance(process, RetryingClient) and process.failures.is_failing()
 
     def _current_state(self) -> State:
         events = self._world.trace.events

@@ -144,7 +144,7 @@ def service(
 
     def create(host: Any, group: Group, parameters: Any, storage: Any) -> Process:
         from sim.hosted.network import Addresses
-        from sim.hosted.process import Service
+        from sim.hosted.process import HostedProcess
 
         server_nodes = placement.of(group.servers)
         program = next(
@@ -156,8 +156,8 @@ def service(
             )
         names = Addresses(tuple(dict.fromkeys((*group.contenders, *group.servers))), server_nodes)
         if program is not main:
-            return Service(host, names, program, {}, (), is_server=True)
-        return Service(host, names, main, _arguments(main, parameters), listed, placement.api_server)
+            return HostedProcess(host, names, program, {}, (), is_server=True)
+        return HostedProcess(host, names, main, _arguments(main, parameters), listed, placement.api_server)
 
     roles = [Role("contender", "n", lambda parameters: parameters.nodes, create, NoStorage)]
     if servers:

@@ -312,7 +312,7 @@ class Files:
         """Return the entries of a folder."""
         prefix = "" if isinstance(path, int) else os.fspath("." if path is None else path)
         names, folder = self.listdir(path), self._resolve("." if path is None else path)
-        return _Entries([_Entry(name, os.path.join(prefix, name), folder) for name in names])
+        return _Entries([_DirEntry(name, os.path.join(prefix, name), folder) for name in names])
 
     def mkdir(self, path: Any, mode: int = 0o777, *, dir_fd: int | None = None) -> None:
         """Create a folder."""
@@ -417,7 +417,7 @@ def _is_probing(context: Any) -> bool:
     return not isinstance(context, Program) or bool(context.state.get(isolation.imports_in_progress))
 
 
-class _Entry:
+class _DirEntry:
     """Replaces `os.DirEntry`."""
 
     def __init__(self, name: Any, path: Any, folder: str) -> None:
@@ -448,7 +448,7 @@ class _Entry:
 class _Entries(io.IOBase):
     """The result of `os.scandir`: an iterator that is also a context manager."""
 
-    def __init__(self, entries: list[_Entry]) -> None:
+    def __init__(self, entries: list[_DirEntry]) -> None:
         self._entries: Iterator[Any] = iter(entries)
 
     def __next__(self) -> Any:

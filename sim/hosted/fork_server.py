@@ -76,7 +76,7 @@ _ERRORS: dict[str, type[BaseException]] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Program:
+class Preload:
     """What a fork server loads before it forks.
 
     Attributes:
@@ -90,7 +90,7 @@ class Program:
 
 
 @dataclass(frozen=True, slots=True)
-class _Request(Generic[T]):
+class _RunRequest(Generic[T]):
     """The arguments of `call` for one run."""
 
     run: Callable[[Scenario, int], T]
@@ -114,7 +114,7 @@ def check_platform() -> None:
 class ForkServer:
     """The client's handle on the fork server of one service."""
 
-    def __init__(self, program: Program, scenario_class: type[Scenario]) -> None:
+    def __init__(self, program: Preload, scenario_class: type[Scenario]) -> None:
         self._lock = Lock()
         self._channel, child_end = Pipe()
         root = Path(__file__).parents[__name__.count(".")]
@@ -145,7 +145,7 @@ class ForkServer:
             self.close()
             raise _ERRORS[kind](reason)
 
-    def run(self, request: _Request[T]) -> T:
+    def run(self, request: _RunRequest[T]) -> T:
         """Execute one run in a fork, add its cost to this process's totals, and return its result."""
         with self._lock:
             self._channel.send(request)
@@ -174,10 +174,10 @@ _servers_lock = Lock()
 
 def run_service(run: Callable[[Scenario, int], T], scenario: Scenario, seed: int, echo: bool) -> T:
     """Execute a run of a user's service, whose module the scenario names. This is its `Hosting`."""
-    return call(Program(scenario.protocol.name.partition(":")[0]), run, scenario, seed, echo)
+    return call(Preload(scenario.protocol.name.partition(":")[0]), run, scenario, seed, echo)
 
 
-def call(program: Program, run: Callable[[Scenario, int], T], scenario: Scenario, seed: int, echo: bool) -> T:
+def call(program: Preload, run: Callable[[Scenario, int], T], scenario: Scenario, seed: int, echo: bool) -> T:
     """Return `run(scenario, seed)`, called in a fork of the program's server."""
     if inside:
         return run(scenario, seed)
@@ -189,7 +189,7 @@ def call(program: Program, run: Callable[[Scenario, int], T], scenario: Scenario
         while len(_servers) > MAX_SERVERS:
             _servers.pop(next(iter(_servers))).close()
     try:
-        return server.run(_Request(run, scenario, seed, echo))
+        return server.run(_RunRequest(run, scenario, seed, echo))
     except NotSimulated as refusal:
         if not str(refusal).startswith("servers."):
             raise
@@ -199,7 +199,7 @@ def call(program: Program, run: Callable[[Scenario, int], T], scenario: Scenario
 def _located(refusal: NotSimulated, server: ForkServer, scenario: Scenario, seed: int) -> NotSimulated:
     """Return a server's refusal with the client's source line, which only a full trace records."""
     try:
-        server.run(_Request(partial(simulate, trace="full"), scenario, seed, echo=False))
+        server.run(_RunRequest(partial(simulate, trace="full"), scenario, seed, echo=False))
     except NotSimulated as located:
         return located
     except UserError:  # the full trace is too large
@@ -267,7 +267,7 @@ def _import(channel: Connection) -> None:
     stdlib_patches.patch_imported_names()
     # This copy of the service only provides its specification. What it configures is discarded with it.
     initial, loaded = isolation.Namespace.active, isolation.Namespace({"HOSTNAME": "import"})
-    program: Program = channel.recv()
+    program: Preload = channel.recv()
     module = program.module
     if program.prepare is None:
         isolation.isolate([module])
@@ -310,14 +310,14 @@ def _run_once(channel: Connection) -> NoReturn:
         os._exit(code)
 
 
-def _outcome(request: _Request[Any]) -> tuple[str, Any]:
+def _outcome(request: _RunRequest[Any]) -> tuple[str, Any]:
     from sim.hosted import stdlib_patches
-    from sim.hosted.process import Service
+    from sim.hosted.process import HostedProcess
 
     sys.dont_write_bytecode = True
     scenario = request.scenario
     stdlib_patches.ServiceOutput.shown = request.echo
-    Service.fenced = scenario.is_fenced
+    HostedProcess.fenced = scenario.is_fenced
     _start_watchdog()
     gc.disable()  # else a killed program's `finally` blocks could run during another program's turn
     try:

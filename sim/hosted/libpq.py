@@ -1,8 +1,8 @@
 """Runs psycopg 3 and psycopg2, whose sockets belong to the C library libpq, on the simulated network.
 
 Both drivers can leave all waiting to Python. So libpq is connected to a real Unix socket in this process, a
-`Bridge` copies bytes between that and a simulated socket, and the drivers wait for libpq's descriptor with
-the simulated `select`. Nothing real is ever waited for.
+`LibpqBridge` copies bytes between that and a simulated socket, and the drivers wait for libpq's descriptor
+with the simulated `select`. Nothing real is ever waited for.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _TCP_OPTIONS = {
 }
 
 
-class Bridge:
+class LibpqBridge:
     """One connection of libpq. Once it is attached, it stands for libpq's descriptor in `select`."""
 
     error, eof, broken = 0, False, False
@@ -146,8 +146,8 @@ class Bridge:
             connection.recv(1)
 
 
-def _bridge(fd: int) -> Bridge:
-    bridge: Bridge = program().stack.files[fd]
+def _bridge(fd: int) -> LibpqBridge:
+    bridge: LibpqBridge = program().stack.files[fd]
     return bridge
 
 
@@ -156,7 +156,7 @@ def _adapt_psycopg(psycopg: Any) -> None:
     generators, waiting, pq = psycopg.generators, psycopg.waiting, psycopg.pq
 
     def connect_start(conninfo: bytes) -> Any:
-        bridge = Bridge(psycopg.conninfo.conninfo_to_dict(conninfo.decode()))
+        bridge = LibpqBridge(psycopg.conninfo.conninfo_to_dict(conninfo.decode()))
         try:
             conninfo = psycopg.conninfo.make_conninfo(conninfo.decode(), **bridge.parameters).encode()
             connection = pq.PGconn.connect_start(conninfo)
@@ -186,7 +186,7 @@ def _adapt_psycopg(psycopg: Any) -> None:
         psycopg.capabilities.has_cancel_safe = lambda check=False: False
 
 
-def _connecting() -> list[tuple[Bridge, float]]:
+def _connecting() -> list[tuple[LibpqBridge, float]]:
     """Return an empty list. A process's `own` one has the bridge that is connecting, and its timeout."""
     return []
 
@@ -255,7 +255,7 @@ def _adapt_psycopg2(psycopg2: Any) -> None:
         base, given = connection_factory or extensions.connection, extensions.parse_dsn(dsn)
         if not isinstance(base, type):
             refuse("a connection_factory that is not a class", "pass a subclass of psycopg2's connection")
-        bridge = Bridge(given)
+        bridge = LibpqBridge(given)
         seconds = int(given.get("connect_timeout") or os.environ.get("PGCONNECT_TIMEOUT") or 0)
         own(_connecting).append((bridge, seconds))
         try:

@@ -103,7 +103,7 @@ def is_loopback(name: Any) -> bool:
     return name in ("localhost", "::1") or str(name).startswith("127.")
 
 
-class Endpoint:
+class SocketEndpoint:
     """What the kernel has of a socket, or of one end of a pipe."""
 
     def __init__(self, stack: NetworkStack, kind: int = socket.SOCK_STREAM) -> None:
@@ -113,8 +113,8 @@ class Endpoint:
         self.inbox = bytearray()
         self.origins = Origins()
         self.datagrams: deque[tuple[bytes, Any]] = deque()
-        self.backlog: deque[Endpoint] = deque()
-        self.other: Endpoint | None = None  # the other end of a socket pair or pipe
+        self.backlog: deque[SocketEndpoint] = deque()
+        self.other: SocketEndpoint | None = None  # the other end of a socket pair or pipe
         self.address, self.port, self.peer, self.peer_port = ANY_ADDRESS, 0, "", 0
         self.blocking = True
         self.listening = self.eof = self.read_shut = False
@@ -219,14 +219,14 @@ class NetworkStack:
 
     def __init__(self, host: NodeHost, owner: Program, names: Addresses) -> None:
         self.host, self.owner, self.names = host, owner, names
-        self.files: dict[int, Endpoint] = {}
-        self.ports: dict[tuple[int, int], Endpoint] = {}  # bound sockets, by type and port
+        self.files: dict[int, SocketEndpoint] = {}
+        self.ports: dict[tuple[int, int], SocketEndpoint] = {}  # bound sockets, by type and port
         self.on_send: Callable[[str], Origin | None] = lambda node: None  # called for each TCP write
         self.digest, self.traced = host._node.trace.digest, host._node.trace.level == "full"
         self.connections = _SocketConnections(self)
         self.handlers: dict[type, Handler] = {Datagram: self._on_datagram}
 
-    def open(self, endpoint: Endpoint) -> int:
+    def open(self, endpoint: SocketEndpoint) -> int:
         """Return a new descriptor for an endpoint."""
         fd = next(number for number in count(FIRST_FD) if number not in self.files)
         self.files[fd] = endpoint
@@ -235,7 +235,7 @@ class NetworkStack:
 
     def pair(self) -> tuple[int, int]:
         """Return the descriptors of two connected endpoints."""
-        first, second = Endpoint(self), Endpoint(self)
+        first, second = SocketEndpoint(self), SocketEndpoint(self)
         first.other, second.other = second, first
         return self.open(first), self.open(second)
 
@@ -286,7 +286,7 @@ class _SocketConnections(Connections):
         if connection.opener:
             return
         listener = self._sockets.ports[socket.SOCK_STREAM, int(connection.service)]
-        accepted = Endpoint(self._sockets)
+        accepted = SocketEndpoint(self._sockets)
         accepted.options, accepted.address = dict(listener.options), listener.address
         accepted.join(connection, listener.port, ephemeral_port(connection))
         listener.backlog.append(accepted)
@@ -298,7 +298,7 @@ class _SocketConnections(Connections):
         stdlib_patches.last_sender = packet.line
 
     def _set_error(self, connection: Connection) -> None:
-        endpoint: Endpoint = connection.owner
+        endpoint: SocketEndpoint = connection.owner
         if connection.failure == "timeout":
             endpoint.error = errno.ETIMEDOUT
         elif endpoint.eof:

@@ -41,12 +41,12 @@ SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 _POD_FILES = {"token": "token", "ca.crt": "certificate", "namespace": "default"}
 
 
-class Service:
+class HostedProcess:
     """One process of a hosted service. Implements `protocols.api.Process` and `SupportsLeads`."""
 
     leaderships = 0
     """The highest term of this run. It numbers the leaderships of a service without fencing tokens."""
-    instances: list[Service] = []  # noqa: RUF012  keeps finalizers of killed programs from running
+    instances: list[HostedProcess] = []  # noqa: RUF012  keeps finalizers of killed programs from running
     fenced = False
     """Whether the external store of this run checks fencing tokens."""
     uses_leading = False
@@ -63,7 +63,7 @@ class Service:
         is_server: bool = False,
     ) -> None:
         """Create the process. With the host name of a Kubernetes `api_server`, it runs in a pod."""
-        Service.instances.append(self)
+        HostedProcess.instances.append(self)
         self.host, self.main, self.arguments, self.writes = host, main, arguments, writes
         self._node = node = host._node
         self.program = program = Program(host, names.number(host.id), node.incarnation)
@@ -194,7 +194,7 @@ class Service:
 
     def _record_waiting(self, _: str) -> None:
         """Record where the program waits at the end of a run, unless one running program leads."""
-        nodes = {each._node for each in Service.instances}
+        nodes = {each._node for each in HostedProcess.instances}
         if self.program.exited or sum(not n.paused and n.leading_term is not None for n in nodes) == 1:
             return
         with running(self.program):
@@ -226,13 +226,13 @@ class Service:
     def declare(self, *functions: Callable[[], Any] | None) -> None:
         """Implement `leading`."""
         self._conditions = Conditions(*functions)
-        Service.uses_leading = True
+        HostedProcess.uses_leading = True
 
     def _belief(self) -> Belief | None:
         """Ask the program. Without `leading`, it leads during a call, and then until another copy calls."""
         if self._conditions is not None:
             return self._conditions.evaluate()
-        if Service.uses_leading:
+        if HostedProcess.uses_leading:
             return None
         if self._work or (self.term is not None and self.rival() is None):
             return Belief()
@@ -253,11 +253,11 @@ class Service:
             self._expiry.set(belief.remaining_ns)
         if belief.token is not None:
             return belief.token
-        if Service.fenced:
+        if HostedProcess.fenced:
             raise UserError(
                 "workload.fenced: this service has no fencing tokens; name them with `leading(token=...)`"
             )
-        return self.term or Service.leaderships + 1
+        return self.term or HostedProcess.leaderships + 1
 
     def _after_turn(self) -> None:
         if files := self.program.state.get(Files):
@@ -276,15 +276,15 @@ class Service:
         if term == self.term:
             return
         if self.term is not None:
-            reason = GAVE_UP if Service.uses_leading else RELEASED[0]
+            reason = GAVE_UP if HostedProcess.uses_leading else RELEASED[0]
             self.host.follow("its deadline passed" if self._is_overdue else reason)
         self.term = term
         if term is not None:
             self._refuse_election_at_store()
-            for other in Service.instances:  # a clock may have passed its deadline unnoticed
+            for other in HostedProcess.instances:  # a clock may have passed its deadline unnoticed
                 if other is not self and other.term is not None:
                     other._recheck()
-            Service.leaderships = max(Service.leaderships, term)
+            HostedProcess.leaderships = max(HostedProcess.leaderships, term)
             self._last_term = term
             self.host.lead(term)
 
@@ -318,12 +318,15 @@ class Service:
 
     def rival(self) -> str | None:
         """Return another node on which a listed function is running, if there is one."""
-        working = (each for each in Service.instances if each._work and not each.program.exited)
+        working = (each for each in HostedProcess.instances if each._work and not each.program.exited)
         return next((each.host.id for each in working if each is not self), None)
 
     def begin_work(self) -> Origin:
         """Note that a listed function begins to run."""
-        if not (Service.uses_leading or self._work) and self.term not in (None, Service.leaderships):
+        if not (HostedProcess.uses_leading or self._work) and self.term not in (
+            None,
+            HostedProcess.leaderships,
+        ):
             self.host.follow(RELEASED[0])  # another copy came and went during the last call
             self.term = None
         self._work += 1

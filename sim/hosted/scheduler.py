@@ -114,7 +114,7 @@ class Program:
         self.state: dict[Any, Any] = {}  # see `stdlib_patches.own`
         self.clock_readings = self._read_ns = 0
         self.stack: Any  # its sockets
-        self.service: Any  # the `Service` that adapts it to the simulation
+        self.service: Any  # the `HostedProcess` that adapts it to the simulation
         self.exited = False
         self.suspended = False  # paused alone, while other programs of its node run
         self._node = host._node

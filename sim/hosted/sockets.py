@@ -23,7 +23,7 @@ from typing import Any, NoReturn
 
 from protocols.api import SECOND
 from sim.hosted import isolation, network, stdlib_patches
-from sim.hosted.network import ANY_ADDRESS, FIRST_FD, LOOPBACK, Datagram, Endpoint, is_loopback
+from sim.hosted.network import ANY_ADDRESS, FIRST_FD, LOOPBACK, Datagram, SocketEndpoint, is_loopback
 from sim.hosted.network import Data as Data
 from sim.hosted.scheduler import program
 from sim.hosted.stdlib_patches import own, patch, refuse, replace_attribute
@@ -48,10 +48,10 @@ def _fail(code: int) -> NoReturn:
     raise OSError(code, os.strerror(code))
 
 
-def _endpoint(fd: int) -> Endpoint:
+def _endpoint(fd: int) -> SocketEndpoint:
     if 0 <= fd < FIRST_FD and fd not in program().stack.files:
         refuse("using a file or a real descriptor as a socket", "use a socket or os.pipe")
-    found: Endpoint = program().stack.files.get(fd) or _fail(errno.EBADF)
+    found: SocketEndpoint = program().stack.files.get(fd) or _fail(errno.EBADF)
     return found
 
 
@@ -78,7 +78,7 @@ class Socket(socket.socket):
         if kind not in (socket.SOCK_STREAM, socket.SOCK_DGRAM) or family not in (-1, socket.AF_INET):
             refuse("a socket that is neither TCP nor UDP", "use a TCP address in this test")
         stack = program().stack
-        self._end = Endpoint(stack, kind) if fileno is None else _endpoint(fileno)
+        self._end = SocketEndpoint(stack, kind) if fileno is None else _endpoint(fileno)
         self._fd = stack.open(self._end) if fileno is None else fileno
         self._timeout_s = 0.0 if type != -1 and type & socket.SOCK_NONBLOCK else own(_default_timeout)[0]
 
@@ -161,7 +161,7 @@ class Socket(socket.socket):
 
     # Waiting ------------------------------------------------------------------------------------
 
-    def _open(self) -> Endpoint:
+    def _open(self) -> SocketEndpoint:
         return _fail(errno.EBADF) if self._fd == -1 else self._end
 
     def _would_block(self) -> OSError:

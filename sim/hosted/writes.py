@@ -119,7 +119,7 @@ def _listed_as(items: list[tuple[str, Any]], arguments: tuple[Any, ...]) -> str 
     return None
 
 
-class _Call:
+class _ListedCall:
     """One call of a listed function. As a context manager, it marks a time in which its work is running."""
 
     def __init__(self, path: str) -> None:
@@ -173,7 +173,7 @@ def _intercept(function: FunctionType, items: list[tuple[str, Any]]) -> None:
     def call(*args: Any, **kwargs: Any) -> Any:
         if (path := _listed_as(items, args)) is None:
             return real(*args, **kwargs)
-        work = _Call(path)
+        work = _ListedCall(path)
         with work:
             return work.follow(real(*args, **kwargs))
 

@@ -120,7 +120,8 @@ def attach_classes(
     for kind in handled_kinds(History):
         listen(kind, getattr(history, kind))
     for invariant in invariants:
-        for kind in handled_kinds(type(invariant)):
+        cls: type = type(invariant)
+        for kind in handled_kinds(cls):
             subscribe = history.subscribe if kind in FILTERED_KINDS else listen
             subscribe(kind, getattr(invariant, kind))
     return invariants

@@ -151,7 +151,7 @@ class _Timer:
 
     __slots__ = ("_machine", "_name", "callback")
 
-    def __init__(self, machine: Machine, name: str, callback: Callable[[], None]) -> None:
+    def __init__(self, machine: StepHost, name: str, callback: Callable[[], None]) -> None:
         self._machine = machine
         self._name = name
         self.callback = callback
@@ -177,7 +177,7 @@ class _NeverFires:
         pass
 
 
-class Machine:
+class StepHost:
     """The `protocols.api.Host` of a node's processes, and the `protocols.tcp.Machine` of its stack.
 
     Attributes:
@@ -258,7 +258,7 @@ class Execution:
         self.violation: tuple[str, str] | None = None
         group = replace(group_of(spec, parameters), clients=(CLIENT,) if keeps_log(spec) else ())
         self.world = World(spec, parameters, group, self._post, self._report)
-        self.machines = {node: Machine(self, node) for node in self.world.roles}
+        self.machines = {node: StepHost(self, node) for node in self.world.roles}
         self._down_at_once = spec.assumed(parameters).down_at_once
         self._channels: defaultdict[tuple[NodeId, NodeId, int, bool], deque[Sent]] = defaultdict(deque)
         self._requests: dict[int, tuple[Request, int]] = {}  # each with the newest term that had answered
@@ -414,7 +414,7 @@ class Execution:
                     first, first_ns = (node, name), due_ns
         return first
 
-    def _fire(self, machine: Machine, name: str) -> None:
+    def _fire(self, machine: StepHost, name: str) -> None:
         if name not in machine.due:
             others = f", only {', '.join(map(repr, machine.due))}" if machine.due else ""
             raise Impossible(f"the timer '{name}' of {machine.id} is not set{others}")
@@ -455,7 +455,7 @@ class Execution:
 
     # Processes and disks ------------------------------------------------------------------------
 
-    def _end(self, machine: Machine, action: Action) -> None:
+    def _end(self, machine: StepHost, action: Action) -> None:
         node, world = machine.id, self.world
         stopping = [each.id for each in self.machines.values() if each.is_stopping]
         if self._down_at_once is not None and len(world.down | {node, *stopping}) > self._down_at_once:
@@ -479,7 +479,7 @@ class Execution:
         else:
             machine.tcp.power_off()
 
-    def _restart(self, machine: Machine) -> None:
+    def _restart(self, machine: StepHost) -> None:
         if machine.id in self.world.processes:
             raise Impossible(f"{machine.id} is running")
         machine.has_power = True

@@ -45,7 +45,7 @@ Node = Annotated[str, Read(str, _node)]
 Number = Annotated[int, Field(ge=1)]
 
 
-class Members(Model):
+class MembershipChange(Model):
     """The value of `members:`; see `ChangeMembers`."""
 
     voters: tuple[Node, ...] = ()
@@ -65,7 +65,7 @@ class WrittenStep(Model):
     request: Literal["put", "get"] | None = None
     serial: Number | None = None
     transfer: Node | None = None
-    members: Members | None = None
+    members: MembershipChange | None = None
     disconnect: Node | None = None
     do: Command | None = None
 
@@ -89,7 +89,7 @@ class WrittenStep(Model):
             return Step(self.do, self.node or "")
         action = next(key for key in _ACTIONS if getattr(self, key) is not None)
         value = getattr(self, action)
-        if isinstance(value, Members):
+        if isinstance(value, MembershipChange):
             value = ChangeMembers(value.voters, value.learners, value.removed)
         return Step(action, self.node or "", value, self.source or "", self.nth or self.serial or 0)
 

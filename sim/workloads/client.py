@@ -113,7 +113,7 @@ class Command:
         self.waiting = False  # whether it is waiting for the retry interval
 
 
-class Caller:
+class RetryingClient:
     """Sends commands to the server that it believes is the leader, and retries at the others.
 
     After a failure it turns to the server that it has not used for the longest time, at first in a random
@@ -272,7 +272,7 @@ class Caller:
         self._world.trace.detail(operation)
 
 
-class OpenLoopClient(Caller):
+class OpenLoopClient(RetryingClient):
     """Begins a command at each arrival, whether or not earlier ones were answered."""
 
     def __init__(
@@ -305,7 +305,7 @@ class OpenLoopClient(Caller):
 # Custom workloads --------------------------------------------------------------------------------
 
 
-class Client(Caller):
+class Client(RetryingClient):
     """One client of a custom workload. `workload` passes it to your generator function.
 
     The client finds the leader and retries commands by itself.

@@ -215,7 +215,7 @@ class StoreImage(ResourceImage):
         self.requests[record.request] = None
 
 
-class Store(Resource):
+class KeyValueStore(Resource):
     """A key-value store that deduplicates the leader's retries."""
 
     image: StoreImage
@@ -282,7 +282,9 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
         return clients(world, parameters, draw)
     updates = UpdateChecker(world)
     Applications(world, lambda node: Primary(node, world, parameters))
-    store = ExtraNode(lambda host, image: Store(host, image, parameters.fenced, updates), StoreImage())
+    store = ExtraNode(
+        lambda host, image: KeyValueStore(host, image, parameters.fenced, updates), StoreImage()
+    )
     return {RESOURCE: store, **clients(world, parameters, draw, updates.on_acknowledged)}
 
 

@@ -166,7 +166,7 @@ class SectionImage(ResourceImage):
         self.left.add((record.node, record.visit))
 
 
-class Section(Resource):
+class CriticalSection(Resource):
     """The protected resource. Entering the section reads its version, and leaving writes a new one."""
 
     image: SectionImage
@@ -266,7 +266,7 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     Applications(world, lambda node: Holder(node, world, parameters, checker))
     return {
         RESOURCE: ExtraNode(
-            lambda host, image: Section(host, image, parameters.fenced, checker), SectionImage()
+            lambda host, image: CriticalSection(host, image, parameters.fenced, checker), SectionImage()
         )
     }
 

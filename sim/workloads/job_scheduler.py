@@ -62,7 +62,7 @@ def check(parameters: Parameters) -> Iterable[str]:
         yield "work must be shorter than interval"
 
 
-class Scheduler(Application):
+class JobScheduler(Application):
     """Starts each job when it is due on the leader's wall clock."""
 
     def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
@@ -197,7 +197,7 @@ class ScheduleChecker(AnomalyChecker):
 
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     checker = ScheduleChecker(world, parameters)
-    Applications(world, lambda node: Scheduler(node, world, parameters))
+    Applications(world, lambda node: JobScheduler(node, world, parameters))
     return {
         RESOURCE: ExtraNode(
             lambda host, image: Executor(host, image, parameters.fenced, checker), ExecutorImage()

@@ -142,7 +142,7 @@ class BackendImage(ResourceImage):
         self.counts[record.window] += 1
 
 
-class Backend(Resource):
+class LimitedBackend(Resource):
     """Serves admitted requests, and deduplicates the leader's retries."""
 
     image: BackendImage
@@ -195,7 +195,9 @@ class WindowChecker(AnomalyChecker):
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     checker = WindowChecker(world, parameters)
     Applications(world, lambda node: Limiter(node, world, parameters, checker))
-    backend = ExtraNode(lambda host, image: Backend(host, image, parameters.fenced, checker), BackendImage())
+    backend = ExtraNode(
+        lambda host, image: LimitedBackend(host, image, parameters.fenced, checker), BackendImage()
+    )
     return {RESOURCE: backend, **clients(world, parameters, lambda choices, value: ("admit",))}
 
 

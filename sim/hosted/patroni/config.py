@@ -14,7 +14,7 @@ from typing import Any
 import yaml
 
 from protocols.api import SECOND, Group
-from sim.hosted.patroni.parameters import TIMERS, Config, PatroniParameters
+from sim.hosted.patroni.parameters import TIMERS, PatroniConfig, PatroniParameters
 
 HOME = "/simulated"
 """The folder of a member's files, which exist only in its overlay."""
@@ -174,7 +174,7 @@ def read_config(source: str | Mapping[str, Any], overridden: Container[str] = ()
     if names:
         remarks.append(f"not used: {_grouped(names)}")
     kept = [line for line in earlier if str(line).isprintable()] if isinstance(earlier, list | tuple) else []
-    return _parameters(used) | {"config": Config(used | {"notices": (*kept, *remarks)})}
+    return _parameters(used) | {"config": PatroniConfig(used | {"notices": (*kept, *remarks)})}
 
 
 def parse(text: str) -> Mapping[str, Any]:

@@ -14,17 +14,20 @@ import traceback
 from collections.abc import Callable
 from contextlib import suppress
 from importlib import import_module
-from typing import Any, Protocol, cast
+from typing import TYPE_CHECKING, Any, cast
 
 import yaml
 
 from sim.errors import one_line
 from sim.hosted import isolation, signals, stdlib_patches, uncaught
-from sim.hosted.network import Addresses, Endpoint
+from sim.hosted.network import Addresses, SocketEndpoint
 from sim.hosted.patroni import programs
 from sim.hosted.patroni.config import API_PORT, CONFIG_FILE
 from sim.hosted.patroni.sql import gap
-from sim.hosted.process import Service
+from sim.hosted.process import HostedProcess
+
+if TYPE_CHECKING:
+    from sim.hosted.patroni.machine import DatabaseMachine
 
 _REASONS = re.compile(
     r"(?i)demot(ed|ing) self (because|after)|not promoting|failed to update leader lock$|lost leader"
@@ -38,17 +41,6 @@ _REASONS = re.compile(
 _ROUTINE = ("no action.", "promoted self")
 _NO_STANDBYS = "No standbys available!"
 """In strict mode, even a routine cycle logs this."""
-
-
-class Machine(Protocol):
-    """What Patroni and the programs that it runs need of their machine."""
-
-    host: Any
-    postgres: Any
-    watchdog: Any
-
-    def record(self, program: str, message: str) -> None:
-        """Record why a program of this machine did something."""
 
 
 class ProcessHost:
@@ -75,7 +67,7 @@ class ProcessHost:
 class _Log(logging.Handler):
     """Records Patroni's reasons, and ends the run if Patroni continues after a programming error."""
 
-    def __init__(self, daemon: Patroni) -> None:
+    def __init__(self, daemon: PatroniProcess) -> None:
         super().__init__()
         self._daemon = daemon
         self._said: set[str] = set()  # since the last routine cycle
@@ -96,13 +88,13 @@ class _Log(logging.Handler):
             self._daemon.machine.record("Patroni", message)
 
 
-class Patroni(Service):
+class PatroniProcess(HostedProcess):
     """A process that runs `patroni /simulated/patroni.yml`."""
 
-    def __init__(self, machine: Machine, names: Addresses, exited: Callable[[str], None]) -> None:
+    def __init__(self, machine: DatabaseMachine, names: Addresses, exited: Callable[[str], None]) -> None:
         self.machine = machine
         self.watchdog_fd: int | None = None
-        self._requests: list[tuple[Endpoint, Callable[[int, str], None]]] = []
+        self._requests: list[tuple[SocketEndpoint, Callable[[int, str], None]]] = []
         self._host = ProcessHost(machine.host, exited)
         super().__init__(cast(Any, self._host), names, lambda: None, {}, (), is_server=True)
 
@@ -155,7 +147,7 @@ class Patroni(Service):
         if listener is None or not listener.listening:
             answer(0, "")
             return
-        ours, theirs = Endpoint(stack), Endpoint(stack)
+        ours, theirs = SocketEndpoint(stack), SocketEndpoint(stack)
         ours.other, theirs.other = theirs, ours
         content = "" if body is None else json.dumps(body)
         theirs.inbox += (

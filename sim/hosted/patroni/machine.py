@@ -22,9 +22,9 @@ from sim.hosted import stdlib_patches
 from sim.hosted.files import FileSystem, Inode
 from sim.hosted.network import Addresses
 from sim.hosted.patroni.config import CONFIG_FILE, DATA, HOME, WATCHDOG, member_config
-from sim.hosted.patroni.daemon import Patroni
+from sim.hosted.patroni.daemon import PatroniProcess
 from sim.hosted.patroni.parameters import PatroniParameters
-from sim.hosted.patroni.postgres import FIRST_POSITION, Database, Postgres
+from sim.hosted.patroni.postgres import FIRST_POSITION, Postgres, StoredDatabase
 from sim.hosted.patroni.programs import FIRST_FILES
 from sim.hosted.patroni.sql import gap
 from sim.hosted.scheduler import SteadyTimer
@@ -45,7 +45,7 @@ class Volume(FileSystem):
     def __init__(self, node: Node) -> None:
         super().__init__()
         self._clock = node.clock
-        self.database = Database()
+        self.database = StoredDatabase()
 
     @staticmethod
     def mount(node: Node, config: str) -> Volume:
@@ -82,7 +82,7 @@ class Volume(FileSystem):
             self.put(f"{DATA}/{name}", text)
 
 
-class Watchdog:
+class Softdog:
     """Linux's softdog: a timer of the kernel that resets the machine."""
 
     def __init__(self, node: Node, reset: Callable[[], None]) -> None:
@@ -100,7 +100,7 @@ def _refuse_if_fatal(node: NodeId, exception: str, place: str, is_fatal: bool) -
         gap(f"what made a thread of Patroni raise {exception} at {place}")
 
 
-class Machine:
+class DatabaseMachine:
     """Implements `protocols.api.Process` and `RunsDaemons`. It leads while its PostgreSQL accepts writes."""
 
     _terms: ClassVar[dict[Branch, int]] = {FIRST_POSITION.history[0]: 1}  # each run has its own process
@@ -110,8 +110,8 @@ class Machine:
         self._names = Addresses((*group.contenders, *group.servers), {})
         volume = Volume.mount(self._node, json.dumps(member_config(parameters, host.id, group)))
         self.postgres = Postgres(host, parameters, volume.database, volume, self._terms, self._wake_patroni)
-        self.watchdog = Watchdog(self._node, self._reset)
-        self._patroni: Patroni | None = None
+        self.watchdog = Softdog(self._node, self._reset)
+        self._patroni: PatroniProcess | None = None
         self._is_stopping = False  # Patroni has received SIGTERM
         self._stopped: Callable[[], None] = lambda: None
         self._checkers: list[NodeId] = []  # the clients that wait for the health check in progress
@@ -151,7 +151,7 @@ class Machine:
             self._kill_patroni()
         if self._patroni is None:
             self._is_stopping = False
-            self._patroni = Patroni(self, self._names, lambda reason: self._later(self._on_exit))
+            self._patroni = PatroniProcess(self, self._names, lambda reason: self._later(self._on_exit))
             self._patroni.start()
 
     def _wake_patroni(self) -> None:

@@ -19,7 +19,7 @@ SYNCHRONOUS_MODES = ("false", "true", "quorum")
 
 
 @dataclass(frozen=True, slots=True)
-class Config:
+class PatroniConfig:
     """What is used of a patroni.yml. It holds no password, path or script.
 
     Attributes:
@@ -39,7 +39,7 @@ class Config:
 class PatroniParameters:
     """The settings of a Patroni cluster. Those that a scenario sets override the file `config`."""
 
-    config: Config | None = parameter(  # noqa: RUF009
+    config: PatroniConfig | None = parameter(  # noqa: RUF009
         None, "file", "A member's patroni.yml, or the output of `patronictl show-config`."
     )
     nodes: int = parameter(3, "count", "Number of PostgreSQL servers, each with its Patroni.", 1)

@@ -54,7 +54,7 @@ class Directory(Protocol):
 
 
 @dataclass(slots=True)
-class Database:
+class StoredDatabase:
     """What a data directory holds besides its text files. It begins as that of a standby that was shut down.
 
     Attributes:
@@ -81,7 +81,7 @@ class Inspect:
 class Snapshot:
     """What that session can find out."""
 
-    database: Database
+    database: StoredDatabase
     is_standby: bool
 
     @property
@@ -97,7 +97,7 @@ class Postgres:
         self,
         host: Host,
         parameters: PatroniParameters,
-        database: Database,
+        database: StoredDatabase,
         files: Directory,
         terms: dict[Branch, int],
         changed: Callable[[], None],

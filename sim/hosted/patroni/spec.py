@@ -30,7 +30,7 @@ def _prepare() -> None:
     daemon.prepare()
 
 
-PROGRAM = fork_server.Program(__name__, _prepare)
+PROGRAM = fork_server.Preload(__name__, _prepare)
 
 
 def _run(run: Callable[[Any, int], T], scenario: Any, seed: int, echo: bool) -> T:
@@ -45,9 +45,9 @@ def _run(run: Callable[[Any, int], T], scenario: Any, seed: int, echo: bool) -> 
 def _member(host: Any, group: Group, parameters: PatroniParameters, image: Any) -> Any:
     if not fork_server.inside:  # validation asks which commands it accepts
         return SimpleNamespace(handlers=dict.fromkeys((Stop, TransferLeadership)), start=lambda: None)
-    from sim.hosted.patroni.machine import Machine
+    from sim.hosted.patroni.machine import DatabaseMachine
 
-    return Machine(host, group, parameters)
+    return DatabaseMachine(host, group, parameters)
 
 
 def _server(host: Any, group: Group, parameters: PatroniParameters, image: Any) -> Any:

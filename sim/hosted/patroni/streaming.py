@@ -23,7 +23,7 @@ SERVICE = "postgresql"
 """The port of PostgreSQL, which shares its machine with Patroni's REST API."""
 
 
-class Server(Protocol):
+class ReplicatingServer(Protocol):
     """What replication needs of its PostgreSQL server."""
 
     host: Host
@@ -87,7 +87,9 @@ class StandbyStatus:
 class Delay:
     """Passes positions on after a fixed time, in order."""
 
-    def __init__(self, server: Server, name: str, delay_ns: int, deliver: Callable[[Position], None]) -> None:
+    def __init__(
+        self, server: ReplicatingServer, name: str, delay_ns: int, deliver: Callable[[Position], None]
+    ) -> None:
         self._now, self._delay_ns, self._deliver = server.host.now, delay_ns, deliver
         self._timer = server.timer(name, self._on_due)
         self.pending: deque[tuple[int, Position]] = deque()
@@ -121,7 +123,7 @@ class Sender:
 class Senders:
     """The walsenders of a server. A standby has them too, and keeps them when it is promoted."""
 
-    def __init__(self, server: Server) -> None:
+    def __init__(self, server: ReplicatingServer) -> None:
         self._server = server
         self.by_name: dict[NodeId, Sender] = {}
         self._sent = server.position
@@ -203,7 +205,7 @@ class Senders:
 class Receiver:
     """The walreceiver of a standby, and the replay of what it receives."""
 
-    def __init__(self, server: Server) -> None:
+    def __init__(self, server: ReplicatingServer) -> None:
         self._server = server
         self.connection: Connection | None = None
         self._is_accepted = self._is_awaited = False

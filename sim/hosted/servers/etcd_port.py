@@ -27,7 +27,7 @@ from protocols.raft.service import Proposal
 from protocols.tcp import Connection
 from sim.hosted import stdlib_patches
 from sim.hosted.origins import PROPOSALS
-from sim.hosted.servers.http_connection import HttpConnection, Request
+from sim.hosted.servers.http_connection import HttpConnection, HttpRequest
 from sim.hosted.servers.refusal import refuse
 from sim.hosted.sockets import Data
 from sim.workloads.hosted_writes import Origin, WriteChecker
@@ -60,7 +60,7 @@ _TARGETS = {
 _RELATIONS = {"EQUAL": "=", "GREATER": ">", "LESS": "<", "NOT_EQUAL": "!="}
 
 
-class Failure(Exception):
+class EtcdError(Exception):
     """A request is invalid. The argument is a key of `_FAILURES`."""
 
 
@@ -100,7 +100,7 @@ class Fields:
         """Return the key, and whether it stands for all keys with that prefix."""
         key, end = self.text("key"), self.text("range_end")
         if not key:
-            raise Failure("no_key")
+            raise EtcdError("no_key")
         if key == end == "\0":
             return "", True
         if end not in ("", key[:-1] + chr(ord(key[-1]) + 1)):
@@ -163,7 +163,7 @@ def _range(fields: Fields) -> tuple[Any, Render]:
 def _put(fields: Fields) -> tuple[Any, Render]:
     fields.refuse("ignore_value", "ignore_lease")
     if not (key := fields.text("key")):
-        raise Failure("no_key")
+        raise EtcdError("no_key")
     put = api.Put(key, fields.text("value"), fields.number("lease"))
     if not fields.get("prev_kv", bool):
         return put, lambda _: {}
@@ -217,7 +217,7 @@ def _writes(steps: tuple[Any, ...]) -> list[Any]:
                 put.key.startswith(other.key) if getattr(other, "prefix", False) else put.key == other.key
             )
             if isinstance(put, api.Put) and covered:
-                raise Failure("duplicate_key")
+                raise EtcdError("duplicate_key")
         writes += added
     return writes
 
@@ -249,7 +249,7 @@ _KEY_VALUE: dict[str, Callable[[Fields], tuple[Any, Render]]] = {
 }
 
 
-class Client:
+class GatewayClient:
     """One HTTP connection. To the service it looks like a connection that carries the model's messages."""
 
     def __init__(self, connection: Connection, gateway: Gateway) -> None:
@@ -338,7 +338,7 @@ class Gateway(EtcdService):
         super().__init__(member, parameters)
         self._host: Host = member.host
         self._connections.offers = lambda port: port == PORT
-        self._inquiries: dict[int, tuple[Client, Fields, int]] = {}  # by ticket, with the deadline
+        self._inquiries: dict[int, tuple[GatewayClient, Fields, int]] = {}  # by ticket, with the deadline
         self._inquiry = self._host.timer("lease read", self._inquire)
         self.handlers = {**self.handlers, TimeToLive: self._on_inquiry, TimeToLiveReply: self._on_answer}
 
@@ -358,7 +358,7 @@ class Gateway(EtcdService):
 
     def _delivered(self, connection: Connection, payload: Data) -> None:
         stdlib_patches.last_sender = payload.line
-        connection.owner = connection.owner or Client(connection, self)
+        connection.owner = connection.owner or GatewayClient(connection, self)
         if payload.origin is not None:
             connection.owner.origin = payload.origin
             WriteChecker.current.received(payload.origin)
@@ -367,7 +367,7 @@ class Gateway(EtcdService):
     def _closed(self, connection: Connection) -> None:
         super()._closed(connection.owner)
 
-    def serve(self, client: Client, request: Request) -> None:
+    def serve(self, client: GatewayClient, request: HttpRequest) -> None:
         """Begin to execute a request."""
         if request.target == "/version":
             client.http.respond(200, {"etcdserver": VERSION, "etcdcluster": "3.5.0"})
@@ -385,7 +385,7 @@ class Gateway(EtcdService):
                 self._execute(client, *_KEY_VALUE[path](fields), _is_serializable(path[3:], fields))
             else:
                 getattr(self, self._METHODS[path])(client, fields)
-        except Failure as failure:
+        except EtcdError as failure:
             client.fail(*failure.args)
         except ValueError as error:
             client.http.respond(400, {"error": str(error), "message": str(error), "code": 3})
@@ -412,14 +412,14 @@ class Gateway(EtcdService):
             PROPOSALS.applied(self._host.id, entry.command.command, _has_changed_keys(result))
         super().applied(index, entry, result)
 
-    def _grant(self, client: Client, fields: Fields) -> None:
+    def _grant(self, client: GatewayClient, fields: Fields) -> None:
         if fields.number("ttl") > MAX_TTL_S:
-            raise Failure("large_ttl")
+            raise EtcdError("large_ttl")
         lease = fields.number("id") or self._host.random.randrange(1, 1 << 62)
         grant = api.LeaseGrant(lease, fields.number("ttl") * SECOND)
         self._execute(client, grant, lambda done: _json(ID=lease, TTL=done.ttl_ns // SECOND))
 
-    def _keep_alive(self, client: Client, fields: Fields) -> None:
+    def _keep_alive(self, client: GatewayClient, fields: Fields) -> None:
         def answer(ttl_ns: int) -> None:
             if ttl_ns == NOT_PRIMARY:
                 client.fail("timeout", streaming=True)
@@ -456,7 +456,7 @@ class Gateway(EtcdService):
         client.stream(_json(watch_id=create.watch, created=True))
         self._watches.create(client, create)
 
-    def _members(self, client: Client, fields: Fields) -> None:
+    def _members(self, client: GatewayClient, fields: Fields) -> None:
         fields.refuse("linearizable")
         members = [
             _json(
@@ -466,7 +466,7 @@ class Gateway(EtcdService):
         ]
         client.respond({"members": members}, revision=0)
 
-    def _status(self, client: Client, fields: Fields) -> None:
+    def _status(self, client: GatewayClient, fields: Fields) -> None:
         member: Any = self._member
         raft = {
             "leader": self._number(member.leader_id),
@@ -477,12 +477,12 @@ class Gateway(EtcdService):
             _json(version=VERSION, **raft, errors=not member.leader_id and ["etcdserver: no leader"])
         )
 
-    def _authenticate(self, client: Client, fields: Fields) -> None:
-        raise Failure("no_auth")
+    def _authenticate(self, client: GatewayClient, fields: Fields) -> None:
+        raise EtcdError("no_auth")
 
     # The time to live of a lease (`LeaseTimeToLive` in `server/etcdserver/v3_server.go`) ---------------
 
-    def _time_to_live(self, client: Client, fields: Fields) -> None:
+    def _time_to_live(self, client: GatewayClient, fields: Fields) -> None:
         ticket = max([self._host.now(), *self._inquiries]) + 1
         fields.number("id"), fields.get("keys", bool)  # a malformed request fails now
         self._inquiries[ticket] = client, fields, self._host.now() + self._parameters.member_timeout

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 import h11
 
 
-class Request(NamedTuple):
+class HttpRequest(NamedTuple):
     """An HTTP request. The names of its headers are in lower case."""
 
     method: str
@@ -25,10 +25,10 @@ class HttpConnection:
     `send` transmits bytes to the client. Empty bytes close the connection.
     """
 
-    def __init__(self, send: Callable[[bytes], None], handle: Callable[[Request], None]) -> None:
+    def __init__(self, send: Callable[[bytes], None], handle: Callable[[HttpRequest], None]) -> None:
         self._send, self._handle = send, handle
         self._http = h11.Connection(h11.SERVER)
-        self._request = Request("", "", {}, b"")
+        self._request = HttpRequest("", "", {}, b"")
 
     def receive(self, data: bytes) -> None:
         """Process bytes from the client."""
@@ -46,7 +46,7 @@ class HttpConnection:
                 return
             if isinstance(event, h11.Request):
                 headers = {name.decode(): value.decode("latin-1") for name, value in event.headers}
-                self._request = Request(event.method.decode(), event.target.decode(), headers, b"")
+                self._request = HttpRequest(event.method.decode(), event.target.decode(), headers, b"")
             elif isinstance(event, h11.Data):
                 self._request = self._request._replace(body=self._request.body + event.data)
             else:

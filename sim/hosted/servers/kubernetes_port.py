@@ -20,7 +20,7 @@ from urllib.parse import parse_qsl, urlsplit
 import jsonpatch
 
 from sim.hosted.origins import origins_of
-from sim.hosted.servers.http_connection import HttpConnection, Request
+from sim.hosted.servers.http_connection import HttpConnection, HttpRequest
 from sim.hosted.servers.refusal import refuse
 
 Object = dict[str, Any]
@@ -54,7 +54,7 @@ _LEASE_SPEC = _LEASE | {
 }
 
 
-class Kind(NamedTuple):
+class ObjectKind(NamedTuple):
     """A kind of object, and what a PUT may do to it (its REST strategy in Kubernetes)."""
 
     name: str
@@ -65,13 +65,15 @@ class Kind(NamedTuple):
 
 
 _KINDS = {
-    "leases": Kind("Lease", "coordination.k8s.io/v1", {"spec": _LEASE_SPEC}, True, False),
-    "configmaps": Kind("ConfigMap", "v1", {"data": dict, "binaryData": dict, "immutable": None}, False, True),
-    "endpoints": Kind("Endpoints", "v1", {"subsets": None}, True, True),
+    "leases": ObjectKind("Lease", "coordination.k8s.io/v1", {"spec": _LEASE_SPEC}, True, False),
+    "configmaps": ObjectKind(
+        "ConfigMap", "v1", {"data": dict, "binaryData": dict, "immutable": None}, False, True
+    ),
+    "endpoints": ObjectKind("Endpoints", "v1", {"subsets": None}, True, True),
 }
 
 
-class Failure(Exception):
+class StatusError(Exception):
     """A request failed. The arguments are the reason and the message of its Status."""
 
 
@@ -115,14 +117,16 @@ def _patched(stored: Object, patch: Any, media_type: str) -> Any:
     if form.startswith("apply-patch"):
         _refuse("server-side apply", "use a merge patch or a JSON patch")
     if form not in ("json-patch+json", "merge-patch+json", "strategic-merge-patch+json"):
-        raise Failure("UnsupportedMediaType", "415: Unsupported Media Type")
+        raise StatusError("UnsupportedMediaType", "415: Unsupported Media Type")
     patch = json.loads(patch)
     if not isinstance(patch, list if form == "json-patch+json" else dict):
         raise ValueError("error decoding patch")
     try:
         return jsonpatch.apply_patch(stored, patch) if isinstance(patch, list) else _merged(stored, patch)
     except (jsonpatch.JsonPatchException, jsonpatch.JsonPointerException):
-        raise Failure("Invalid", "the server rejected our request due to an error in our request") from None
+        raise StatusError(
+            "Invalid", "the server rejected our request due to an error in our request"
+        ) from None
 
 
 class Collection:
@@ -137,15 +141,15 @@ class Collection:
     def _title(self, name: str) -> str:
         return f'{f"{self._plural}.{self._group}".rstrip(".")} "{name}"'
 
-    def _conflict(self, name: str, why: str) -> Failure:
-        return Failure("Conflict", f"Operation cannot be fulfilled on {self._title(name)}: {why}")
+    def _conflict(self, name: str, why: str) -> StatusError:
+        return StatusError("Conflict", f"Operation cannot be fulfilled on {self._title(name)}: {why}")
 
-    def _invalid(self, name: str, why: str) -> Failure:
-        return Failure("Invalid", f"{self._title(name)} is invalid: {why}")
+    def _invalid(self, name: str, why: str) -> StatusError:
+        return StatusError("Invalid", f"{self._title(name)} is invalid: {why}")
 
     def _stored(self, name: str) -> Object:
         if name not in self._objects:
-            raise Failure("NotFound", f"{self._title(name)} not found")
+            raise StatusError("NotFound", f"{self._title(name)} not found")
         return self._objects[name]
 
     def _decode(self, body: Any, name: str) -> Object:
@@ -194,7 +198,7 @@ class Collection:
             raise self._invalid(name, "metadata.uid: field is immutable")
         return self._store(new, old)
 
-    def get(self, name: str, request: Request) -> tuple[int, Object]:
+    def get(self, name: str, request: HttpRequest) -> tuple[int, Object]:
         """Read an object, or list all of them."""
         if name:
             return 200, self._stored(name)
@@ -210,16 +214,16 @@ class Collection:
             "items": items,
         }
 
-    def post(self, name: str, request: Request) -> tuple[int, Object]:
+    def post(self, name: str, request: HttpRequest) -> tuple[int, Object]:
         """Create an object."""
         new = self._decode(json.loads(request.body), name)
         if new["metadata"].get("resourceVersion"):
-            raise Failure("", "resourceVersion should not be set on objects to be created")
+            raise StatusError("", "resourceVersion should not be set on objects to be created")
         if new["metadata"].get("name") in self._objects:
-            raise Failure("AlreadyExists", f"{self._title(new['metadata']['name'])} already exists")
+            raise StatusError("AlreadyExists", f"{self._title(new['metadata']['name'])} already exists")
         return self._store(new, None)
 
-    def put(self, name: str, request: Request) -> tuple[int, Object]:
+    def put(self, name: str, request: HttpRequest) -> tuple[int, Object]:
         """Replace an object, if it has the uid and the version that the new one names."""
         new = self._decode(json.loads(request.body), name)
         old = self._objects.get(name) if self._kind.create_on_update else self._stored(name)
@@ -227,7 +231,7 @@ class Collection:
             raise self._conflict(name, "Precondition failed: UID in precondition")
         return self._store(new, None) if old is None else self._update(new, old)
 
-    def patch(self, name: str, request: Request) -> tuple[int, Object]:
+    def patch(self, name: str, request: HttpRequest) -> tuple[int, Object]:
         """Patch an object. A patch that sets `resourceVersion` is conditional, like a PUT."""
         old = self._stored(name)
         patched = _patched(old, request.body, request.headers.get("content-type", ""))
@@ -236,7 +240,7 @@ class Collection:
         except ValueError as error:
             raise self._invalid(name, f"patch: {error}") from None
 
-    def delete(self, name: str, request: Request) -> tuple[int, Object]:
+    def delete(self, name: str, request: HttpRequest) -> tuple[int, Object]:
         """Delete an object, if it meets the preconditions."""
         schema = {
             "preconditions": {"uid": str, "resourceVersion": str},
@@ -267,7 +271,7 @@ class ObjectStore:
         self._collections: dict[tuple[str, str], Collection] = {}
         self._versions = count(1)
 
-    def handle(self, request: Request) -> tuple[int, Object]:
+    def handle(self, request: HttpRequest) -> tuple[int, Object]:
         """Execute a request, and return the status code and the body of the response."""
         url, method = urlsplit(request.target), request.method
         for option, value in parse_qsl(url.query):
@@ -287,8 +291,8 @@ class ObjectStore:
             response: tuple[int, Object] = getattr(self._collections[key], method.lower())(
                 match["name"], request
             )
-        except (Failure, ValueError) as error:
-            reason, message = error.args if isinstance(error, Failure) else ("BadRequest", str(error))
+        except (StatusError, ValueError) as error:
+            reason, message = error.args if isinstance(error, StatusError) else ("BadRequest", str(error))
             return _CODES[reason], _status("Failure", message=message, reason=reason, code=_CODES[reason])
         return response
 
@@ -297,12 +301,12 @@ _stores: dict[str, ObjectStore] = defaultdict(ObjectStore)
 """The objects of each server in this run. They outlive its process, because the real ones are in etcd."""
 
 
-class _Client(asyncio.Protocol):
+class _ApiProtocol(asyncio.Protocol):
     def connection_made(self, transport: Any) -> None:
         store = _stores[socket.gethostname()]
         origins = origins_of(transport.get_extra_info("socket").fileno())
 
-        def handle(request: Request) -> None:
+        def handle(request: HttpRequest) -> None:
             status, body = store.handle(request)
             if request.method != "GET" and status < 300:
                 origins.changed()
@@ -314,4 +318,4 @@ class _Client(asyncio.Protocol):
 
 async def serve(port: int = 8080) -> None:
     """Serve until killed."""
-    await (await asyncio.get_running_loop().create_server(_Client, port=port)).serve_forever()
+    await (await asyncio.get_running_loop().create_server(_ApiProtocol, port=port)).serve_forever()

@@ -195,7 +195,7 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
         self.transport.write(_encoded(reply, self._client_info.protocol_version, aggregate))
 
 
-class _Client(asyncio.Protocol):
+class _RespProtocol(asyncio.Protocol):
     def __init__(self, server: Any) -> None:
         self._server = server
 
@@ -218,4 +218,4 @@ async def serve(port: int = 6379) -> None:
         lambda: refuse("redis", "Sentinel", f"connect directly to port {port} in this test"),
         port=SENTINEL_PORT,
     )
-    await (await loop.create_server(lambda: _Client(server), port=port)).serve_forever()
+    await (await loop.create_server(lambda: _RespProtocol(server), port=port)).serve_forever()

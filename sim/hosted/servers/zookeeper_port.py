@@ -77,7 +77,7 @@ def text(value: str | bytes | None) -> bytes:
     return struct.pack("!i", len(data)) + data
 
 
-class Client:
+class WireClient:
     """One client connection. It translates between the wire protocol and the model's messages."""
 
     def __init__(self, real: Connection, peer: QuorumPeer) -> None:
@@ -211,7 +211,7 @@ class PortService(ClientService):
         super().applied(txn, outcome)
 
 
-class Member(QuorumPeer):
+class WirePeer(QuorumPeer):
     """A member of the ensemble that accepts real ZooKeeper clients."""
 
     def _on_packet(self, connection: Connection, packet: Any) -> None:
@@ -219,7 +219,7 @@ class Member(QuorumPeer):
             super()._on_packet(connection, packet)
             return
         if connection.owner is None:
-            connection.owner = Client(connection, self)
+            connection.owner = WireClient(connection, self)
         client = connection.owner
         stdlib_patches.last_sender = packet.line
         if packet.data == b"srvr":  # the only four-letter command enabled by default
@@ -243,6 +243,6 @@ class Member(QuorumPeer):
             self.service.on_closed(connection.owner)
 
 
-def serve(host: Host, servers: tuple[str, ...], storage: ZooKeeperStorage) -> Member:
+def serve(host: Host, servers: tuple[str, ...], storage: ZooKeeperStorage) -> WirePeer:
     """Return a member of an ensemble with the default settings of ZooKeeper 3.8."""
-    return Member(host, Group((), servers), ZooKeeperParameters(), storage, PortService)
+    return WirePeer(host, Group((), servers), ZooKeeperParameters(), storage, PortService)

@@ -11,9 +11,9 @@ from protocols.api import Group
 from sim.rng.streams import Seed
 from sim.schema.selectors import (
     WORDS,
-    Node,
+    NodeName,
     Region,
-    Role,
+    RoleName,
     Selector,
     SelectorContext,
     Several,
@@ -132,14 +132,14 @@ def test_that_node_is_the_node_of_the_event() -> None:
 
 
 def test_names_roles_and_regions() -> None:
-    assert resolve(Node("n3"), moment()) == ("n3",)
-    assert resolve(Role("clients"), moment()) == ("c1", "c2")
-    assert resolve(Role("resources"), moment()) == ("r1",)
+    assert resolve(NodeName("n3"), moment()) == ("n3",)
+    assert resolve(RoleName("clients"), moment()) == ("c1", "c2")
+    assert resolve(RoleName("resources"), moment()) == ("r1",)
     assert resolve(Region("eu"), moment()) == ("n1", "n4")
 
 
 def test_list_selects_each_once() -> None:
-    assert resolve(Several((Word("leader"), Node("n1"), Word("all"))), moment()) == (
+    assert resolve(Several((Word("leader"), NodeName("n1"), Word("all"))), moment()) == (
         *("n2", "n1", "n3", "n4", "n5"),
     )
 
@@ -151,7 +151,7 @@ def together(*selectors: Selector, seed: int = 1) -> tuple[tuple[str, ...], ...]
 def test_others_are_those_whom_the_rest_does_not_name() -> None:
     """Wherever in the fault they stand."""
     assert together(Word("leader"), Word("others")) == (("n2",), ("n1", "n3", "n4", "n5"))
-    assert together(Word("others"), Several((Node("n1"), Node("c1")))) == (
+    assert together(Word("others"), Several((NodeName("n1"), NodeName("c1")))) == (
         *(("n2", "n3", "n4", "n5"), ("n1", "c1")),
     )
 

@@ -15,14 +15,14 @@ from typing import Any
 
 from sim.hosted.origins import origins_of
 from sim.hosted.scheduler import program
-from sim.hosted.servers.postgres_port.errors import Fatal, SqlError, Unsupported
+from sim.hosted.servers.postgres_port.errors import Fatal, SqlError, UnsupportedSql
 from sim.hosted.servers.postgres_port.select import Value
 from sim.hosted.servers.postgres_port.session import (
     IN_TRANSACTION,
     REPORTED,
-    Server,
-    Session,
-    Statement,
+    CompiledStatement,
+    PostgresServer,
+    SqlSession,
     split,
 )
 from sim.hosted.servers.postgres_port.values import BINARY, decoded, encoded
@@ -59,7 +59,7 @@ class Body(BytesIO):
 class Portal:
     """A statement with its arguments, the formats of its columns, and the rows that were not sent yet."""
 
-    statement: Statement
+    statement: CompiledStatement
     arguments: list[Any]
     formats: tuple[int, ...] = ()
     result: Any = None
@@ -73,9 +73,9 @@ def _format(formats: tuple[int, ...], index: int) -> int:
 class Backend:
     """Serves one connection."""
 
-    session: Session
+    session: SqlSession
 
-    def __init__(self, server: Server, connection: Any) -> None:
+    def __init__(self, server: PostgresServer, connection: Any) -> None:
         self._server, self._connection = server, connection
         self._origins = origins_of(connection.fileno())
         self._output = b""
@@ -94,7 +94,7 @@ class Backend:
             except (Fatal, SqlError) as error:
                 self._report(b"E", "FATAL", *error.args)
                 self._flush()
-            except Unsupported as error:
+            except UnsupportedSql as error:
                 refuse("postgres", f"{error} (in {self._sql[:200]})", error.advice)
 
     def _read(self, size: int) -> bytes:
@@ -131,10 +131,10 @@ class Backend:
                 program().notify()
             return False
         if code != PROTOCOL:
-            raise Unsupported(f"version {code >> 16}.{code & 0xFFFF} of the protocol")
+            raise UnsupportedSql(f"version {code >> 16}.{code & 0xFFFF} of the protocol")
         options = {name: body.text() for name in iter(body.text, "")}
         self._connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        self.session = Session(self._server, self._connection, options)
+        self.session = SqlSession(self._server, self._connection, options)
         self._send(b"R", bytes(4))
         for name, value in REPORTED.items():
             self._send(b"S", f"{name}\0{value}\0".encode())
@@ -155,9 +155,9 @@ class Backend:
         while (kind := self._next_kind(idle=kind in b"QS")) != b"X":
             body, failed = self._body(), failed and kind != b"S"
             if kind not in handlers:
-                raise Unsupported(f"the message {kind.decode()}")
+                raise UnsupportedSql(f"the message {kind.decode()}")
             if kind == b"H" and self.session.has_used_table:  # the client would act before the commit
-                raise Unsupported(*IN_TRANSACTION)
+                raise UnsupportedSql(*IN_TRANSACTION)
             self.session.statement_start_us = self.session.clock_us()
             try:
                 if not failed:  # after an error, messages are skipped up to the next Sync
@@ -213,7 +213,7 @@ class Backend:
         self.session.prepared[name] = statement
         self._send(b"1")
 
-    def _statement(self, name: str) -> Statement:
+    def _statement(self, name: str) -> CompiledStatement:
         if name not in self.session.prepared:
             raise SqlError("26000", f'prepared statement "{name}" does not exist')
         return self.session.prepared[name]
@@ -299,7 +299,7 @@ class Backend:
 
 def serve(port: int = 5432) -> None:
     """Serve until killed."""
-    server, listener = Server(), socket.socket()
+    server, listener = PostgresServer(), socket.socket()
     listener.bind(("", port))
     listener.listen()
     while True:

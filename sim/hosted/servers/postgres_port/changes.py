@@ -11,9 +11,9 @@ from typing import Any
 
 from sqlglot import exp
 
-from sim.hosted.servers.postgres_port.errors import SqlError, Unsupported
-from sim.hosted.servers.postgres_port.schema import Column, Table
-from sim.hosted.servers.postgres_port.select import Compiler, Context, Value
+from sim.hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
+from sim.hosted.servers.postgres_port.schema import SqlColumn, SqlTable
+from sim.hosted.servers.postgres_port.select import Compiler, StatementContext, Value
 from sim.hosted.servers.postgres_port.storage import executed, row_of
 from sim.hosted.servers.postgres_port.syntax import EXCLUDED, alias_of, only
 from sim.hosted.servers.postgres_port.values import Type
@@ -24,21 +24,21 @@ _RACY_QUERY = (
 )
 
 
-def _listed(columns: list[Column]) -> str:
+def _listed(columns: list[SqlColumn]) -> str:
     return ", ".join(column.stored_as for column in columns)
 
 
-def _require_distinct(columns: list[Column]) -> None:
+def _require_distinct(columns: list[SqlColumn]) -> None:
     if len({column.stored_as for column in columns}) < len(columns):
-        raise Unsupported("two values for one column")
+        raise UnsupportedSql("two values for one column")
 
 
-class Change:
+class CompiledChange:
     """A compiled statement that changes `table`. `columns` are those of RETURNING, if it has that clause."""
 
-    def __init__(self, node: Any, table: Table, compiler: Compiler) -> None:
+    def __init__(self, node: Any, table: SqlTable, compiler: Compiler) -> None:
         if node.find(exp.Select):
-            raise Unsupported(f"a query inside {node.key.upper()}", _RACY_QUERY)
+            raise UnsupportedSql(f"a query inside {node.key.upper()}", _RACY_QUERY)
         self.table, self.command, self._compiler = table, str(node.key), compiler
         self.columns: list[Value] | None = None
         self._values: list[Value] = []
@@ -48,7 +48,7 @@ class Change:
         self._scope = compiler.scope = {alias_of(node.this.find(exp.Table)): table.types}
         self._sql = getattr(self, f"_on_{node.key}")(node)
 
-    def apply(self, session: Context, image: bytes) -> tuple[list[list[Any]], bytes]:
+    def apply(self, session: StatementContext, image: bytes) -> tuple[list[list[Any]], bytes]:
         """Return what RETURNING gives for each affected row, and the new image of the table."""
         table, width = self.table, len(self.table.columns)
 
@@ -69,7 +69,7 @@ class Change:
         self._values.append(value)
         return f"evaluate({len(self._values) - 1}{cells})"
 
-    def _stored(self, columns: list[Column], nodes: list[Any], *rows: str) -> list[str]:
+    def _stored(self, columns: list[SqlColumn], nodes: list[Any], *rows: str) -> list[str]:
         """Translate the new values of columns."""
         _require_distinct(columns)
         values = [
@@ -80,7 +80,7 @@ class Change:
 
     def _set(self, node: Any, *rows: str) -> str:
         if not all(isinstance(each, exp.EQ) for each in node.expressions):
-            raise Unsupported("this form of SET")
+            raise UnsupportedSql("this form of SET")
         columns = [self.table.column(each.this) for each in node.expressions]
         values = self._stored(columns, [each.expression for each in node.expressions], *rows)
         return f"SET ({_listed(columns)}) = ({', '.join(values)})"
@@ -109,7 +109,7 @@ class Change:
                 "42601", "ON CONFLICT DO UPDATE requires inference specification or constraint name"
             )
         if row_count > 1:  # SQLite would let the statement change a row twice
-            raise Unsupported("ON CONFLICT DO UPDATE for several rows", "send one statement for each row")
+            raise UnsupportedSql("ON CONFLICT DO UPDATE for several rows", "send one statement for each row")
         self._compiler.scope = self._scope | {EXCLUDED: self.table.types}
         assignments, where = self._set(node, "t", EXCLUDED), self._where(node, "t", EXCLUDED)
         return f"ON CONFLICT {target} DO UPDATE {assignments} {where}"
@@ -128,7 +128,7 @@ class Change:
     def _on_insert(self, node: Any) -> str:
         only(node, "this", "expression", "conflict", "returning")
         if not isinstance(node.expression, exp.Values):
-            raise Unsupported("INSERT without VALUES")
+            raise UnsupportedSql("INSERT without VALUES")
         only(node.expression, "expressions")
         rows = [row.expressions for row in node.expression.expressions]
         columns = list(self.table.columns.values())

@@ -11,7 +11,7 @@ class Fatal(Exception):
     """Like `SqlError`, but it also ends the session."""
 
 
-class Unsupported(Exception):
+class UnsupportedSql(Exception):
     """The server does not implement a part of a statement. `what` names that part."""
 
     def __init__(

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 
 @dataclass(eq=False, slots=True)
-class Lock:
+class LockRequest:
     """One request for a lock. A session that takes a lock twice has two of these."""
 
     key: tuple[int, int, int, int]  # database, classid, objid and objsubid, as in pg_locks
@@ -14,7 +14,7 @@ class Lock:
     pid: int
     granted: bool = False
 
-    def conflicts(self, other: Lock) -> bool:
+    def conflicts(self, other: LockRequest) -> bool:
         """Return whether the two cannot be held together."""
         return self.key == other.key and self.pid != other.pid and not (self.shared and other.shared)
 
@@ -23,9 +23,9 @@ class Locks:
     """All requests. Those that wait and conflict with each other are granted in order."""
 
     def __init__(self) -> None:
-        self.all: list[Lock] = []
+        self.all: list[LockRequest] = []
 
-    def _blockers(self, lock: Lock) -> list[Lock]:
+    def _blockers(self, lock: LockRequest) -> list[LockRequest]:
         place = self.all.index(lock)
         return [
             other
@@ -33,7 +33,7 @@ class Locks:
             if (other.granted or at < place) and lock.conflicts(other)
         ]
 
-    def request(self, lock: Lock, wait: bool) -> None:
+    def request(self, lock: LockRequest, wait: bool) -> None:
         """Grant a lock if possible. Otherwise queue it if `wait` is true."""
         own = [held for held in self.all if (held.key, held.pid) == (lock.key, lock.pid)]
         # A holder goes ahead of those that wait for it, or they would be deadlocked.
@@ -43,7 +43,7 @@ class Locks:
         if not lock.granted and not wait:
             self.all.remove(lock)
 
-    def release(self, locks: list[Lock]) -> None:
+    def release(self, locks: list[LockRequest]) -> None:
         """Remove requests, and grant those that waited for them."""
         self.all = [lock for lock in self.all if lock not in locks]
         for lock in self.all:

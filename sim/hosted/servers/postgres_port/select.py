@@ -1,6 +1,6 @@
 """Compiles expressions and SELECT statements, with the functions for advisory locks and the view pg_locks.
 
-sqlglot parses them. A node or a clause that this module does not name raises `Unsupported`.
+sqlglot parses them. A node or a clause that this module does not name raises `UnsupportedSql`.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ from typing import Any, NamedTuple, Protocol
 
 from sqlglot import exp
 
-from sim.hosted.servers.postgres_port.errors import SqlError, Unsupported
-from sim.hosted.servers.postgres_port.schema import Column, Table, find_table
+from sim.hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
+from sim.hosted.servers.postgres_port.schema import SqlColumn, SqlTable, find_table
 from sim.hosted.servers.postgres_port.syntax import EXCLUDED, alias_of, name_of, only, type_of, user_tables
 from sim.hosted.servers.postgres_port.times import SECOND_US, UNITS_US, UNIX_EPOCH_US
 from sim.hosted.servers.postgres_port.values import (
@@ -39,7 +39,7 @@ FLOAT8, INTERVAL, TIMESTAMPTZ = Type.FLOAT8, Type.INTERVAL, Type.TIMESTAMPTZ
 BOOLEAN, INTEGER, BIGINT, TEXT, OID = Type.BOOLEAN, Type.INTEGER, Type.BIGINT, Type.TEXT, Type.OID
 
 
-class Context(Protocol):
+class StatementContext(Protocol):
     """The session in which a compiled statement runs, with the arguments of that statement."""
 
     arguments: list[Any]
@@ -48,7 +48,7 @@ class Context(Protocol):
     def server(self) -> object:
         """The server, which has a method for each view that returns its rows."""
 
-    def rows(self, table: Table) -> list[Row]:
+    def rows(self, table: SqlTable) -> list[Row]:
         """Return the committed rows of a table."""
 
     def lock(self, numbers: tuple[int, ...], shared: bool, of_transaction: bool, wait: bool) -> bool:
@@ -62,7 +62,7 @@ class Value(NamedTuple):
     """A compiled expression. `name` is that of its column, and `parameter` its number if it is one."""
 
     type: Type
-    of: Callable[[Context, Row], Any]
+    of: Callable[[StatementContext, Row], Any]
     name: str = "?column?"
     parameter: int = 0
 
@@ -71,7 +71,7 @@ class Query(NamedTuple):
     """A compiled SELECT."""
 
     columns: list[Value]
-    rows: Callable[[Context], list[list[Any]]]
+    rows: Callable[[StatementContext], list[list[Any]]]
 
 
 # By name: the result type, the argument types, and the implementation, which first takes the session.
@@ -135,7 +135,7 @@ _TIME_OPERATORS = [
 def _strict(kind: Type, function: Callable[..., Any], *arguments: Value, name: str = "?column?") -> Value:
     """Return a call of `function` on the session and the arguments. It is NULL if one of them is."""
 
-    def of(session: Context, row: Row) -> Any:
+    def of(session: StatementContext, row: Row) -> Any:
         values = [argument.of(session, row) for argument in arguments]
         return None if None in values else checked(function(session, *values), kind)
 
@@ -151,7 +151,7 @@ def _exactly(function: Callable[[Any, Any], Any], left: Any, right: Any) -> Any:
 class Compiler:
     """Compiles one statement. `parameters` has the type of each parameter, which is inferred if UNKNOWN."""
 
-    def __init__(self, node: Any, parameters: dict[int, Type], tables: tuple[Table, ...]) -> None:
+    def __init__(self, node: Any, parameters: dict[int, Type], tables: tuple[SqlTable, ...]) -> None:
         self.parameters, self._tables = parameters, tables
         self.scope: Scope = {}
         self._uses_table = bool(user_tables(node))
@@ -165,14 +165,14 @@ class Compiler:
         """Answer that an extension is not installed. SQLAlchemy and Django ask this when they connect."""
         self.parameters |= {int(each.name): TEXT for each in node.find_all(exp.Parameter)}
 
-        def rows(session: Context) -> list[list[Any]]:
+        def rows(session: StatementContext) -> list[list[Any]]:
             if not re.search("'(hstore|citext)'", f"{sql} {session.arguments}"):
-                raise Unsupported("the table pg_type")
+                raise UnsupportedSql("the table pg_type")
             return []
 
         return Query([Value(TEXT, lambda *_: None, each.output_name) for each in node.expressions], rows)
 
-    def _source(self, node: Any) -> tuple[Scope, Callable[[Context], list[Row]]]:
+    def _source(self, node: Any) -> tuple[Scope, Callable[[StatementContext], list[Row]]]:
         """Return the columns and the rows of the FROM clause."""
         if not node.args.get("from_"):
             return {}, lambda _: [{}]
@@ -182,12 +182,12 @@ class Compiler:
             return {alias_of(table): found.types}, lambda session: session.rows(found)
         only(table, "this", "db", "alias")
         if not re.search("'advisory'|objid|classid|datname", str(node.args.get("where"))):
-            raise Unsupported(f"all rows of {table.name}")  # the real views have those of the system too
+            raise UnsupportedSql(f"all rows of {table.name}")  # the real views have those of the system too
         return {alias_of(table): _VIEWS[table.name]}, lambda session: getattr(session.server, table.name)()
 
     def _query(self, node: Any) -> Query:
         if not isinstance(node, exp.Select):
-            raise Unsupported(node.key.upper())
+            raise UnsupportedSql(node.key.upper())
         outer, (self.scope, source) = self.scope, self._source(node)
         only(node, "expressions", "from_", "where", "limit")
         where = self.condition(node)
@@ -199,7 +199,7 @@ class Compiler:
         )
         self.scope = outer
 
-        def rows(session: Context) -> list[list[Any]]:
+        def rows(session: StatementContext) -> list[list[Any]]:
             found = [row for row in source(session) if where.of(session, row)]
             found = [{"count": len(found)}] if counts else found
             return [[column.of(session, row) for column in columns] for row in found[: limit.of(session, {})]]
@@ -217,7 +217,7 @@ class Compiler:
             if isinstance(node, exp.Star):
                 only(node)
                 if not self.scope or any(types in _VIEWS.values() for types in self.scope.values()):
-                    raise Unsupported(
+                    raise UnsupportedSql(
                         "* except for a table of the program"
                     )  # the real views have more columns
                 expanded += [exp.column(name, quoted=True) for types in self.scope.values() for name in types]
@@ -225,13 +225,15 @@ class Compiler:
                 expanded.append(node)
         return [self._known(self.value(node), TEXT) for node in expanded]
 
-    def assigned(self, column: Column, value: Value) -> Value:
+    def assigned(self, column: SqlColumn, value: Value) -> Value:
         """Convert a value in order to store it in a column."""
         value, length = self._known(value, column.type), column.length
         if not is_assignable(value.type, column.type):
-            raise Unsupported(f"{value.type.name.lower()} in a column of the type {column.type.name.lower()}")
+            raise UnsupportedSql(
+                f"{value.type.name.lower()} in a column of the type {column.type.name.lower()}"
+            )
 
-        def limited(_: Context, text: str) -> str:
+        def limited(_: StatementContext, text: str) -> str:
             if text[length:].strip(" "):
                 raise SqlError("22001", f"value too long for type character varying({length})")
             return text[:length]
@@ -250,7 +252,9 @@ class Compiler:
         for kind in kinds:
             if all(fits(other, kind) for other in kinds):
                 return [self._converted(value, kind) for value in values]
-        raise Unsupported(f"{node.sql('postgres')} for {' and '.join(kind.name.lower() for kind in kinds)}")
+        raise UnsupportedSql(
+            f"{node.sql('postgres')} for {' and '.join(kind.name.lower() for kind in kinds)}"
+        )
 
     def _known(self, value: Value, kind: Type) -> Value:
         """Give `kind` to a value whose type is unknown."""
@@ -267,7 +271,7 @@ class Compiler:
         """Compile an expression that must fit a type."""
         value = self.value(node)
         if not fits(value.type, kind):
-            raise Unsupported(f"{node.sql('postgres')} as {kind.name.lower()}")
+            raise UnsupportedSql(f"{node.sql('postgres')} as {kind.name.lower()}")
         return self._converted(value, kind)
 
     def value(self, node: Any) -> Value:
@@ -278,7 +282,7 @@ class Compiler:
             return self._call(node.sql_name().lower(), [])
         compile_it: Callable[[Any], Value] | None = getattr(self, f"_on_{getattr(node, 'key', '')}", None)
         if compile_it is None:
-            raise Unsupported(node.sql("postgres") if node else "a clause")
+            raise UnsupportedSql(node.sql("postgres") if node else "a clause")
         return compile_it(node)
 
     def _operator(self, node: Any) -> Value:
@@ -296,7 +300,7 @@ class Compiler:
         operands = self._unified(node, [left, right])
         kind = operands[0].type
         if kind not in (NUMBERS if isinstance(node, exp.Add | exp.Sub | exp.Mul) else NUMBERS[:3]):
-            raise Unsupported(node.sql("postgres"))
+            raise UnsupportedSql(node.sql("postgres"))
         if type(node) in _SHIFTS:
             kind = left.type or kind
             bits = 16 << NUMBERS.index(kind)
@@ -310,20 +314,20 @@ class Compiler:
                 name, node = name_of(node.this), node.expression
             fields[name] = self.typed(FLOAT8 if name == "secs" else INTEGER, node)
         if len(fields) < len(nodes) or not {*fields} <= {*_INTERVAL_FIELDS}:
-            raise Unsupported("these arguments of make_interval")
+            raise UnsupportedSql("these arguments of make_interval")
 
-        def length_us(_: Context, *numbers: float) -> int:
+        def length_us(_: StatementContext, *numbers: float) -> int:
             given = {name: number for name, number in zip(fields, numbers, strict=True) if number}
             if "years" in given or "months" in given:
-                raise Unsupported("an interval of months")
+                raise UnsupportedSql("an interval of months")
             return sum(round(number * UNITS_US[name]) for name, number in given.items())
 
         return _strict(INTERVAL, length_us, *fields.values(), name="make_interval")
 
     def _in_zone(self, zone: Any, node: Any) -> Value:
-        def same(_: Context, name: str, time_us: int) -> int:
+        def same(_: StatementContext, name: str, time_us: int) -> int:
             if name.upper() != "UTC":
-                raise Unsupported(f"the time zone {name}", "use UTC")
+                raise UnsupportedSql(f"the time zone {name}", "use UTC")
             return time_us
 
         kind = TIMESTAMPTZ if self.value(node).type is Type.TIMESTAMP else Type.TIMESTAMP
@@ -333,7 +337,7 @@ class Compiler:
         """Compile a function that chooses among those of its arguments that are not NULL."""
         values = self._unified(node, [*map(self.value, [node.this, *node.expressions])])
 
-        def of(session: Context, row: Row) -> Any:
+        def of(session: StatementContext, row: Row) -> Any:
             return choose(found for value in values if (found := value.of(session, row)) is not None)
 
         return Value(values[0].type, of, node.key)
@@ -341,7 +345,7 @@ class Compiler:
     def _call(self, name: str, nodes: list[Any]) -> Value:
         if self._uses_table and _WITH_EFFECT.fullmatch(name):
             advice = "the query plan decides when it is called, so call it in a statement of its own"
-            raise Unsupported(f"{name} in a statement on a table", advice)
+            raise UnsupportedSql(f"{name} in a statement on a table", advice)
         if name == "make_interval":
             return self._make_interval(nodes)
         if name == "timezone" and len(nodes) == 2:
@@ -349,7 +353,7 @@ class Compiler:
         if lock := _LOCK.fullmatch(name):
             return self._lock(lock, [self.value(node) for node in nodes])
         if name not in _FUNCTIONS or len(nodes) != len(_FUNCTIONS[name][1]):
-            raise Unsupported(f"the function {name}")
+            raise UnsupportedSql(f"the function {name}")
         result, kinds, function = _FUNCTIONS[name]
         return _strict(result, function, *map(self.typed, kinds, nodes), name=name)
 
@@ -360,7 +364,7 @@ class Compiler:
             raise SqlError("42883", f"function {name[0]}({given}) does not exist")
         tries, transaction, shared, unlocks = bool(name[1]), bool(name[2]), "shared" in name[0], bool(name[4])
 
-        def call(session: Context, *numbers: int) -> Any:
+        def call(session: StatementContext, *numbers: int) -> Any:
             if unlocks:
                 return session.unlock(numbers, shared)
             granted = session.lock(numbers, shared, transaction, wait=not tries)
@@ -394,7 +398,7 @@ class Compiler:
     def _on_extract(self, node: Any) -> Value:
         value = self.value(node.expression)
         if node.name.lower() != "epoch" or value.type not in (INTERVAL, *TIMESTAMPS):
-            raise Unsupported(node.sql("postgres"))
+            raise UnsupportedSql(node.sql("postgres"))
         origin_us = 0 if value.type is INTERVAL else UNIX_EPOCH_US
         return _strict(
             Type.NUMERIC, lambda _, time_us: Decimal(f"{time_us - origin_us}e-6"), value, name="extract"
@@ -418,7 +422,7 @@ class Compiler:
             node, [self.value(node.args.get("default") or exp.null()), *results]
         )
 
-        def of(session: Context, row: Row) -> Any:
+        def of(session: StatementContext, row: Row) -> Any:
             chosen = (result for test, result in zip(tests, results, strict=True) if test.of(session, row))
             return next(chosen, default).of(session, row)
 
@@ -439,7 +443,7 @@ class Compiler:
 
     def _on_dot(self, node: Any) -> Value:
         if name_of(node.this) != "pg_catalog":
-            raise Unsupported(node.sql("postgres"))
+            raise UnsupportedSql(node.sql("postgres"))
         return self.value(node.expression)
 
     def _on_alias(self, node: Any) -> Value:
@@ -482,7 +486,7 @@ class Compiler:
         candidates = [name_of(node.args["table"])] if node.table else list(self.scope)
         tables = [table for table in candidates if name in self.scope.get(table, ())]
         if not tables:
-            raise Unsupported(f"the column {node.sql('postgres')}")
+            raise UnsupportedSql(f"the column {node.sql('postgres')}")
         if len(tables) > 1:
             raise SqlError("42702", f'column reference "{name}" is ambiguous')
         key = f"{EXCLUDED}.{name}" if tables == [EXCLUDED] else name
@@ -492,7 +496,7 @@ class Compiler:
         if node.this.sql() not in ("*", "1") or not isinstance(
             node.find_ancestor(exp.Select, exp.Where), exp.Select
         ):
-            raise Unsupported(node.sql("postgres"))
+            raise UnsupportedSql(node.sql("postgres"))
         return Value(BIGINT, lambda _, row: row["count"], "count")
 
     def _on_cast(self, node: Any) -> Value:
@@ -501,7 +505,7 @@ class Compiler:
         if not (
             value.type in TEXTS or is_assignable(value.type, kind) or (value.type, kind) == (BOOLEAN, INTEGER)
         ):
-            raise Unsupported(node.sql("postgres"))
+            raise UnsupportedSql(node.sql("postgres"))
         inner = self.value(
             next(each for each in node.walk(bfs=False) if not isinstance(each, (exp.Cast, exp.Paren)))
         )
@@ -517,13 +521,13 @@ class Compiler:
         parts = [self._known(self.value(each), TEXT) for each in (node.this, node.expression)]
         kinds = {part.type for part in parts}
         if kinds.isdisjoint(TEXTS) or not all(is_assignable(kind, TEXT) for kind in kinds):
-            raise Unsupported(node.sql("postgres"))
+            raise UnsupportedSql(node.sql("postgres"))
         return _strict(TEXT, lambda _, a, b: a + b, *(self._converted(part, TEXT) for part in parts))
 
     def _on_abs(self, node: Any) -> Value:
         value = self._known(self.value(node.this), FLOAT8)
         if value.type not in NUMBERS:
-            raise Unsupported(node.sql("postgres"))
+            raise UnsupportedSql(node.sql("postgres"))
         return _strict(value.type, lambda _, number: abs(number), value, name="abs")
 
     def _on_not(self, node: Any) -> Value:
@@ -532,7 +536,7 @@ class Compiler:
     def _on_and(self, node: Any, decisive: bool = False) -> Value:
         left, right = self.typed(BOOLEAN, node.this), self.typed(BOOLEAN, node.expression)
 
-        def of(session: Context, row: Row) -> Any:
+        def of(session: StatementContext, row: Row) -> Any:
             if (first := left.of(session, row)) is decisive or (second := right.of(session, row)) is decisive:
                 return decisive
             return None if None in (first, second) else not decisive
@@ -565,7 +569,7 @@ class Compiler:
         only(node, "this")
         query = self._query(node.this)
 
-        def of(session: Context, _: Row) -> Any:
+        def of(session: StatementContext, _: Row) -> Any:
             if len(rows := query.rows(session)) > 1:
                 raise SqlError("21000", "more than one row returned by a subquery used as an expression")
             return rows[0][0] if rows else None

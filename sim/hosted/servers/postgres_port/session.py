@@ -16,12 +16,12 @@ from typing import Any, NamedTuple
 from sqlglot import exp
 
 from sim.hosted.scheduler import program
-from sim.hosted.servers.postgres_port.changes import Change
-from sim.hosted.servers.postgres_port.errors import Fatal, SqlError, Unsupported
-from sim.hosted.servers.postgres_port.locks import Lock, Locks
-from sim.hosted.servers.postgres_port.schema import Table, find_table
+from sim.hosted.servers.postgres_port.changes import CompiledChange
+from sim.hosted.servers.postgres_port.errors import Fatal, SqlError, UnsupportedSql
+from sim.hosted.servers.postgres_port.locks import LockRequest, Locks
+from sim.hosted.servers.postgres_port.schema import SqlTable, find_table
 from sim.hosted.servers.postgres_port.select import VERSION, Compiler, Value
-from sim.hosted.servers.postgres_port.storage import Storage
+from sim.hosted.servers.postgres_port.storage import TableStorage
 from sim.hosted.servers.postgres_port.syntax import tree, user_tables
 from sim.hosted.servers.postgres_port.times import UNIX_EPOCH_US
 from sim.hosted.servers.postgres_port.values import Row, Type
@@ -90,14 +90,14 @@ IN_TRANSACTION = (
 """The arguments of that refusal."""
 
 
-class Statement(NamedTuple):
+class CompiledStatement(NamedTuple):
     """A compiled statement. `run` returns the rows that it selects or changes, or else its command tag."""
 
     sql: str
     command: str
     parameters: tuple[Type, ...]
     columns: list[Value] | None
-    run: Callable[[Session], Any]
+    run: Callable[[SqlSession], Any]
     uses_table: bool = False
 
 
@@ -117,36 +117,36 @@ def split(text: str) -> list[str]:
 
 @lru_cache(maxsize=1000)
 def _compiled(
-    sql: str, declared: tuple[int, ...], tables: tuple[Table, ...], in_transaction: bool
-) -> Statement:
+    sql: str, declared: tuple[int, ...], tables: tuple[SqlTable, ...], in_transaction: bool
+) -> CompiledStatement:
     if not {*declared} <= {*Type}:
-        raise Unsupported(f"parameters of the types {declared}")
+        raise UnsupportedSql(f"parameters of the types {declared}")
     for command, pattern in _COMMANDS.items():
         if match := re.fullmatch(pattern, sql, re.IGNORECASE):
             columns = [Value(Type.TEXT, lambda *_: None, _setting(match[1]))] if command == "show" else None
-            return Statement(sql, command, (), columns, _method(f"_on_{command}", match.groups()))
+            return CompiledStatement(sql, command, (), columns, _method(f"_on_{command}", match.groups()))
     if not sql:
-        return Statement(sql, "empty", (), None, lambda _: "")
+        return CompiledStatement(sql, "empty", (), None, lambda _: "")
     node = tree(sql)
     uses_table = bool(user_tables(node))
     if uses_table and in_transaction:  # say this first, because no other rewriting would help
-        raise Unsupported(*IN_TRANSACTION)
+        raise UnsupportedSql(*IN_TRANSACTION)
     compiler = Compiler(node, dict(enumerate(map(Type, declared), 1)), tables)
     if isinstance(node, exp.Create):
-        change = Change(node, Table(sql), compiler)
+        change = CompiledChange(node, SqlTable(sql), compiler)
         columns, run = None, _method("_create", (change, node.args.get("exists")))
     elif isinstance(node, exp.Insert | exp.Update | exp.Delete):
         target = node.this.this if isinstance(node.this, exp.Schema) else node.this
-        change = Change(node, find_table(target or node, tables), compiler)
+        change = CompiledChange(node, find_table(target or node, tables), compiler)
         columns, run = change.columns, _method("_write", (change,))
     else:
         columns, run = compiler.select(node, sql)
     numbers = range(1, max(compiler.parameters, default=0) + 1)
     parameters = tuple(compiler.parameters.get(number) or Type.TEXT for number in numbers)
-    return Statement(sql, node.key, parameters, columns, run, uses_table)
+    return CompiledStatement(sql, node.key, parameters, columns, run, uses_table)
 
 
-def _method(name: str, arguments: tuple[Any, ...]) -> Callable[[Session], Any]:
+def _method(name: str, arguments: tuple[Any, ...]) -> Callable[[SqlSession], Any]:
     return lambda session: getattr(session, name)(*arguments)
 
 
@@ -158,12 +158,12 @@ def _identifier(name: str) -> str:
     return name[1:-1] if name.startswith('"') else name.lower()
 
 
-class Server:
+class PostgresServer:
     """The state that sessions share. Only the tables survive a crash. Every database exists."""
 
     def __init__(self) -> None:
-        self.locks, self.storage = Locks(), Storage()
-        self.sessions: dict[int, Session] = {}
+        self.locks, self.storage = Locks(), TableStorage()
+        self.sessions: dict[int, SqlSession] = {}
         self.databases: dict[str, int] = {}
         self.pids = count(os.getpid() * 1000)  # different after a restart
 
@@ -192,19 +192,19 @@ class Level:
 
     name: str | None
     settings: tuple[dict[str, Any], dict[str, Any]]
-    locks: list[Lock] = field(default_factory=list)
+    locks: list[LockRequest] = field(default_factory=list)
 
 
-class Session:
+class SqlSession:
     """One backend. `status` is I (idle), T (in a transaction block) or E (in a failed one)."""
 
-    def __init__(self, server: Server, connection: socket.socket, options: dict[str, str]) -> None:
+    def __init__(self, server: PostgresServer, connection: socket.socket, options: dict[str, str]) -> None:
         self.server, self._connection = server, connection
         self.user = options.pop("user", "")
         self.database = options.pop("database", "") or self.user
         self._oid = server.databases.setdefault(self.database, 16_384 + len(server.databases))
         self.pid, self.status = next(server.pids), "I"
-        self.prepared: dict[str, Statement] = {}
+        self.prepared: dict[str, CompiledStatement] = {}
         self.arguments: list[Any] = []  # of the running statement
         self.transaction_start_us: int | None = None
         self.statement_start_us = 0
@@ -212,7 +212,7 @@ class Session:
         self.warnings: list[tuple[str, str]] = []
         self.interrupt: Exception | None = None  # from another session, or a CancelRequest
         self._deadline = math.inf  # of the running statement
-        self._locks: list[Lock] = []  # those of the session, not of its transaction
+        self._locks: list[LockRequest] = []  # those of the session, not of its transaction
         self._levels: list[Level] = []
         self._settings, self._local = dict(_DEFAULTS), dict[str, Any]()
         for name, value in (*_command_line(options.pop("options", "")), *options.items()):
@@ -231,11 +231,11 @@ class Session:
         """Return the wall clock of the server as a timestamp."""
         return time.time_ns() // 1000 + UNIX_EPOCH_US
 
-    def compile(self, sql: str, declared: tuple[int, ...] = ()) -> Statement:
+    def compile(self, sql: str, declared: tuple[int, ...] = ()) -> CompiledStatement:
         """Compile one statement. `declared` has the OIDs of the types of its first parameters."""
         return _compiled(sql, declared, self.server.storage.tables(self.database), bool(self._levels))
 
-    def admit(self, statement: Statement) -> None:
+    def admit(self, statement: CompiledStatement) -> None:
         """Fail unless the statement may run in the current state of the transaction."""
         if self.status == "E" and statement.command not in ("commit", "rollback", "rollback_to", "empty"):
             raise SqlError(
@@ -244,11 +244,11 @@ class Session:
         if self.transaction_start_us is None:  # parsing begins it too, which can be a round trip earlier
             self.transaction_start_us = self.statement_start_us
 
-    def execute(self, statement: Statement, arguments: list[Any]) -> Any:
+    def execute(self, statement: CompiledStatement, arguments: list[Any]) -> Any:
         """Run a statement. Outside a transaction block, it begins a transaction that `finish` ends."""
         self.admit(statement)
         if self.has_used_table or (statement.uses_table and self._levels):
-            raise Unsupported(*IN_TRANSACTION)
+            raise UnsupportedSql(*IN_TRANSACTION)
         if statement.uses_table:
             self._require_default_modes()
             self.has_used_table = True
@@ -362,17 +362,17 @@ class Session:
     def _require_default_modes(self) -> None:
         if (isolation := self.get("default_transaction_isolation").lower()) != "read committed":
             advice = "SQLite would hide its serialization failures, so use READ COMMITTED"
-            raise Unsupported(f"tables at the isolation level {isolation}", advice)
+            raise UnsupportedSql(f"tables at the isolation level {isolation}", advice)
         if self.get("default_transaction_read_only"):
-            raise Unsupported("tables in a read-only session")
+            raise UnsupportedSql("tables in a read-only session")
         if self.get("search_path") not in (_DEFAULTS["search_path"], "public"):
-            raise Unsupported("tables with another search_path", "use the schema public")
+            raise UnsupportedSql("tables with another search_path", "use the schema public")
 
-    def rows(self, table: Table) -> list[Row]:
+    def rows(self, table: SqlTable) -> list[Row]:
         """Return the committed rows of a table."""
         return self.server.storage.rows(self.database, table)
 
-    def _create(self, change: Change, if_not_exists: bool) -> str:
+    def _create(self, change: CompiledChange, if_not_exists: bool) -> str:
         name, storage = change.table.name, self.server.storage
 
         def exists() -> bool:
@@ -385,7 +385,7 @@ class Session:
             raise SqlError("42P07", f'relation "{name}" already exists')
         return "CREATE TABLE"
 
-    def _write(self, change: Change) -> list[list[Any]]:
+    def _write(self, change: CompiledChange) -> list[list[Any]]:
         """Change rows. As under READ COMMITTED, wait for another writer and check the condition again."""
         storage, key = self.server.storage, (self.database, change.table)
         if storage.is_committing:
@@ -397,7 +397,7 @@ class Session:
             self._commit(change.table, image)
         return rows
 
-    def _commit(self, table: Table, image: bytes) -> None:
+    def _commit(self, table: SqlTable, image: bytes) -> None:
         self.server.storage.commit({(self.database, table): image})
         program().notify()
 
@@ -414,7 +414,7 @@ class Session:
         if name == "transaction_isolation":
             value = value or self.get("default_transaction_isolation")
         if value is None:
-            raise Unsupported(f"the setting {name}")
+            raise UnsupportedSql(f"the setting {name}")
         if name in _TCP:
             return str(value or _TCP[name][1])
         if value and isinstance(value, int):
@@ -426,7 +426,7 @@ class Session:
         name = _setting(name)
         if name not in _DEFAULTS:
             if not re.sub(r"\W", "", self.show(name).lower()).startswith(re.sub(r"\W", "", text.lower())):
-                raise Unsupported(f"the value {text} of {name}")
+                raise UnsupportedSql(f"the value {text} of {name}")
         elif isinstance(_DEFAULTS[name], int):
             if not (match := re.fullmatch(rf" *(\d+\.?\d*) *({'|'.join(_UNITS_MS)})? *", text)):
                 raise SqlError("22023", f'invalid value for parameter "{name}": "{text}"')
@@ -511,7 +511,7 @@ class Session:
 
     def lock(self, numbers: tuple[int, ...], shared: bool, of_transaction: bool, wait: bool) -> bool:
         """Take an advisory lock, and return whether it was granted."""
-        lock = Lock(self._key(numbers), shared, self.pid)
+        lock = LockRequest(self._key(numbers), shared, self.pid)
         self.server.locks.request(lock, wait)
         if wait and not lock.granted:
             try:
@@ -523,13 +523,13 @@ class Session:
             (self._levels[-1].locks if of_transaction else self._locks).append(lock)
         return lock.granted
 
-    def _await(self, lock: Lock) -> None:
+    def _await(self, lock: LockRequest) -> None:
         timeout, check = self._after("lock_timeout"), self._after("deadlock_timeout")
         if check < timeout and not self._wait(lambda: lock.granted, check):
             if self.server.locks.is_deadlocked(self.pid, through_queues=False):
                 raise SqlError("40P01", "deadlock detected")
             if self.server.locks.is_deadlocked(self.pid, through_queues=True):
-                raise Unsupported("the reordering of wait queues to resolve a deadlock")
+                raise UnsupportedSql("the reordering of wait queues to resolve a deadlock")
         self._wait_for_lock(lambda: lock.granted, timeout)
 
     def _wait_for_lock(self, granted: Callable[[], bool], until: float) -> None:
@@ -552,7 +552,7 @@ class Session:
         self._locks = []
         return ""
 
-    def _release(self, locks: list[Lock]) -> None:
+    def _release(self, locks: list[LockRequest]) -> None:
         if locks:
             self.server.locks.release(locks)
             program().notify()

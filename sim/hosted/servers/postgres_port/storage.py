@@ -13,8 +13,8 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from sim.hosted.servers.postgres_port.errors import SqlError, Unsupported
-from sim.hosted.servers.postgres_port.schema import Table
+from sim.hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
+from sim.hosted.servers.postgres_port.schema import SqlTable
 from sim.hosted.servers.postgres_port.values import Row, Type
 
 _FILE = Path("/leadersim-postgres.json")
@@ -25,7 +25,7 @@ _VIOLATIONS = {
 }
 
 
-def row_of(table: Table, cells: Sequence[Any], prefix: str = "") -> Row:
+def row_of(table: SqlTable, cells: Sequence[Any], prefix: str = "") -> Row:
     """Return the row that SQLite stores as `cells`."""
     return {
         prefix + name: bool(cell) if kind is Type.BOOLEAN and cell is not None else cell
@@ -33,10 +33,14 @@ def row_of(table: Table, cells: Sequence[Any], prefix: str = "") -> Row:
     }
 
 
-def executed(table: Table, image: bytes, sql: str, evaluate: Callable[..., Any]) -> tuple[list[Row], bytes]:
+def executed(
+    table: SqlTable, image: bytes, sql: str, evaluate: Callable[..., Any]
+) -> tuple[list[Row], bytes]:
     """Run a statement of SQLite that may call `evaluate`, and return its rows and the new image."""
     if sqlite3.sqlite_version_info < (3, 36):
-        raise Unsupported(f"tables with SQLite {sqlite3.sqlite_version}", "use a Python with 3.36 or newer")
+        raise UnsupportedSql(
+            f"tables with SQLite {sqlite3.sqlite_version}", "use a Python with 3.36 or newer"
+        )
     raised: list[Exception] = []
 
     def call(*arguments: Any) -> Any:
@@ -57,29 +61,29 @@ def executed(table: Table, image: bytes, sql: str, evaluate: Callable[..., Any])
         except sqlite3.OperationalError as error:
             if raised:
                 raise raised[0] from None
-            raise Unsupported(f"a statement to which SQLite says: {error}") from None
+            raise UnsupportedSql(f"a statement to which SQLite says: {error}") from None
 
 
-class Storage:
+class TableStorage:
     """The tables of all databases. `is_committing` is true while a change waits for the disk."""
 
     def __init__(self) -> None:
-        self.images: dict[tuple[str, Table], bytes] = {}  # by the name of the database, and the table
+        self.images: dict[tuple[str, SqlTable], bytes] = {}  # by the name of the database, and the table
         self.is_committing = False
         if _FILE.exists():
             saved = json.loads(_FILE.read_bytes())
             # A crash may have left a commit in the page cache, which must be durable before anyone reads it.
-            self.commit({(database, Table(sql)): bytes.fromhex(image) for database, sql, image in saved})
+            self.commit({(database, SqlTable(sql)): bytes.fromhex(image) for database, sql, image in saved})
 
-    def tables(self, database: str) -> tuple[Table, ...]:
+    def tables(self, database: str) -> tuple[SqlTable, ...]:
         """Return the tables of a database."""
         return tuple(table for owner, table in self.images if owner == database)
 
-    def rows(self, database: str, table: Table) -> list[Row]:
+    def rows(self, database: str, table: SqlTable) -> list[Row]:
         """Return the rows of a table."""
         return executed(table, self.images[database, table], "SELECT * FROM t", lambda: None)[0]
 
-    def commit(self, changed: dict[tuple[str, Table], bytes]) -> None:
+    def commit(self, changed: dict[tuple[str, SqlTable], bytes]) -> None:
         """Make images durable, and then visible. On the simulated disk, an fsync is atomic."""
         images, self.is_committing = self.images | changed, True
         saved = [(database, table.sql, image.hex()) for (database, table), image in images.items()]

@@ -9,7 +9,7 @@ from typing import Any
 import sqlglot
 from sqlglot import exp
 
-from sim.hosted.servers.postgres_port.errors import Unsupported
+from sim.hosted.servers.postgres_port.errors import UnsupportedSql
 from sim.hosted.servers.postgres_port.values import Type
 
 sqlglot.parse_one("select 1", read="postgres")  # load the dialect now, once for all runs
@@ -40,11 +40,11 @@ def _explicit(token: re.Match[str]) -> str:
 def tree(sql: str) -> Any:
     """Return the syntax tree of a statement, which must not be changed."""
     if not re.match(r"(select|insert|update|delete|create table)\b", sql, re.IGNORECASE):
-        raise Unsupported(" ".join(sql.split()[:2]).upper())
+        raise UnsupportedSql(" ".join(sql.split()[:2]).upper())
     try:
         return sqlglot.parse_one(_AMBIGUOUS.sub(_explicit, sql), read="postgres")
     except sqlglot.errors.SqlglotError:
-        raise Unsupported("the syntax") from None
+        raise UnsupportedSql("the syntax") from None
 
 
 def user_tables(node: Any) -> list[Any]:
@@ -53,12 +53,12 @@ def user_tables(node: Any) -> list[Any]:
 
 
 def only(node: Any, *parts: str) -> None:
-    """Raise `Unsupported` if `node` has other parts than these."""
+    """Raise `UnsupportedSql` if `node` has other parts than these."""
     for part, value in node.args.items():
         if isinstance(value, exp.IndexParameters):  # every key has this node, even if it is empty
             only(value)
         elif value and part not in parts:
-            raise Unsupported(node.sql("postgres"))
+            raise UnsupportedSql(node.sql("postgres"))
 
 
 def name_of(identifier: Any) -> str:
@@ -74,7 +74,7 @@ def alias_of(table: Any) -> str:
         only(alias, "this")
         name = name_of(alias.this)
     if name == EXCLUDED:
-        raise Unsupported(f"a table with the name {EXCLUDED}")
+        raise UnsupportedSql(f"a table with the name {EXCLUDED}")
     return name
 
 
@@ -83,5 +83,5 @@ def type_of(node: Any) -> tuple[Type, int | None]:
     if match := re.fullmatch(r"VARCHAR\((\d+)\)", node.sql()):
         return Type.VARCHAR, int(match[1])
     if node.sql() not in _TYPES:
-        raise Unsupported(f"the type {node.sql('postgres')}")
+        raise UnsupportedSql(f"the type {node.sql('postgres')}")
     return _TYPES[node.sql()], None

@@ -10,7 +10,7 @@ import re
 from datetime import UTC, datetime, timedelta
 from fractions import Fraction
 
-from sim.hosted.servers.postgres_port.errors import Unsupported
+from sim.hosted.servers.postgres_port.errors import UnsupportedSql
 
 SECOND_US = 1_000_000
 MINUTE_US, HOUR_US, DAY_US = 60 * SECOND_US, 3600 * SECOND_US, 86_400 * SECOND_US
@@ -35,7 +35,7 @@ def parsed_interval(text: str) -> int:
     plain = re.sub(_CLOCK, r"\1\2h \1\3m \1\4s", text.strip().lower())
     parts = [(Fraction(number), UNITS_US[unit or "s"]) for number, unit in re.findall(_QUANTITY, plain)]
     if not re.fullmatch(f"(?:{_QUANTITY})+", plain) or len({size for _, size in parts}) < len(parts):
-        raise Unsupported(f"the interval '{text}'", "write it like '10 seconds', in units up to weeks")
+        raise UnsupportedSql(f"the interval '{text}'", "write it like '10 seconds', in units up to weeks")
     return sum(round(number * size) for number, size in parts)
 
 
@@ -52,11 +52,11 @@ def parsed_timestamp(text: str, has_zone: bool) -> int:
     if text == "epoch":
         return UNIX_EPOCH_US
     if not re.fullmatch(_TIMESTAMP, text):
-        raise Unsupported(f"the timestamp '{text}'", "write it in ISO 8601, or use 'epoch'")
+        raise UnsupportedSql(f"the timestamp '{text}'", "write it in ISO 8601, or use 'epoch'")
     try:
         moment = datetime.fromisoformat(text)
     except ValueError:
-        raise Unsupported(f"the timestamp '{text}'") from None
+        raise UnsupportedSql(f"the timestamp '{text}'") from None
     if not has_zone or moment.tzinfo is None:
         moment = moment.replace(tzinfo=UTC)
     return (moment - _ORIGIN) // timedelta(microseconds=1)

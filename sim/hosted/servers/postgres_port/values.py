@@ -10,7 +10,7 @@ from typing import Any
 from uuid import UUID  # noqa: TID251  only to parse and format
 
 from sim.hosted.servers.postgres_port import times
-from sim.hosted.servers.postgres_port.errors import SqlError, Unsupported
+from sim.hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
 
 Row = dict[str, Any]
 
@@ -61,11 +61,11 @@ def checked(value: Any, kind: Type) -> Any:
         except struct.error:
             raise SqlError("22003", f"{kind.name.lower()} out of range") from None
     if kind in (Type.NUMERIC, Type.FLOAT8) and not math.isfinite(value):
-        raise Unsupported(f"the number {value}")
+        raise UnsupportedSql(f"the number {value}")
     if kind in TIMESTAMPS and not _FIRST_US <= value <= _LAST_US:
-        raise Unsupported("a timestamp that is infinite, or outside the years 1 to 9999")
+        raise UnsupportedSql("a timestamp that is infinite, or outside the years 1 to 9999")
     if kind is Type.INTERVAL and abs(value) > _LAST_US - _FIRST_US:
-        raise Unsupported("an interval of more than 9999 years")
+        raise UnsupportedSql("an interval of more than 9999 years")
     return value
 
 
@@ -146,7 +146,7 @@ def _unpacked(data: bytes, kind: Type) -> Any:
     if kind is Type.INTERVAL:
         time_us, days, months = struct.unpack("!qii", data)
         if months:
-            raise Unsupported("an interval of months")
+            raise UnsupportedSql("an interval of months")
         return time_us + days * times.DAY_US
     if kind is Type.NUMERIC:
         count, weight, sign, scale = struct.unpack_from("!hhHh", data)
