@@ -1,4 +1,7 @@
-"""The `preconditions:` and `expect:` blocks: conditions on metrics, with values in the metric's unit."""
+"""Reads the `expect:` and `preconditions:` blocks: conditions on metrics, with values in the metric's unit.
+
+`read_expect` turns the block into `Condition` objects. `analysis.measures.verdict` checks them after a run.
+"""
 
 from __future__ import annotations
 
@@ -181,7 +184,8 @@ SAFETY_CONDITIONS = dict.fromkeys(_NOT_GUARANTEED, ">= 0")
 """Allows all that fails a run without violating a guarantee, such as stale writes to an unfenced store."""
 
 
-def _expect(written: Any, context: Context) -> tuple[Condition, ...]:
+def read_expect(written: Any, context: Context) -> tuple[Condition, ...]:
+    """Parse the `expect:` block of a scenario."""
     if written == SAFETY:
         written = SAFETY_CONDITIONS
     if not isinstance(written, Mapping):
@@ -217,5 +221,5 @@ def expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
 
 
 _PRECONDITIONS_SCHEMA = {"type": "array", "items": {"type": "string", "pattern": _LINE.pattern}}
-Expect = Annotated[tuple[Condition, ...], Syntax(_expect, dict)]  # `json_schema` adds `expect_schema`
+Expect = Annotated[tuple[Condition, ...], Syntax(read_expect, dict)]  # `json_schema` adds `expect_schema`
 Preconditions = Annotated[tuple[Condition, ...], Syntax(_preconditions, lambda: _PRECONDITIONS_SCHEMA)]
