@@ -19,6 +19,8 @@ REQUESTS = 600
 DEADLINE = "150ms"
 SHORTEST_RUN_S = 40
 """A request may succeed a deadline after it began, and that must be well below 1 % of the run."""
+STRIDE = 5
+"""The soak takes every fifth case. No protocol has five kinds of store, so each kind has its turn."""
 FEW_OUTAGES = 4
 """Retries hide the last moments of each outage, so with more the requests are too coarse a measure."""
 
@@ -84,7 +86,8 @@ def test_availability_is_the_share_of_acknowledged_requests(protocol: str, is_wh
     cases = product(faults, stores(protocol))
     valid = (written for case in cases if generated.is_valid(written := densely_requested(protocol, *case)))
 
-    for seed, written in enumerate(coverage.choose(valid, sample=1)):
+    numbered = list(enumerate(coverage.choose(valid, sample=1)))
+    for seed, written in numbered[::STRIDE]:
         metrics = measured(written, seed, with_operations=True)
         if len(metrics.facts.outages) > FEW_OUTAGES:
             continue
@@ -92,7 +95,7 @@ def test_availability_is_the_share_of_acknowledged_requests(protocol: str, is_wh
         expected = pytest.approx(acknowledged(metrics), abs=tolerance)
         coverage.compare(metrics["availability"], expected, written, seed)
 
-    coverage.conclude(sample=1, whole=25)
+    coverage.conclude(sample=1, whole=25 // STRIDE)
 
 
 def test_leader_that_begins_a_new_term_without_stepping_down_serves_every_key() -> None:

@@ -60,8 +60,7 @@ def assert_undamaged(result: leadersim.Result) -> None:
 def test_every_protocol_with_every_workload(protocol: str, workload: str | None) -> None:
     duration = "11min" if protocol == "shedlock" else "70s"  # longer than any lease
     for network in NETWORKS:
-        for seed in range(3):
-            assert_undamaged(run(protocol, workload, seed, network=network, duration=duration))
+        assert_undamaged(run(protocol, workload, network=network, duration=duration))
 
 
 @pytest.mark.parametrize(

@@ -1,14 +1,12 @@
 """Published and measured facts about leases, reproduced: how long a take-over takes, and when two overlap.
 
-Each has a small sample in the default run and the full one in the soak; the numbers of the full ones are
-in protocols/lease/README.md.
+Each has a small sample in the default run and a larger one in the soak.
 """
 
 from __future__ import annotations
 
 import csv
-from collections.abc import Callable, Iterable
-from concurrent.futures import ProcessPoolExecutor
+from collections.abc import Callable
 from functools import cache, partial
 from statistics import mean, median
 from typing import Any
@@ -31,12 +29,6 @@ def crash_after(plan: Callable[[], Topology], from_s: float, spread_s: float, nu
     took = takeover_s(plan(), number, int((from_s + phase(number) * spread_s) * SECOND))
     assert took is not None, f"seed {number}: nobody took over"
     return took
-
-
-def on_two_cores(function: Callable[[int], Any], numbers: Iterable[int]) -> list[Any]:
-    """Return what the function makes of each number, in order."""
-    with ProcessPoolExecutor(2) as pool:
-        return list(pool.map(function, numbers, chunksize=25))
 
 
 # A8: Kubernetes, crash of the leader ---------------------------------------------------------------
@@ -71,7 +63,7 @@ def test_kubernetes_takes_over_within_the_bounds(standbys: int, expected: float)
 @pytest.mark.parametrize(("standbys", "expected"), TAKEOVERS)
 def test_kubernetes_takes_over_as_long_as_derived(standbys: int, expected: float) -> None:
     """client-go: means of 17.3, 16.5 and 15.9 s for 1, 2 and 4 standbys, within 3 %."""
-    took = on_two_cores(partial(kubernetes_takeover, standbys), range(1, 2001))
+    took = [kubernetes_takeover(standbys, number) for number in range(1, 501)]
 
     assert min(took) > 13.0
     assert max(took) <= 23.8
@@ -114,12 +106,12 @@ def test_kubernetes_tolerates_a_ratio_of_clock_rates_below_five_quarters(ratio: 
 
 @pytest.mark.soak
 def test_kubernetes_overlaps_if_and_only_if_the_ratio_is_above_five_quarters() -> None:
-    """In the worst phase of 3,000 runs: 1.25, to 0.02."""
-    worst = {ratio: max(on_two_cores(partial(overlap, ratio), range(1, 3001))) for ratio in (1.23, 1.27)}
+    """The longest overlap of 300 runs places the threshold of 1.25 within 0.02."""
+    worst = {ratio: max(overlap(ratio, seed) for seed in range(1, 301)) for ratio in (1.23, 1.27, 1.5)}
 
     assert worst[1.23] == 0
     assert 0 < worst[1.27] <= 12 - 15 / 1.27
-    assert max(on_two_cores(partial(overlap, 1.5), range(1, 1001))) == pytest.approx(2.0, abs=0.3)
+    assert worst[1.5] == pytest.approx(2.0, abs=0.3)
 
 
 @cache

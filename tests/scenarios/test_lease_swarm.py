@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
-from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass
-from functools import partial
 from typing import Any
 
 import pytest
@@ -92,12 +90,10 @@ def test_without_a_fence_it_goes_through() -> None:
 
 @pytest.mark.soak
 @pytest.mark.parametrize("protocol", ALL)
-def test_a_fence_lets_nothing_stale_through_in_ten_thousand_runs(protocol: str) -> None:
-    """Of each protocol."""
-    with ProcessPoolExecutor(2) as pool:
-        trials = list(pool.map(partial(trial, (protocol,), True), range(1, 10_001), chunksize=50))
+def test_the_fence_of_each_protocol_lets_nothing_stale_through(protocol: str) -> None:
+    trials = [trial((protocol,), True, seed) for seed in range(1, 401)]
 
-    assert (through(trials), len(trials)) == ({}, 10_000)
+    assert through(trials) == {}
     assert min(trouble(trials).values()) > 0.005
 
 

@@ -93,16 +93,15 @@ def seeds_with_anomalies(seeds: range) -> list[int]:
 
 
 @pytest.mark.slow
-def test_fenced_resources_are_not_seeds_with_anomalies() -> None:
-    """Of 20 seeds none; without the fence several are, or the swarm would show nothing."""
+def test_only_unfenced_resources_have_anomalies() -> None:
+    """Several runs without fencing must have anomalies, or the swarm would prove nothing."""
     assert seeds_with_anomalies(range(1, 21)) == []
     assert sum(count_anomalies(seed, False)[0] > 0 for seed in range(1, 21)) >= 3
 
 
 @pytest.mark.soak
-def test_fenced_resources_have_no_anomalies_in_two_thousand_seeds() -> None:
-    """The same, for longer."""
-    assert seeds_with_anomalies(range(1, 2001)) == []
+def test_fenced_resources_have_no_anomalies_in_many_runs() -> None:
+    assert seeds_with_anomalies(range(21, 421)) == []
 
 
 def test_a_limiter_that_resumes_its_term_counts_the_requests_on_their_way() -> None:

@@ -84,9 +84,9 @@ PAUSES = {"every": "6s", "first": "5.05s", "until": "28s", "pause": "leader", "f
 
 
 @pytest.mark.parametrize("workload", WORK)
-@pytest.mark.parametrize("protocol", ["raft", "lock-server", "redlock"])
+@pytest.mark.parametrize("protocol", ["lock-server", "redlock"], ids=["ordered tokens", "compare-and-set"])
 def test_paused_leader_causes_anomalies_unless_it_is_fenced(protocol: str, workload: str) -> None:
-    """Four pauses of two leases each; the fence turns nobody away who leads, so that as much is done."""
+    """There are four pauses of two leases each. Fencing rejects no rightful leader, so as much is written."""
 
     def done(fenced: bool) -> tuple[Any, Any]:
         described = scenario(protocol, workload, fenced, PAUSES, duration="30s")

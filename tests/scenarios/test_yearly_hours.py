@@ -1,5 +1,4 @@
-"""`leadersim year` against every hour simulated; `python -m tools.calibration.yearly` does more
-of it."""
+"""`leadersim year` agrees with simulating every hour. `python -m tools.calibration.yearly` compares more."""
 
 from __future__ import annotations
 
@@ -20,7 +19,7 @@ def rows() -> list[dict[str, float]]:
 
 @pytest.fixture(scope="module")
 def found() -> Year:
-    """Return the same from incidents."""
+    """Return the year of the same scenario, estimated from incidents."""
     return year(SCENARIOS["kubernetes"], relative_error=0.4, jobs=1)
 
 
@@ -56,10 +55,12 @@ def test_chance_allows_one_figure_of_fifteen_to_be_far_off() -> None:
 
 @pytest.mark.slow
 def test_worker_processes_change_no_number(monkeypatch: pytest.MonkeyPatch) -> None:
+    faults = [{"rate": "12/year", "pause": "leader", "for": {"uniform": ["10s", "60s"]}}]
+    scenario = {"duration": "1h", "protocol": {"name": "lock-server", "nodes": 2}, "faults": faults}
     with first_round_only():
-        here = year("frozen-vms", jobs=1)
+        here = year(scenario, jobs=1)
         monkeypatch.setattr("leadersim._sweeps.pools.SERIAL_S", 0.0)
-        there = year("frozen-vms", jobs=2)
+        there = year(scenario, jobs=2)
 
     assert here.rows == there.rows
     assert here.figures == there.figures

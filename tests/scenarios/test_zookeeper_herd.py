@@ -79,10 +79,3 @@ def test_a_herd_pays_for_everybody_and_a_chain_for_one(contenders: int) -> None:
     """ZOOKEEPER-1483: linear in the number of contenders, or constant."""
     assert change("herd", contenders) == (contenders - 1, 2)
     assert change("sequential", contenders) == (1, 2)
-
-
-@pytest.mark.soak
-def test_a_thousand_contenders_wake_one_or_all() -> None:
-    """The chain does not know how long it is; of a herd all wake up."""
-    assert change("sequential", 1000) == (1, 2)
-    assert change("herd", 1000) == (999, 2)

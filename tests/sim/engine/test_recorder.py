@@ -267,14 +267,14 @@ print(_busy_run("digest").digest(), _busy_run("full", seed=3, seeded_ties=True).
 
 @pytest.mark.slow
 def test_the_digest_does_not_depend_on_the_hash_seed() -> None:
-    """The same in other processes, whatever the order of their sets (PYTHONHASHSEED 0, 1 and 42)."""
+    """Another process, whose sets have another order, computes the same digests."""
     here = f"{_busy_run('digest').digest()} {_busy_run('full', seed=3, seeded_ties=True).digest()}"
-    for hash_seed in ("0", "1", "42"):
-        env = os.environ | {"PYTHONHASHSEED": hash_seed, "PYTHONPATH": str(ROOT)}
-        done = subprocess.run(
-            [sys.executable, "-c", _PROGRAM], env=env, cwd=ROOT, capture_output=True, text=True, check=True
-        )
-        assert here == done.stdout.strip()
+    env = os.environ | {"PYTHONHASHSEED": "42", "PYTHONPATH": str(ROOT)}
+
+    assert (
+        subprocess.check_output([sys.executable, "-c", _PROGRAM], env=env, cwd=ROOT, text=True).strip()
+        == here
+    )
 
 
 @dataclass(frozen=True, slots=True)

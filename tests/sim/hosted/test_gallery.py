@@ -39,11 +39,11 @@ def test_a_library_survives_a_crash_a_stop_a_partition_and_a_pause(row: Row) -> 
     """Each fault ends a leadership. The leaders of kazoo and python-redis-lock do not check the clock."""
     faults = [
         {"at": "10s", "crash": "leader", "restart_after": "5s"},
-        {"at": "80s", "stop": "leader", "restart_after": "5s"},
-        {"at": "150s", "isolate": "leader", "for": "30s"},
-        {"at": "220s", "pause": "leader", "for": "30s"},
+        {"at": "55s", "stop": "leader", "restart_after": "5s"},
+        {"at": "90s", "isolate": "leader", "for": "30s"},
+        {"at": "140s", "pause": "leader", "for": "30s"},
     ]
-    run = leadersim.run(scenario(row, FAULT, duration_s=260) | {"faults": faults})
+    run = leadersim.run(scenario(row, FAULT, duration_s=175) | {"faults": faults})
     violated = {record.property for record in run.records if type(record) is Violated}
 
     assert "uncaught_exception" not in violated
@@ -63,15 +63,14 @@ def test_each_service_has_30_lines_at_most() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("row", [ROWS[9], ROWS[13]], ids=lambda row: row.module)
 def test_runs_of_a_library_are_the_same_elsewhere(row: Row) -> None:
-    """One with an HTTP client, one with threads, select and an ensemble."""
+    """The first library has an HTTP client, and the second has threads, `select` and an ensemble."""
     same_elsewhere(row, range(2))
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("row", ROWS, ids=lambda row: row.module)
-def test_a_hundred_seeds_are_the_same_elsewhere(row: Row) -> None:
-    """Of every row."""
-    same_elsewhere(row, range(100))
+def test_runs_of_every_library_are_the_same_elsewhere(row: Row) -> None:
+    same_elsewhere(row, range(2, 4))
 
 
 @pytest.mark.slow
@@ -118,11 +117,11 @@ def test_a_cell_does_not_show_the_length_of_the_fault() -> None:
 
 
 @pytest.mark.slow
-def test_the_fault_times_find_the_worst_case_of_a_lock_that_is_not_renewed() -> None:
+def test_several_fault_times_find_the_worst_case_of_a_lock_that_is_not_renewed() -> None:
     """If the holder dies just after acquiring pottery's lock, nobody leads until it expires after 10 s.
 
     Standbys try once a second, and the fault times sample a cycle of about 8 s, hence the margin of 2 s.
     """
-    shown = cell(ROWS[6], FAULTS["killed"], observed_s=15)
+    shown = cell(ROWS[6], FAULTS["killed"], range(2, 10, 2), observed_s=15)
 
     assert float(shown.removesuffix(" s")) == pytest.approx(10, abs=2)

@@ -35,9 +35,9 @@ CUT = [{"at": "20s", "isolate": "leader", "for": "20s"}]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("lock", LOCKS)
-def test_a_run_is_the_same_alone_in_a_sequence_and_in_another_process(lock: str) -> None:
-    """Also under another hash seed."""
+def test_a_run_is_the_same_alone_in_a_sequence_and_in_another_process() -> None:
+    """This service uses asyncio. `test_gallery` has the same test for threads."""
+    lock = "COROUTINE"
     sequence = [leadersim.run(scenario(lock, CUT), seed=seed).digest for seed in range(4)]
     program = f"import leadersim; print(leadersim.run({scenario(lock, CUT)}, seed=3).digest)"
     alone = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)

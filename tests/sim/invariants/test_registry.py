@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, replace
+from typing import cast
 
 import pytest
 
@@ -70,7 +71,7 @@ def test_every_property_says_what_it_is_and_handles_only_kinds_that_exist(cls: t
     assert cls.name == "".join(f"_{c.lower()}" if c.isupper() else c for c in cls.__name__)[1:]
     sources = "Raft §", "SOSP", "Kleppmann", "DSN", "USENIX", "docs/service.md"
     assert any(source in (cls.__doc__ or "") for source in sources)
-    assert public == set(handled_kinds(cls)) <= set(KINDS)
+    assert public == set(handled_kinds(cast(type, cls))) <= set(KINDS)
 
 
 def test_names_are_unique() -> None:

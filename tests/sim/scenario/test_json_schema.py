@@ -143,14 +143,15 @@ def test_the_full_scenario_is_valid_for_both() -> None:
     assert mistakes(FULL) == []
 
 
-@pytest.mark.parametrize("path", all_scenarios(), ids=lambda path: path.stem)
-def test_every_shipped_scenario_is_valid_for_the_schema(path: Path) -> None:
-    """An editor shows no mistake in a shipped scenario, and knows its schema by the first line."""
-    text = path.read_text(encoding="utf-8")
-    schema = Path(os.path.relpath(folder() / "scenario.schema.json", path.parent)).as_posix()
+@pytest.mark.slow
+def test_every_shipped_scenario_is_valid_for_the_schema() -> None:
+    """An editor shows no mistake in a scenario, and finds its schema in the first line."""
+    for path in all_scenarios():
+        text = path.read_text(encoding="utf-8")
+        schema = Path(os.path.relpath(folder() / "scenario.schema.json", path.parent)).as_posix()
 
-    assert mistakes(text) == []
-    assert text.splitlines()[0] == f"# yaml-language-server: $schema={schema}"
+        assert mistakes(text) == [], path
+        assert text.splitlines()[0] == f"# yaml-language-server: $schema={schema}"
 
 
 @pytest.mark.parametrize(

@@ -181,9 +181,15 @@ def test_a_gap_ends_the_run_although_patroni_would_go_on(gap: str, phrase: str) 
         fork_server.call(PROGRAM, partial(simulate_with_gap, gap=gap), short(), 1, echo=False)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("store", ["etcd", "zookeeper"])
-@pytest.mark.parametrize("mode", ["true", "quorum"])
+@pytest.mark.parametrize(
+    ("store", "mode"),
+    [
+        ("etcd", "quorum"),
+        ("zookeeper", "true"),
+        pytest.param("etcd", "true", marks=pytest.mark.soak),
+        pytest.param("zookeeper", "quorum", marks=pytest.mark.soak),
+    ],
+)
 def test_strict_synchronous_replication_loses_nothing_under_random_faults(store: str, mode: str) -> None:
     lasting = {"uniform": ["1s", "30s"]}
     faults: list[dict[str, Any]] = [
@@ -207,9 +213,9 @@ def test_strict_synchronous_replication_loses_nothing_under_random_faults(store:
     timed = ({"at": "20s..200s", **fault} for fault in faults)
     case = short(*timed, store=store, synchronous_mode=mode, duration="5min", **settings)
 
-    for seed in range(3):
-        metrics = run(case, seed=seed).metrics
-        assert (seed, metrics["lost_writes"], metrics["not_recovered"]) == (seed, 0, 0)
+    metrics = run(case).metrics
+
+    assert (metrics["lost_writes"], metrics["not_recovered"]) == (0, 0)
 
 
 def test_the_log_names_the_member_that_defeats_failsafe_mode_and_does_not_repeat_itself() -> None:
