@@ -79,7 +79,7 @@ class Run:
 def test_no_message_arrives_before_what_was_saved_before_it_is_durable(
     history: list[tuple[int, str]], fsync: Constant | Uniform
 ) -> None:
-    """And they arrive in order; crashes lose what is not durable, or leave the first part of it."""
+    """Messages arrive in order. A crash loses the records that are not durable, or keeps a prefix of them."""
     run = Run(history, fsync)
 
     numbers = run.world.numbers("n2")

@@ -74,7 +74,7 @@ def applies_safely(applied: list[tuple[str, int, Log]]) -> bool:
 @settings(max_examples=300)
 @given(st.data())
 def test_state_machine_safety_agrees_with_the_definition(data: st.DataObject) -> None:
-    """It flags exactly the histories in which somebody applied something else, or out of order."""
+    """The invariant flags exactly the histories in which a node applied another entry, or out of order."""
     agreed = data.draw(st.lists(shared, min_size=6, max_size=6))
     reached = dict.fromkeys(SERVERS, 1)
     applied: list[tuple[str, int, Log]] = []

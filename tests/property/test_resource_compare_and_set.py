@@ -156,7 +156,7 @@ def test_a_claim_on_another_owner_is_refused_and_teaches() -> None:
 
 
 def test_who_never_asked_is_not_let_in() -> None:
-    """Not even where nobody was before: it knows of no owner."""
+    """A contender that knows of no owner is rejected, even by a resource that has never had one."""
     steps: list[Step] = [("begin", 0, 1), ("lead", 0, 1), ("act", 0, 5)]
 
     assert list(played(steps)[0][0].accepted.values()) == [False]
@@ -198,7 +198,7 @@ MUTANTS: dict[str, tuple[type, str, Any, list[Step]]] = {
 
 @pytest.mark.parametrize("name", MUTANTS)
 def test_mutant_is_caught(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """In a history that the correct resources tolerate."""
+    """Each faulty resource fails on a history that the correct resources tolerate."""
     owner, method, mutation, steps = MUTANTS[name]
     assert played(steps)[1] == []
 

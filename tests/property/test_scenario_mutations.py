@@ -132,7 +132,7 @@ def check(load: Callable[[], Scenario]) -> None:
 
 
 def test_the_sample_is_valid() -> None:
-    """Otherwise its mutations would all fail early."""
+    """The mutations of an invalid sample would all fail early, and test nothing."""
     assert loads(VALID).name == "sample"
 
 

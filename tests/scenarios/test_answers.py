@@ -77,7 +77,7 @@ def test_etcd_on_one_site() -> None:
 
 
 def test_etcd_over_three_regions() -> None:
-    """The same over three regions, for whichever member led. The calculation is for one member in each."""
+    """etcd with one member in each of three regions elects as calculated, whichever member led."""
     scenario = page("etcd", "regions.yaml")
     regions = scenario["network"]["regions"]
     scenario["protocol"]["nodes"] = 3

@@ -6,7 +6,7 @@ import leadersim
 
 
 def test_a_session_ends_although_it_expires_during_a_failed_transfer() -> None:
-    """It expires 22.5 to 30 s after the crash. Consul tries again after 10 s and, if need be, 20 s more."""
+    """The session expires 22.5 to 30 s after the crash. Consul retries after 10 s, and then after 20 s."""
     faults = [
         {"at": "0s", "degrade": {"message": "timeout_now", "loss": "100%"}, "for": "60s"},
         {"at": "10s", "crash": "leader"},

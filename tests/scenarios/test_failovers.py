@@ -81,7 +81,7 @@ FAILOVERS = [
 def test_a_fault_costs_what_the_protocol_waits_for(
     name: str, count: int, median: tuple[float, float], worst: float
 ) -> None:
-    """And each fault on the leader is one change."""
+    """Each fault of the leader causes one change, which takes as long as the protocol's timers say."""
     found = lengths_s(name, planned=False)
 
     assert [len(run) for run in found] == [count] * len(SEEDS)
@@ -90,7 +90,7 @@ def test_a_fault_costs_what_the_protocol_waits_for(
 
 
 def test_a_partitioned_holder_serves_for_most_of_the_failover() -> None:
-    """Its next renewal is due within 2 s, and it works until that has failed for 10 s."""
+    """The holder's next renewal is due within 2 s, and it works until that has failed for 10 s."""
     failovers, downtimes = (
         np.array(lengths_s("kubernetes, holder partitioned", False, column))
         for column in ("failover_s", "downtime_s")
@@ -111,7 +111,7 @@ def test_a_planned_hand_over_costs_a_few_messages(name: str, count: int) -> None
 
 
 def test_only_observers_learn_of_the_next_leader() -> None:
-    """They see the deletion when the next leader does, and then read the key: a few trips of at most 1 ms."""
+    """Observers see the deletion when the next leader does, and read the key within a few trips of 1 ms."""
     observed, unobserved = (
         leadersim.run(scenario_file("etcd-observe"), overrides={"protocol.observe": observe}).leader_changes
         for observe in (True, False)
@@ -122,7 +122,7 @@ def test_only_observers_learn_of_the_next_leader() -> None:
 
 
 def test_a_frozen_holder_is_a_second_leader_only_when_it_wakes_up() -> None:
-    """It tries to renew for 10 s before it gives up, and writes five times a second meanwhile."""
+    """The old holder tries to renew for 10 s before it gives up, and writes five times a second meanwhile."""
     for result in results("kubernetes, holder frozen"):
         assert result.metrics["split_brain_time"] == pytest.approx(10, abs=2)
         assert result.metrics["stale_writes"] == pytest.approx(50, abs=10)

@@ -14,7 +14,7 @@ DATABASES = ("patroni", "redis-sentinel")
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", [name for name in PROTOCOLS if name not in DATABASES])
 def test_nothing_is_found(protocol: str) -> None:
-    """In a few cases, in which leaders change."""
+    """A few test cases, in which leaders change, violate no guarantee."""
     found = leadersim.fuzz(protocol, cases=8)
 
     assert not found

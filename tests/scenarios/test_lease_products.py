@@ -198,7 +198,7 @@ def test_a_lost_request_is_retransmitted(protocol: str) -> None:
 def test_stock_redis_forgets_a_lock_when_it_crashes(
     fault: str, settings: dict[str, Any], split: bool
 ) -> None:
-    """It saves a snapshot on SIGTERM, and has no append-only file (redis.conf)."""
+    """Redis saves a snapshot on SIGTERM, and has no append-only file (redis.conf)."""
     faults = [{"at": "1s", fault: "servers", "restart_after": "500ms"}]
     world: dict[str, Any] = {"network": NETWORK, "disk": {"fsync": "1ms"}, "duration": "4s"}
     found = outcome(world_of("redlock", settings=settings, faults=faults, **world))

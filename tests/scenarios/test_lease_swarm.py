@@ -84,7 +84,7 @@ def test_a_fence_lets_nothing_stale_through() -> None:
 
 @pytest.mark.slow
 def test_without_a_fence_it_goes_through() -> None:
-    """The same worlds without a fence: the check can fail."""
+    """The same scenarios have stale writes without fencing, which shows that the check can fail."""
     assert through([trial(ALL, False, seed) for seed in FEW]).total() >= 2
 
 
@@ -121,7 +121,7 @@ WRONG: dict[str, tuple[Any, str, Any, range]] = {
 @pytest.mark.slow
 @pytest.mark.parametrize("name", WRONG)
 def test_a_wrong_fence_is_found(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """In worlds of Redlock, which the right one tolerates."""
+    """Each faulty fence fails in scenarios of Redlock that the correct one tolerates."""
     owner, method, mutant, seeds = WRONG[name]
     assert through([trial(("redlock",), True, seed) for seed in seeds]) == {}
 

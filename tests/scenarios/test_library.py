@@ -118,7 +118,6 @@ def test_digest_does_not_depend_on_the_trace_level(name: str) -> None:
 
 @pytest.mark.parametrize("folder", [FOLDER, TEST_SCENARIOS], ids=["shipped", "test-data"])
 def test_readme_has_one_line_for_each_scenario(folder: Path) -> None:
-    """And no line for a scenario that is gone."""
     text = (folder / "README.md").read_text("utf-8")
     listed = re.findall(r"^\| \[[a-z0-9-]+\]\(([a-z0-9/-]+\.yaml)\) \|", text, re.MULTILINE)
 
@@ -136,7 +135,7 @@ def test_leader_crash_behaves_as_designed() -> None:
 
 @pytest.mark.parametrize("protocol", BUILT_IN)
 def test_leader_crash_loads_on_every_protocol(protocol: str) -> None:
-    """It is the scenario on which users try `--protocol`, so it sets nothing that only Raft has."""
+    """Users try `--protocol` on this scenario, so it sets nothing that only Raft has."""
     dropped = ("nodes",) if protocol == "redis-sentinel" else ()  # it counts sentinels and replicas
     assert load(FOLDER / "basics/leader-crash.yaml", protocol=protocol).dropped == dropped
 

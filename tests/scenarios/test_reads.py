@@ -21,7 +21,7 @@ def verdicts(reads: str) -> list[type]:
 
 @pytest.mark.slow
 def test_etcds_lease_read_is_stale_although_all_clocks_agree() -> None:
-    """It depends on when the check of the quorum comes due, but not on luck alone."""
+    """Whether a read is stale depends on when CheckQuorum comes due."""
     assert Conflict in verdicts("unsafe-lease")
 
 

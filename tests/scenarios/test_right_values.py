@@ -251,7 +251,7 @@ def test_random_faults_rank_raft_above_a_lease() -> None:
 
 
 def test_random_fault_that_never_hits_makes_only_a_sweep_inconclusive(tmp_path: Path) -> None:
-    """It strikes only while every contender is down. In a single run, that may be chance."""
+    """The fault strikes only while every contender is down. In a single run, that may be chance."""
     faults = [
         {"at": "10s", "crash": "contenders", "restart_after": "60s"},
         {"rate": "1/s", "from": "11s", "until": "20s", "pause": "leader", "for": "1s"},
@@ -307,7 +307,7 @@ def test_expected_percentile_is_not_over_the_longest_change_of_each_run() -> Non
 
 
 def test_handovers_are_not_pooled_with_failures() -> None:
-    """They are more frequent here and take milliseconds, so a pooled median would hide the crash."""
+    """Handovers are more frequent here and take milliseconds, so a pooled median would hide the crash."""
     faults = [
         {"at": "5s", "crash": "leader", "restart_after": "2s"},
         {"every": "10s", "stop": "leader", "restart_after": "2s"},

@@ -69,7 +69,7 @@ def test_a_fault_after_a_change_does_not_take_its_assumed_onset() -> None:
 
 @pytest.mark.parametrize("protocol", [SENTINEL, "bully"])
 def test_restarting_an_isolated_leader_does_not_end_its_replacement(protocol: Any) -> None:
-    """It leads again at once, but reaches nobody, so the others go on as if nothing had happened."""
+    """The restarted node leads again at once, but reaches nobody, so the others continue their election."""
     isolation = {"at": "10s", "isolate": "leader", "for": "20s"}
     restart = {"at": "10.2s", "crash": "leader", "restart_after": "50ms"}
 

@@ -105,7 +105,7 @@ def test_fenced_resources_have_no_anomalies_in_many_runs() -> None:
 
 
 def test_a_limiter_that_resumes_its_term_counts_the_requests_on_their_way() -> None:
-    """Its ZooKeeper session survives an isolation, which delays what it had admitted."""
+    """The limiter's ZooKeeper session survives an isolation, which delays the admitted requests."""
     anomalies, result = count_anomalies(793, True)
 
     assert result.leaderships.duplicated(["node", "term"]).any()
@@ -113,7 +113,6 @@ def test_a_limiter_that_resumes_its_term_counts_the_requests_on_their_way() -> N
 
 
 def test_swarm_draws_every_protocol_and_workload() -> None:
-    """All of them are known, and come up."""
     drawn = Counter((swarm(seed, True)["protocol"]["name"]) for seed in range(200))
     jobs = Counter((swarm(seed, True)["workload"]["name"]) for seed in range(200))
 

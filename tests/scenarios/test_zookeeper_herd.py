@@ -68,7 +68,7 @@ def split_brain(recipe: str, seed: int) -> Any:
 
 
 def test_news_keep_a_leader_connected_that_no_server_hears() -> None:
-    """So only the herd, whose leader watches the list, does not guarantee a single leader."""
+    """The leader of the herd recipe watches the list, so only that recipe can have two leaders."""
     assert any(split_brain("herd", seed) for seed in range(1, 5))
     assert not any(split_brain("sequential", seed) for seed in range(1, 5))
 

@@ -98,7 +98,7 @@ def test_a_walk_enters_each_folder_once_and_yields_what_it_cannot_enter(theirs: 
 
 
 def test_nothing_is_written_through_a_link(theirs: Path) -> None:
-    """Neither through one in place of the file, nor through one in place of its temporary copy."""
+    """A link is followed neither in place of the file, nor in place of its temporary copy."""
     (theirs / "page").symlink_to("a/file")
     (theirs / f".page.{os.getpid()}.part").symlink_to("../secret")
     write_text(theirs / "page", "new")

@@ -17,7 +17,7 @@ def worlds() -> int:
 
 @pytest.mark.slow
 def test_nothing_is_left_of_a_world_but_its_result() -> None:
-    """Not even as garbage: one big cycle, which the collector would hardly ever look at."""
+    """A world is one large cycle, which the collector would hardly ever visit, so no garbage may remain."""
     gc.collect()  # what other tests left
     before = worlds()
     results = [run("trials/leader-crash-stop", seed=seed) for seed in range(5)]

@@ -100,7 +100,7 @@ def test_redlock_guarantees_no_holder_without_its_quorum() -> None:
 
 
 def test_a_standby_that_asks_often_does_not_put_its_commits_off() -> None:
-    """It asks every 100 ms. The client connects within 10 ms, and is answered 300 ms and six hops later."""
+    """The standby asks every 100 ms. It connects within 10 ms, and is answered 300 ms and six hops later."""
     settings = {
         "replicas": 1,
         "synchronous": True,

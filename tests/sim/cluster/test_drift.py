@@ -54,7 +54,7 @@ def test_pieces_change_the_rate_at_their_times() -> None:
 
 
 def test_a_random_walk_moves_by_one_step_and_stays_within_its_limit() -> None:
-    """It reaches the limit, too, and each node walks its own way."""
+    """The walk reaches its limit, and differs from node to node."""
     step, limit = 10 * PPM, 30 * PPM
     world = _world(drift_model=_walk(step, limit)).start()
     walks: dict[str, list[int]] = {"n1": [0], "n2": [0]}

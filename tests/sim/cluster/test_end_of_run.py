@@ -49,7 +49,7 @@ def test_a_run_can_stop_after_its_last_fault(faults: list[dict[str, Any]], at_s:
 
 
 def test_a_run_goes_on_until_a_leader_works() -> None:
-    """It looks every second. Faults that would begin then do not; one that is on ends when it should."""
+    """The run is checked every second. No fault begins meanwhile, and an active one ends on time."""
     crash = {"at": "4900ms", "crash": "leader", "restart_after": "300ms"}
     later = {"when": {"event": "restarted"}, "delay": "100ms", "pause": "all", "for": "9s"}
     reason, at_s, result = ended(crash, later)
@@ -84,7 +84,7 @@ def test_a_run_goes_on_while_its_effective_leader_is_impaired() -> None:
 
 
 def test_a_leader_that_stays_impaired_and_effective_is_not_the_lack_of_a_leader() -> None:
-    """It has lost its followers, but still reaches the store."""
+    """The leader has lost its followers, but still reaches the store."""
     reason, at_s, result = ended(
         {"at": "4s", "crash": "followers"}, protocol={"name": "raft"}, workload=WITH_STORE
     )
@@ -136,12 +136,15 @@ AT_RANDOM = {"rate": "100/s", "until": "100ms"}
 def test_the_extension_starts_when_the_random_faults_have_ended(
     fault: dict[str, Any], ending: tuple[str, float]
 ) -> None:
-    """It lasts 3 s. A fault is waited for until twice the duration, and the next check is a second later."""
+    """The extension lasts 3 s.
+
+    The wait for a fault ends at twice the duration, and a check follows 1 s later.
+    """
     assert ended(fault, protocol={"name": "raft", "nodes": 3})[:2] == ending
 
 
 def test_a_random_fault_that_has_ended_is_not_waited_for() -> None:
-    """It is last seen in progress at 6 s, so the extension of 3 s starts with the check at 7 s."""
+    """The fault is last seen in progress at 6 s, so the extension of 3 s starts with the check at 7 s."""
     isolation = {**AT_RANDOM, "isolate": "n3", "for": "6500ms"}
     no_majority = {"at": "4s", "crash": ["n1", "n2"]}
 
@@ -149,7 +152,7 @@ def test_a_random_fault_that_has_ended_is_not_waited_for() -> None:
 
 
 def test_what_is_told_to_stop_stops_there() -> None:
-    """Even without a leader."""
+    """A run with `stop_when` is not extended, even if it has no leader."""
     reason, at_s, _ = ended({"at": "3s", "crash": "leader"}, stop_when={"event": "crashed"})
 
     assert (reason, at_s) == ("stop_when", 3.0)
@@ -165,5 +168,5 @@ def test_what_is_told_to_stop_stops_there() -> None:
     ],
 )
 def test_longest_timer(protocol: str, settings: dict[str, Any], longest_s: float) -> None:
-    """Of what the protocol can wait for."""
+    """The longest timer is the longest time for which the protocol can wait."""
     assert longest_timer(registry.get(protocol).parameters(**settings)) == longest_s * SECOND

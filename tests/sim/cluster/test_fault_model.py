@@ -89,7 +89,7 @@ def test_pause_ends_with_the_process() -> None:
     ("rate", "is_outside"), [("0.9%", False), ("-1%", False), ("1.1%", True), ("-2%", True)]
 )
 def test_clock_that_is_too_fast_or_too_slow(rate: str, is_outside: bool) -> None:
-    """Both directions count, and the past too: the clock is right again when it is judged."""
+    """A fast and a slow clock both break the assumption, even if the rate is correct again by then."""
     outside, _ = judged(lock({"at": "5s", "clock": {"of": "s1", "rate": rate}, "for": "1s"}), 9000)
 
     assert bool(outside) is is_outside
@@ -181,14 +181,14 @@ def of_delay(result: Result) -> str:
 
 
 def test_timing_of_messages_changes_nothing() -> None:
-    """The same run, but for what is written at its end."""
+    """Measuring message delays changes only the records at the end of the run."""
     timed, plain = run(scenario(must_tolerate={"delay": "10ms"})), run(scenario())
 
     assert [r for r in timed.records if type(r) is not BoundMeasured] == plain.records
 
 
 def test_wall_clock_that_is_wrong() -> None:
-    """Also when it was set right meanwhile."""
+    """A wrong wall clock breaks the assumption, even if it has been corrected since."""
     steps = [
         {"at": f"{at_s}s", "clock": {"of": "n2", "step": step}} for at_s, step in ((5, "16s"), (6, "-16s"))
     ]
@@ -231,7 +231,7 @@ def test_verdict_tells_a_bug_from_what_is_outside() -> None:
 
 
 def test_bounds_are_in_the_result() -> None:
-    """As a table and as JSON: what is assumed, must_tolerate and measured."""
+    """The table and the JSON have the assumed, the required and the measured value of each bound."""
     result = broken_lock()
     pause = {
         "bound": "pause",

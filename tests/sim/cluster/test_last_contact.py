@@ -65,7 +65,7 @@ def contact_ms(*sendings: Sending, lost_ms: int = 1000, rules: QuorumRules = TO_
 # Enough servers ----------------------------------------------------------------------------------
 
 
-def test_it_is_the_sending_of_the_newest_message_that_has_reached_a_majority() -> None:
+def test_the_last_contact_is_the_sending_of_the_newest_message_to_reach_a_majority() -> None:
     """Of five servers, the leader needs two beside itself."""
     sendings = [*sent("n1", "n2", 200, 500), *sent("n1", "n3", 400), *sent("n1", "n4", 300)]
 
@@ -162,7 +162,7 @@ def test_it_is_no_earlier_than_the_election() -> None:
 def test_a_long_silence_counts_for_as_long_again_as_it_lasted(
     again_ms: int, lost_ms: int, expected: int
 ) -> None:
-    """It lasts from the sending at 200 ms to the arrival of the next message."""
+    """The silence lasts from the sending at 200 ms to the arrival of the next message."""
     assert contact_ms(*sent("n1", "n2", 200, again_ms), lost_ms=lost_ms) == expected
 
 
@@ -177,7 +177,7 @@ def test_the_silence_of_a_minority_does_not_count() -> None:
 
 
 def test_a_client_that_switches_servers_is_silent_only_in_between() -> None:
-    """It had never spoken to s2 before, and needs only one server."""
+    """The client has never spoken to s2 before, and needs only one server."""
     first = exchanged("s1", 500, 1000, 1500)
 
     assert contact_ms(*first, *exchanged("s2", 2000), lost_ms=2100, servers=3) == 2000
@@ -190,7 +190,7 @@ def test_a_silence_before_the_election_does_not_count() -> None:
 
 
 def test_a_link_forgets_the_silences_that_can_no_longer_count() -> None:
-    """Otherwise a long run would collect one for each renewal of a lease."""
+    """A long run must not collect a silence for each renewal of a lease."""
     contact = Contact(10)
     for now_ns in range(20, 2001, 20):
         contact.end_silence(now_ns)

@@ -46,7 +46,6 @@ class Play:
 
 
 def test_candidacies_and_known_leaders_become_trace_events() -> None:
-    """As they are reported."""
     play = Play()
     play.at(1, "n1", "campaigned", 4)
     play.at(2, "n2", "leader_known", "n1", 4)

@@ -104,7 +104,7 @@ def silence(cluster: Cluster) -> None:
 
 @pytest.mark.parametrize("until", ["8s", "10s"])
 def test_cluster_that_does_not_come_back_is_a_violation(until: str) -> None:
-    """Also when the time to converge ends with the run."""
+    """The violation is reported even if the deadline for convergence is the end of the run."""
     clients = {"name": "database-primary", "rate": "50/s"}
 
     assert converged(until, silence, workload=clients) == ["convergence"]
@@ -116,7 +116,7 @@ def test_cluster_that_serves_has_converged(until: str) -> None:
 
 
 def test_cluster_that_answers_reads_has_converged() -> None:
-    """It commits nothing, since nobody writes."""
+    """The cluster commits nothing, since nobody writes."""
     clients = {"name": "database-primary", "rate": "50/s", "reads": "100%"}
     raft = {"name": "raft", "nodes": 3, "reads": "read_index"}
 
@@ -124,7 +124,7 @@ def test_cluster_that_answers_reads_has_converged() -> None:
 
 
 def test_leader_without_clients_has_converged() -> None:
-    """It has nothing to commit after the heal, and needs not be elected again."""
+    """The leader has nothing to commit after healing, and need not be elected again."""
     assert converged("8s") == []
 
 
@@ -172,7 +172,7 @@ def test_two_leaders_long_after_the_heal_are_a_violation() -> None:
 
 
 def test_a_second_leader_of_a_moment_is_none() -> None:
-    """It began just before the time was over: Bully has such ones where messages are lost."""
+    """The second leader appears just before the deadline, as happens in Bully when messages are lost."""
     cluster = world(liveness={"heal_at": "3s", "within": "5s"})
     follower = next(node for node in at(cluster, 7900).nodes.values() if node.name != cluster.leader())
     assert follower.host is not None
@@ -227,7 +227,7 @@ def violations(faults: list[dict[str, Any]], protocol: dict[str, Any], **ending:
 
 
 def test_a_leader_that_is_isolated_must_step_down_where_guaranteed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """That is what CheckQuorum is for. Without it the old leader may go on beside the new one."""
+    """CheckQuorum guarantees the step-down. Without it, the old leader may continue beside the new one."""
     checking = {"name": "raft", "check_quorum": True}
     assert violations([], {"name": "raft"}, isolate="leader") == []
     assert violations([], checking, isolate="leader") == []
@@ -264,7 +264,7 @@ def test_sentinel_promises_a_failover_only_if_its_quorum_can_be_met(quorum: int,
 
 
 def test_bully_must_recover_without_a_majority(monkeypatch: pytest.MonkeyPatch) -> None:
-    """So a bug with which the survivor never leads is found."""
+    """The liveness check finds a bug with which the only survivor never leads."""
     liveness = {"heal_at": "3s", "within": "6s", "crash": ["n2", "n3"]}
     alone = scenario(protocol={"name": "bully", "nodes": 3}, liveness=liveness)
     assert run(alone).verdict.status == "pass"
@@ -306,7 +306,7 @@ def test_leaders_that_take_turns_have_converged() -> None:
 
 
 def test_a_leader_that_comes_back_in_its_term_has_converged() -> None:
-    """As a client of ZooKeeper does that connects again, though it is gone when the time is over."""
+    """A ZooKeeper client that reconnects leads again in its old term, and may be gone at the deadline."""
 
     def flicker(cluster: Cluster) -> None:
         leader = cluster.nodes[cluster.leader() or ""]
@@ -327,7 +327,7 @@ def test_a_ring_guarantees_no_leader_where_elections_overtake_each_other() -> No
 
 @pytest.mark.parametrize(("promised", "violated"), [(9, []), (1, ["left_behind"])])
 def test_a_zookeeper_that_promised_a_newer_epoch_may_stay_behind(promised: int, violated: list[str]) -> None:
-    """It could not follow the leader of epoch 1 even if it heard of it."""
+    """The server could not follow the leader of epoch 1 even if it heard of it."""
 
     def keep_out(cluster: Cluster) -> None:
         server: Any = cluster.nodes["n1"].process

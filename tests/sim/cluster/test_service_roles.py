@@ -97,7 +97,7 @@ def test_a_server_leads_its_service_and_a_contender_leads() -> None:
 
 
 def test_where_contenders_are_servers_there_is_one_leadership() -> None:
-    """As in Raft: the group has no servers of their own."""
+    """In Raft, the group has no servers other than the contenders."""
     layout = Topology(from_dict(scenario()), _contenders_only())
 
     assert layout.group == Group(("n1", "n2"), ("n1", "n2"))
@@ -109,7 +109,7 @@ def _contenders_only() -> ProtocolSpec:
 
 
 def test_what_servers_tell_of_their_own_election_is_no_trace_event() -> None:
-    """Their terms are others, and would be taken for candidacies for the leadership that is judged."""
+    """The servers have their own terms, which must not be taken for campaigns of the contenders."""
     cluster = play(
         world(),
         (1, "s1", "campaigned", (1,)),

@@ -100,7 +100,7 @@ def test_message_between_regions_takes_half_the_round_trip() -> None:
 
 
 def test_jitter_comes_on_top_of_the_time_between_regions() -> None:
-    """And an override of the latency replaces both."""
+    """Jitter is added to the latency between regions, and an override of the latency replaces both."""
     regions = {**REGIONS, "jitter": {"uniform": ["0ms", "3ms"]}}
     network = {"regions": regions, "links": [{"from": "region us", "to": "n1", "latency": "5ms"}]}
     link = layout(network=network).link

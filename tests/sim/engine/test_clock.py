@@ -66,7 +66,7 @@ def test_the_wall_clock_starts_with_its_offset_and_drifts() -> None:
 
 
 def test_a_change_of_rate_never_makes_a_clock_jump() -> None:
-    """It shows the same just before and just after, whatever was before."""
+    """A clock shows the same time just before and just after any change of its rate."""
     bench = Bench(123_457)
     for step, rate in enumerate((-99, 77_777_777, STOPPED_PPB, -12_345_678, 0, 1), start=1):
         bench.kernel.run(step * S + step)
@@ -266,7 +266,7 @@ def test_a_rate_set_in_the_cold_holds_from_the_thaw_on() -> None:
 
 
 def test_slewing_comes_on_top_of_the_own_rate() -> None:
-    """It survives a change of the rate and a freeze, and leaves the own rate when it ends."""
+    """Slewing survives a change of the rate and a freeze, and restores the clock's own rate when it ends."""
     bench = Bench(100 * PPM)
     bench.clock.slew(-500 * PPM)
     assert bench.clock.rate_ppb == -400 * PPM

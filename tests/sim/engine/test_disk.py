@@ -41,7 +41,6 @@ class Bench:
 
 
 def test_a_save_is_durable_after_write_and_fsync() -> None:
-    """Not a nanosecond earlier."""
     bench = Bench()
     bench.save(0, 1)
     bench.kernel.run(5 * MS)
@@ -81,7 +80,7 @@ def _crash_and_restart(bench: Bench) -> None:
 
 
 def test_a_crash_loses_what_is_not_durable() -> None:
-    """Also the synchronisation under way: it must not end that of the next incarnation before its time."""
+    """The fsync in progress is lost too, and must not complete an fsync of the next incarnation early."""
     bench = Bench()
     bench.save(0, 1)
     bench.save(6 * MS, 2)
@@ -106,7 +105,7 @@ def test_a_crash_leaves_nobody_to_tell() -> None:
 def test_a_torn_crash_leaves_the_first_of_what_was_not_synchronised(
     survivors: int, kept: tuple[int, ...]
 ) -> None:
-    """In the order of saving: a prefix, never a hole."""
+    """The records that survive are a prefix of those that were saved."""
     bench = Bench()
     bench.save(0, 1, 2, 3)
     bench.at(MS, bench.disk.crash, survivors)
@@ -143,7 +142,7 @@ def test_nothing_completes_during_a_stall() -> None:
 
 
 def test_stalls_nest() -> None:
-    """Only the last of as many releases lets the disk go on."""
+    """The disk continues only when every stall has been released."""
     bench = Bench()
     bench.save(0, 1)
     for time_ns in (MS, 2 * MS):
@@ -155,7 +154,7 @@ def test_stalls_nest() -> None:
 
 
 def test_a_stall_that_ends_before_the_synchronisation_costs_nothing() -> None:
-    """It holds up completions, not the work itself."""
+    """A stall delays only the completion of an fsync, and not its progress."""
     bench = Bench()
     bench.save(0, 1)
     bench.at(MS, bench.disk.stall)
@@ -193,7 +192,7 @@ def test_stalls_come_and_go_by_themselves() -> None:
 
 
 def test_a_lying_disk_claims_and_a_crash_reveals() -> None:
-    """It reports durable as always, and says at the crash how many records it had lied about."""
+    """A lying disk reports records as durable, and the crash returns how many of them were lost."""
     bench = Bench()
     bench.disk.lying = True
     bench.disk.assess()
@@ -206,7 +205,7 @@ def test_a_lying_disk_claims_and_a_crash_reveals() -> None:
 
 
 def test_a_disk_that_stops_lying_keeps_what_it_claimed() -> None:
-    """In the order of saving, before anything newer."""
+    """The records become durable in the order of saving, before any newer ones."""
     bench = Bench(instant=True)
     bench.disk.lying = True
     bench.disk.assess()
@@ -230,7 +229,7 @@ def test_a_full_disk_refuses_to_save() -> None:
 
 @pytest.mark.parametrize("fsync", [0, FSYNC])
 def test_a_full_disk_kills_the_process_when_its_step_is_over(fsync: int) -> None:
-    """As etcd does. What it sends after the save never leaves; it cannot start again before there is room."""
+    """As in etcd, nothing that was sent after the save leaves, and the process cannot start without room."""
     world = World(2, disk={"fsync": Constant(fsync)})
     seen: list[bool] = []
 
@@ -282,7 +281,7 @@ def test_a_corrupt_disk_refuses_the_start() -> None:
 
 
 def test_a_restarted_process_gets_a_copy_of_what_was_durable() -> None:
-    """Its own: changing it does not change the disk."""
+    """Changing the copy does not change the disk."""
     images: list[tuple[int, ...]] = []
 
     def remember(probe: Probe) -> None:

@@ -62,7 +62,7 @@ def test_waiting_messages_keep_their_order() -> None:
 
 
 def test_a_stalled_disk_stalls_what_was_sent_after_a_save() -> None:
-    """And nothing else: a node that saves nothing goes on sending."""
+    """A node that saves nothing continues to send while its disk is stalled."""
     world = World(3, disk=SLOW).start()
     world.node("n1").disk.stall()
     world.probes["n1"].host.save(Kept(1))

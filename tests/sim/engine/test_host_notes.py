@@ -33,7 +33,6 @@ def test_a_noter_says_what_a_note_says(kind: str) -> None:
 
 
 def test_a_recording_host_records_what_a_noter_says() -> None:
-    """As it does with a note."""
     host = RecordingHost("n1")
     host.note("truncated", 3)
     host.noter("truncated")(3)

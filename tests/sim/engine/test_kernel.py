@@ -35,7 +35,7 @@ def test_run_until_a_time_excludes_what_is_due_then() -> None:
 
 
 def test_run_until_an_event_returns_its_value_and_keeps_later_callbacks() -> None:
-    """As on SimPy, also for an event that has happened already."""
+    """The kernel behaves as SimPy does, even for an event that has already happened."""
     outcomes = []
     for env in (simpy.Environment(), Kernel()):
         log: list[str] = []
@@ -88,7 +88,7 @@ def test_run_until_an_event_that_never_happens_says_so() -> None:
 
 
 def test_a_run_in_which_time_does_not_advance_ends(monkeypatch: pytest.MonkeyPatch) -> None:
-    """As a process does that sends itself the same message for ever. Many events at one instant are fine."""
+    """A process that sends itself messages for ever ends the run, but many events at one instant do not."""
     monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", 100)
     kernel, seen = Kernel(), list[int]()
     for number in range(150):
@@ -137,7 +137,7 @@ def test_call_at_refuses_what_is_not_an_integer(wrong: Any) -> None:
 
 
 def test_floats_are_refused_everywhere() -> None:
-    """In timeouts and in `run`, whole ones too."""
+    """Timeouts and `run` refuse floats, even whole ones."""
     kernel = Kernel()
     with pytest.raises(TypeError, match="integer number of nanoseconds"):
         kernel.timeout(1.0)
@@ -163,7 +163,7 @@ def test_the_past_is_refused() -> None:
 
 
 def test_simpy_events_and_calls_of_one_instant_run_in_order_of_insertion() -> None:
-    """They ride in the same queue under the same counter."""
+    """SimPy events and plain calls share one queue and one counter."""
     kernel, seen = Kernel(), list[Any]()
     kernel.call_at(5, seen.append, "call 1")
     kernel.timeout(5).callbacks.append(lambda _: seen.append("timeout 2"))
@@ -262,7 +262,7 @@ def test_seeded_keys_are_a_permutation(key: int) -> None:
 
 
 def test_a_task_takes_the_places_of_plain_calls() -> None:
-    """It begins before `task` returns, and neither its beginning nor its end is an event."""
+    """A task begins before `task` returns, and neither its beginning nor its end is an event."""
     keys: list[int] = []
 
     def next_key() -> int:
@@ -283,7 +283,7 @@ def test_a_task_takes_the_places_of_plain_calls() -> None:
 
 
 def test_a_task_can_be_waited_for() -> None:
-    """As any other process of SimPy, also after it has ended."""
+    """A task can be awaited like any SimPy process, even after it has ended."""
     kernel, seen = Kernel(), list[Any]()
 
     def inner() -> Generator[simpy.Event, Any, str]:
@@ -322,7 +322,7 @@ def test_a_cancelled_task_cleans_up_at_once_and_does_nothing_more() -> None:
 
 
 def test_a_task_that_fails_ends_the_run() -> None:
-    """With the failure itself."""
+    """The run raises the exception of the task."""
     kernel = Kernel()
 
     def steps() -> Generator[simpy.Event, Any, None]:

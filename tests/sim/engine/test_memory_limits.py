@@ -127,7 +127,7 @@ def test_resident_memory_is_measured() -> None:
 def test_a_memory_error_is_no_bug_of_leadersim(
     more: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """As under `ulimit -v`."""
+    """A user can cause a MemoryError with `ulimit -v`."""
 
     def build(*_: Any) -> None:
         raise MemoryError

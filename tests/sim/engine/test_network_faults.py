@@ -84,14 +84,14 @@ def test_a_cut_lets_messages_on_their_way_arrive() -> None:
 
 
 def test_a_holding_cut_delivers_after_the_heal_in_order() -> None:
-    """As a TCP connection that survives: sent when the link opens, and nothing is lost."""
+    """Held messages are sent when the link is healed, as on a TCP connection that survives."""
     expected = [*USUAL[:1], (46, 1), (46, 2), (46, 3), (46, 4), *USUAL[5:]]
 
     assert expected == _arrivals_ms([(5, "hold", "a"), (45, "heal", "a")])
 
 
 def test_overlapping_cuts_open_the_link_when_the_last_one_ends() -> None:
-    """In whatever order they end."""
+    """The order in which the cuts end does not matter."""
     for first, second in (("a", "b"), ("b", "a")):
         steps = [(5, "drop", "a"), (15, "drop", "b"), (25, "heal", first), (45, "heal", second)]
         assert [*USUAL[:1], *USUAL[5:]] == _arrivals_ms(steps)
@@ -135,7 +135,7 @@ def test_only_the_named_direction_is_cut() -> None:
 
 
 def test_a_cut_does_not_keep_a_process_from_itself() -> None:
-    """Its own messages do not use the network."""
+    """The messages of a process to itself do not use the network."""
     world = World().start()
     world.cluster.network.cut("token", [LINK, ("n2", "n1")], "drop")
     world.send("n1", "n1", 1)
@@ -166,7 +166,7 @@ def test_a_message_after_the_heal_fares_as_in_a_run_without_the_cut(mode: str, l
 
 
 def test_cut_messages_are_counted_and_recorded() -> None:
-    """As sent, with the outcome `cut`; those held arrive and are counted once."""
+    """Dropped messages count as sent, with the outcome `cut`. Held messages arrive, and count once."""
     dropped = _world([(5, "drop", "a"), (45, "heal", "a")], level="full")
     held = _world([(5, "hold", "a"), (45, "heal", "a")], level="full")
 
@@ -188,7 +188,7 @@ def test_a_degraded_link_behaves_differently_until_it_is_restored() -> None:
 
 
 def test_degradations_nest_and_the_newest_counts() -> None:
-    """In whatever order they end, the newest of those that are left is in force."""
+    """The newest remaining degradation applies, in whatever order they end."""
     inner_ends_first = [(5, "slow", "a"), (15, "slower", "b"), (35, "restore", "b"), (55, "restore", "a")]
     outer_ends_first = [(5, "slow", "a"), (15, "slower", "b"), (35, "restore", "a"), (55, "restore", "b")]
 
@@ -207,7 +207,7 @@ def test_a_cut_and_a_degradation_overlap() -> None:
 
 
 def test_messages_over_degraded_lanes_are_counted_once() -> None:
-    """Also after the lane is gone."""
+    """The messages of a lane still count after its degradation has ended."""
     world = _world([(5, "slow", "a"), (15, "slower", "b"), (35, "restore", "b"), (55, "restore", "a")])
 
     assert world.cluster.network.messages == 10

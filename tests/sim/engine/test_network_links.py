@@ -40,7 +40,7 @@ def _latencies(spec: LinkSpec, count: int = COUNT, nodes: int = 2) -> dict[int, 
 
 
 def test_latencies_are_the_draws_of_the_links_own_stream() -> None:
-    """In order of sending, whatever block they come from, and different on the way back."""
+    """Latencies are drawn in the order of sending, across blocks, and separately for each direction."""
     world = World(latency=JITTER).start()
     world.send("n1", "n2", *range(500))
     world.send("n2", "n1", *range(500))
@@ -207,7 +207,6 @@ def test_loss_moves_no_copy() -> None:
 
 
 def test_a_copy_takes_the_measured_base_and_jitter_as_well() -> None:
-    """Not the base alone."""
     spec = LinkSpec(latency=Constant(MS), extra_latency=Uniform(MS, 2 * MS), duplicate=1.0)
     arrivals = _send_all(spec, 100).arrivals("n2")
 
@@ -229,7 +228,7 @@ def test_the_fraction_of_messages_that_are_held_back() -> None:
 
 @pytest.mark.parametrize("latency", [JITTER, Exponential(20 * MS), Constant(MS)])
 def test_a_fifo_link_never_lets_anything_overtake(latency: Distribution) -> None:
-    """Neither by latency, nor by being held back, nor as a copy; one message an instant."""
+    """Neither latency, reordering nor duplication changes the order, and one message arrives at a time."""
     spec = LinkSpec(latency, fifo=True, reorder=0.3, reorder_by=Uniform(0, 50 * MS), duplicate=0.2)
     arrivals = _send_all(spec, 1000, gap_ns=100 * US).arrivals("n2")
     numbers = [number for _, number in arrivals]
@@ -240,7 +239,7 @@ def test_a_fifo_link_never_lets_anything_overtake(latency: Distribution) -> None
 
 
 def test_without_fifo_messages_do_overtake() -> None:
-    """Otherwise the test above would show nothing."""
+    """Messages overtake each other by default, without which the test of `fifo` would prove nothing."""
     numbers = [number for _, number in _send_all(LinkSpec(JITTER), 1000, gap_ns=100 * US).arrivals("n2")]
 
     assert numbers != sorted(numbers)

@@ -52,7 +52,7 @@ def test_crashes_leave_no_timers_behind() -> None:
 
 
 def test_messages_of_a_crashed_node_that_are_on_their_way_still_arrive() -> None:
-    """They are in the network, not in the process."""
+    """Messages in flight belong to the network, and not to the process."""
     world = World(latency=Constant(10 * MS)).start()
     world.send("n1", "n2", 1)
     world.at(MS, world.node("n1").crash)
@@ -88,7 +88,7 @@ def test_a_crash_ends_a_belief() -> None:
 
 
 def test_following_without_having_led_says_nothing() -> None:
-    """Only the end of a belief is an event."""
+    """Only the end of a leadership is an event."""
     world = World().start()
     world.probes["n1"].host.follow("hearsay")
 
@@ -113,7 +113,7 @@ def test_starting_a_running_node_and_resuming_one_that_is_not_paused_change_noth
 def test_a_sender_is_refused_if_the_machine_is_up_and_the_process_is_not(
     host_up: bool, notices: list[object]
 ) -> None:
-    """As by TCP: after a way there and a way back. A machine that is down says nothing."""
+    """The refusal arrives after a round trip, as in TCP. A machine that is down does not answer."""
     world = World(wants_refusals=True).start()
     world.node("n2").crash(host_up=host_up)
     world.send("n1", "n2", 1)
@@ -161,7 +161,7 @@ def test_a_slow_or_paused_sender_is_refused_like_any_other(trouble: str) -> None
 
 
 def test_refusals_move_no_draw_of_ordinary_messages() -> None:
-    """They have streams of their own."""
+    """Refusals have random streams of their own."""
     arrivals = []
     for wants in (True, False):
         world = World(3, latency=Uniform(MS, 9 * MS), wants_refusals=wants).start()
@@ -177,7 +177,7 @@ def test_refusals_move_no_draw_of_ordinary_messages() -> None:
 
 
 def test_refusals_take_as_long_as_messages_but_not_the_same() -> None:
-    """Their latencies are those of the link, drawn anew."""
+    """Refusals have the latency distribution of the link, but draws of their own."""
     world = World(latency=Uniform(MS, 9 * MS), wants_refusals=True).start()
     world.send("n2", "n1", *range(20))
     world.node("n2").crash()

@@ -224,7 +224,7 @@ def test_slowness_that_ends_during_a_pause_loses_nothing() -> None:
 
 @pytest.mark.parametrize("paused", [True, False])
 def test_what_the_old_incarnation_had_to_serve_is_gone(paused: bool) -> None:
-    """It is neither served nor does it keep the new incarnation's processor busy."""
+    """The queued work is neither served, nor does it keep the new incarnation's processor busy."""
     world = World(service_time=Constant(10 * MS)).start()
     node = world.node("n2")
     world.send("n1", "n2", 1, 2, 3)

@@ -42,7 +42,7 @@ def _digest(*parts: list[int], flush: bool = False) -> str:
 
 
 def test_a_digest_is_of_the_integers_however_they_were_added() -> None:
-    """In one go, in pieces, or flushed in between; but in another order it differs."""
+    """The digest depends on the order of the integers, but not on how they were batched or flushed."""
     assert _digest([1, 2, 3]) == _digest([1], [2, 3]) == _digest([1, 2], [3], flush=True)
     assert _digest([1, 2, 3]) != _digest([1, 3, 2])
     assert _digest([1, 2, 3]) != _digest([1, 2])
@@ -125,7 +125,7 @@ class Foreign:
 
 
 def test_a_codec_takes_the_integer_fields_of_a_message() -> None:
-    """And its class; entries and texts are left out."""
+    """The digest has the class and the integer fields of a message, but no entries or texts."""
     messages = [Mixed(3, True, (1,), "x"), Ping(7), Empty(), Foreign()]
 
     classes: list[type] = [type(m) for m in messages]
@@ -220,7 +220,7 @@ def test_the_seed_decides_the_digest() -> None:
 
 
 def test_a_single_message_more_changes_the_digest() -> None:
-    """Also one that is cut or lost on the way, also if only a field differs."""
+    """Messages that are cut or lost count, and so does a change of one field."""
 
     def digest(numbers: tuple[int, ...], loss: float = 0.0, cut: bool = False) -> str:
         world = World(link=LinkSpec(loss=Loss(loss))).start()
@@ -248,7 +248,7 @@ def test_a_full_trace_has_the_details_and_a_digest_has_none() -> None:
 
 
 def test_a_message_record_knows_when_it_was_sent() -> None:
-    """And when it arrived, with its fields."""
+    """The record has the times of sending and arrival, and the fields of the message."""
     world = World(level="full").start()
     world.at(5 * MS, lambda: world.send("n1", "n2", 9))
     world.run()

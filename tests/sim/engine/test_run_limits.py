@@ -31,7 +31,7 @@ class Restless(Raft):
 
 
 def test_a_protocol_that_never_waits_is_stopped(monkeypatch: pytest.MonkeyPatch) -> None:
-    """In one line that names it: it is no bug of ours."""
+    """The error is one line that names the protocol, and is not reported as a bug of leadersim."""
     monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", 1000)
     restless = make_spec("restless", process=Restless)
 
@@ -40,7 +40,7 @@ def test_a_protocol_that_never_waits_is_stopped(monkeypatch: pytest.MonkeyPatch)
 
 
 def test_fuzzing_finds_a_protocol_that_never_waits(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its steps are used up long before the engine would notice."""
+    """The event budget of a test case is used up long before the engine would notice the loop."""
     monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", 1000)
     monkeypatch.setitem(registry._registered, "restless", make_spec("restless", process=Restless))
 
@@ -94,7 +94,7 @@ def test_counts_and_times_have_limits(parts: dict[str, Any], told: str) -> None:
 
 
 def test_a_run_that_would_take_days_is_refused_early(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Here by a link that flaps; which part of the scenario asks for too much does not matter."""
+    """A flapping link causes the events here, but any other part of the scenario could."""
     monkeypatch.setattr(run_limits, "_SAMPLE_EVENTS", 2000)
     flapping = {"at": "0s", "flap": {"between": ["n1", "n2"], "down": "1ns", "up": "1ns"}, "for": "20s"}
 
@@ -105,7 +105,7 @@ def test_a_run_that_would_take_days_is_refused_early(monkeypatch: pytest.MonkeyP
 
 
 def test_a_trace_that_would_fill_the_memory_is_refused_early(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It says what to take instead."""
+    """The error suggests a lower trace level."""
     monkeypatch.setattr(run_limits, "RECORDS_MAX", 1000)
     monkeypatch.setattr(run_limits, "_SAMPLE_RECORDS", 100)
 

@@ -113,7 +113,7 @@ def test_a_debugger_is_left_alone() -> None:
 
 
 def test_code_runs_unwatched_where_no_signal_arrives(monkeypatch: pytest.MonkeyPatch) -> None:
-    """That is so in other threads, and on Windows."""
+    """No signal arrives in other threads than the main one, or on Windows."""
     with ThreadPoolExecutor() as threads:
         threads.submit(watched(int)(_compute)).result()
     monkeypatch.delattr(signal, "setitimer")

@@ -63,7 +63,7 @@ def test_a_command_that_the_processes_do_not_support_is_an_error(
 
 
 def test_a_command_to_a_server_that_supports_it() -> None:
-    """In etcd the contenders know none, and the servers are Raft's."""
+    """etcd's contenders support no admin command, but its servers run Raft."""
     assert loads(HEAD + "protocol: {name: etcd-election}\nfaults: [{at: 1s, campaign: s1}]\n").faults
 
 

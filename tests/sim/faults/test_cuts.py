@@ -60,7 +60,7 @@ def test_three_groups_are_pairwise_apart() -> None:
 
 
 def test_node_in_two_groups_is_cut_from_neither() -> None:
-    """It is how a bridge is written by hand."""
+    """A user can write a bridge partition in this way."""
     cut = cuts.between_groups([["n1", "n3"], ["n2", "n3"]])
 
     assert cut == [("n1", "n2"), ("n2", "n1")]
@@ -75,7 +75,7 @@ def test_node_in_two_groups_is_cut_from_neither() -> None:
     ],
 )
 def test_isolation_has_a_direction(direction: str, expected: set[cuts.Pair]) -> None:
-    """In: it hears nothing; out: nobody hears it."""
+    """An inbound isolation cuts the links to the node, and an outbound one those from it."""
     assert set(cuts.around(["n1"], ["n1", "n2", "n3"], direction)) == expected
 
 

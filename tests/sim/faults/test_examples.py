@@ -10,7 +10,7 @@ from sim.faults import FAULTS
 
 @pytest.mark.parametrize("name", [name for name, fault in FAULTS.items() if fault.example])
 def test_the_example_of_a_fault_is_a_valid_entry_of_that_fault(name: str) -> None:
-    """It can be pasted into a scenario. The crash before it gives `restart` a node to start."""
+    """The example can be pasted into a scenario. The crash before it gives `restart` a node to start."""
     protocol = "{name: raft, nodes: 5, leadership_transfer: true, membership: joint}"
     protocol = "zookeeper-election" if name == "reset_connections" else protocol  # it needs TCP
     faults = f"[{{at: 1s, crash: n1}}, {FAULTS[name].example}]"

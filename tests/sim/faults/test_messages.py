@@ -64,7 +64,7 @@ def test_other_events_have_no_message() -> None:
     ],
 )
 def test_a_misspelt_class_is_refused(parts: dict[str, Any], told: str) -> None:
-    """It would match nothing, and the run would pass without its fault."""
+    """A misspelt class would match nothing, and the run would pass without its fault."""
     with pytest.raises(UserError, match=told):
         run(scenario() | parts, seed=1)
 

@@ -100,7 +100,7 @@ def test_a_length_is_drawn_each_time() -> None:
 
 
 def test_random_times_depend_on_the_seed_alone() -> None:
-    """Not on what else is in the scenario: each fault draws from streams of its own."""
+    """Each fault draws from its own streams, so the rest of the scenario does not change its times."""
     fault = {"rate": "5/s", **STEP}
     alone = fired_ms(fault)
     other = {"rate": "7/s", "clock": {"of": "n2", "step": "1s"}}
@@ -148,7 +148,7 @@ def test_jitter_delays_each_trigger_by_itself() -> None:
 
 
 def test_trigger_waits_for_the_first_service_of_a_leader() -> None:
-    """It has committed something, a round trip after it was elected."""
+    """A leader serves when it has committed an entry, a round trip after its election."""
     cluster = triggered({"event": "leader_serves"})
     (elected,), (served,) = of(cluster, Led), of(cluster, Served)
 

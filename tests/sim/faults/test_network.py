@@ -59,7 +59,7 @@ def test_ring_cuts_each_from_those_across() -> None:
 
 
 def test_isolation_one_way_becomes_silence() -> None:
-    """So long after it began, and not if it is over by then; all of it ends at once."""
+    """The other direction is cut after `silent_after`, unless the fault has ended, and both heal together."""
     entry = {"at": "1s", "isolate": "n1", "direction": "in", "silent_after": "400ms"}
     both = {("n1", "n2"), ("n1", "n3"), ("n2", "n1"), ("n3", "n1")}
 
@@ -167,7 +167,7 @@ def test_flapping_that_ends_while_the_link_is_up_stays_up() -> None:
     ],
 )
 def test_degradation_changes_what_it_names(worse: dict[str, Any], attribute: str, expected: object) -> None:
-    """And nothing else of the link."""
+    """A degradation leaves the other properties of the link unchanged."""
     cluster = world([{"at": "1s", "degrade": {"from": "n1", "to": "n2", **worse}, "for": "1s"}])
     degraded: dict[Any, Any] = {}
     restored: list[object] = []

@@ -196,7 +196,7 @@ def test_pause_of_what_is_down_is_nothing() -> None:
 
 
 def test_slowness_of_the_newest_fault_counts(monkeypatch: pytest.MonkeyPatch) -> None:
-    """And after it that of the older one, and after both the usual one."""
+    """When the newest slowdown ends, the older one applies, and after both the normal speed."""
     factors: list[float] = []
     monkeypatch.setattr(Node, "set_service_time", lambda node, service, factor=1: factors.append(factor))
     cluster = world(

@@ -143,7 +143,7 @@ def test_a_process_that_dies_with_unread_data_discards_its_own() -> None:
 
 @pytest.mark.parametrize(("dies", "seen"), [(False, ["saved", "closed"]), (True, ["closed"])])
 def test_a_message_waits_for_the_disk_but_an_acknowledgement_does_not(dies: bool, seen: list[str]) -> None:
-    """Otherwise the kernel would deliver a reply whose save was lost in the crash."""
+    """A message that did not wait could deliver a reply whose save was lost in the crash."""
     crash = [{"at": "2s", "crash": FIRST}] if dies else []
     ends = Ends([{"at": "500ms", "disk": {"of": FIRST, "stall": True}, "for": "3s"}, *crash])
     connection = ends.open()

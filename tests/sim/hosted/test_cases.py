@@ -31,7 +31,7 @@ def of(kind: type, result: leadersim.Result) -> list[Any]:
 
 
 def test_the_documented_example_holds_under_a_pause() -> None:
-    """Its leadership ends when it said. On resuming it no longer owns the lock, which Redis reports."""
+    """The leadership ends at its deadline. On resuming, Redis tells the service that it has lost the lock."""
     result = run("careful", {"at": "20s", "pause": "leader", "for": "30s"})
     source = (ROOT / "tests/sim/hosted/cases/careful.py").read_text()
 
@@ -67,7 +67,7 @@ def test_one_node_leads_a_run_without_faults(case: str) -> None:
     ("case", "exception"), [("dying_standbys", "NameError"), ("failing_task", "KeyError")]
 )
 def test_a_programming_error_fails_the_run(case: str, exception: str) -> None:
-    """Although there is one leader throughout."""
+    """The run fails although there is one leader throughout."""
     result = run(case)
 
     assert result.verdict.status == "fail"
@@ -101,7 +101,7 @@ def test_another_node_takes_over_after_a_crash(case: str) -> None:
 
 
 def test_monkey_patching_is_refused_in_one_line() -> None:
-    """In another process, because gevent would patch this one."""
+    """The command runs in another process, because gevent would patch this one."""
     protocol = "tests.sim.hosted.cases.with_gevent:SPEC"
     command = [sys.executable, "-m", "leadersim", "run", "killed-and-cut-off", "--protocol", protocol]
     done = subprocess.run(command, capture_output=True, text=True, cwd=ROOT, check=False)
@@ -123,7 +123,7 @@ def test_monkey_patching_is_refused_in_one_line() -> None:
 def test_a_known_bug_fails_only_the_version_that_has_it(
     case: str, buggy: str, faults: list[dict[str, Any]], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Both leave the lock with nobody who uses it. This installs the old version."""
+    """Each bug leaves the lock with a holder that does not use it. The test installs the old version."""
     assert run(case, *faults).verdict.status == "pass"
 
     subprocess.run(

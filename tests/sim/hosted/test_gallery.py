@@ -75,7 +75,7 @@ def test_runs_of_every_library_are_the_same_elsewhere(row: Row) -> None:
 
 @pytest.mark.slow
 def test_looking_at_the_clock_ends_the_split_brain_of_the_kubernetes_clients() -> None:
-    """Their example leads on when it is cut off. With the check, only the write in flight is stale."""
+    """The library's example keeps leading when it is cut off. With the check, only one write is stale."""
     example, checked = (leadersim.run(scenario(row, FAULT) | SHORT) for row in ROWS[8:10])
 
     assert example.metrics["split_brain_time"]
@@ -84,7 +84,7 @@ def test_looking_at_the_clock_ends_the_split_brain_of_the_kubernetes_clients() -
 
 @pytest.mark.soak
 def test_the_partition_is_short_enough_to_show_a_late_write() -> None:
-    """Otherwise the table would suggest that a clock check makes a partition safe."""
+    """A longer partition would make the table suggest that a clock check prevents stale writes."""
     assert "stale write" in cell(ROWS[1], FAULTS["partitioned for 40 s"], [5], observed_s=60)
 
 

@@ -57,7 +57,7 @@ def test_a_crash_ends_a_call_and_a_pause_prolongs_it() -> None:
 
 
 def test_fenced_work_may_overlap() -> None:
-    """It is still reported. `fenced` needs no name of a workload."""
+    """The overlap is reported, but does not fail the run. `fenced` needs no name of a workload."""
     result = run("jobs:SPEC", {"declares": "token"}, workload={"fenced": True})
 
     assert result.verdict.status == "pass"
@@ -72,7 +72,7 @@ def test_the_request_for_a_call_does_not_race_with_a_prompt_successor() -> None:
 
 
 def test_a_copy_that_never_led_is_no_replaced_leader() -> None:
-    """Its write is wrong all the same."""
+    """The write of a copy that never led violates `leader_writes`, but is not stale."""
     result = run("jobs:SPEC", {"form": "instant", "declares": "n1"})
 
     assert (violated(result), result.metrics["stale_writes"]) == ({"leader_writes"}, 0)
@@ -91,7 +91,7 @@ def test_a_shared_token_does_not_show_that_no_write_was_stale() -> None:
     [("float", "until=f"), ("datetime", "until=f"), ("milliseconds", "seconds as"), ("flag", "positive int")],
 )
 def test_a_value_of_the_wrong_kind_is_refused(declares: str, hint: str) -> None:
-    """Even if the program catches every exception."""
+    """The value is refused even if the program catches every exception."""
     with pytest.raises(UserError, match=hint):
         run("jobs:SPEC", {"declares": declares})
 
@@ -121,7 +121,7 @@ def test_one_or_zero_is_a_truth_value() -> None:
 
 
 def test_the_seed_decides_who_leads_first() -> None:
-    """Although neither the service nor the network draws a random number."""
+    """The first leader varies although neither the service nor the network draws a random number."""
     runs = (
         run("together:one_or_zero", {}, seed, duration="1s", network={"latency": "1ms"}) for seed in range(6)
     )

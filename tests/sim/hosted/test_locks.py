@@ -61,7 +61,7 @@ def test_failover_follows_the_expiry_of_an_isolated_leaders_lease(lock: str) -> 
 
 @pytest.mark.parametrize("lock", LOCKS)
 def test_a_pause_of_the_holder_costs_it_the_lock(lock: str) -> None:
-    """Unless the pause is shorter than the remaining lease."""
+    """The holder keeps the lock only if the pause is shorter than the remaining lease."""
     for duration, changes in (("3s", 0), ("12s", 1)):
         result = leadersim.run(scenario(lock, [{"at": "20s", "pause": "leader", "for": duration}]))
         assert result.metrics["leader_changes"] == changes
@@ -91,7 +91,7 @@ def test_checking_the_lease_on_the_local_clock_prevents_only_split_brain() -> No
 
 
 def test_a_lease_ends_at_the_time_that_the_service_names() -> None:
-    """It ends at the deadline even though the service's loop is blocked on an unreachable server."""
+    """The lease ends at its deadline even though the service's loop is blocked on an unreachable server."""
     result = leadersim.run(scenario("THREAD", CUT, checked=True))
     ended = next(r.at_ns for r in result.records if type(r) is Followed)
 
@@ -99,7 +99,7 @@ def test_a_lease_ends_at_the_time_that_the_service_names() -> None:
 
 
 def test_arguments_of_main_are_settings() -> None:
-    """So `tune` can try other leases."""
+    """An argument of `main` can be set in a scenario, so that `tune` can try other leases."""
     runs = [leadersim.run(scenario("COROUTINE", CUT, lease=lease)) for lease in ("3s", "9s")]
     short, long = (run.metrics["failover_time"] or 0 for run in runs)
 

@@ -65,7 +65,7 @@ def test_a_crash_loses_buffers_and_a_power_failure_what_was_not_synced(
 
 
 def test_fsync_waits_for_the_disk() -> None:
-    """It starts at 2 s, and the stall ends at 6 s."""
+    """The fsync starts at 2 s, and the stall ends at 6 s."""
     stall = {"at": "1s", "disk": {"of": "n1", "stall": True}, "for": "5s"}
 
     assert returned(run("fsync", stall)) == {"n1": 4, "n2": 0}
@@ -103,14 +103,14 @@ def test_tls_connects_and_encrypts_nothing() -> None:
 
 
 def test_a_process_that_ignores_sigterm_is_killed_after_the_grace_period() -> None:
-    """As by a kubelet."""
+    """A kubelet does the same."""
     result = run("ignoring_sigterm", {"at": "1s", "stop": "n1", "grace_period": "5s"})
 
     assert [record.at_ns for record in result.records if type(record) is Crashed] == [6 * 10**9]
 
 
 def test_a_boolean_that_depends_on_the_clock_ends_on_time() -> None:
-    """Even during a pause, and before the successor begins one millisecond later."""
+    """The leadership ends on time even during a pause, before the successor begins one millisecond later."""
     result = run("looking_at_the_clock", {"at": "1s", "pause": "n1", "for": "9s"})
     ends = [record.at_ns / 1e9 for record in result.records if type(record) is Followed]
 
@@ -139,7 +139,7 @@ def test_uncaught_exceptions_are_found_in_threads_tasks_and_pools(faults: list[d
 
 @pytest.mark.parametrize("module", ["trio", "gevent"])
 def test_other_event_loops_are_refused(module: str) -> None:
-    """With the line that imports them."""
+    """The refusal names the line that imports the library."""
     with pytest.raises(
         NotSimulated, match=rf"^n1: {module} is not simulated \(called at .*machines.py:\d+.*; "
     ):
@@ -174,7 +174,7 @@ def test_writes_are_counted_however_the_function_was_imported() -> None:
 
 
 def test_redis_serves_the_client_that_has_been_blocked_longest() -> None:
-    """As the documentation of BLPOP says. Any other order would depend on memory addresses."""
+    """The documentation of BLPOP promises this order. Any other would depend on memory addresses."""
     protocol = {"name": "tests.sim.hosted.machines:WITH_REDIS", "nodes": 1, "program": "queueing_in_redis"}
     scenario = {"schema": 2, "name": "redis", "description": "One node.", "duration": "5s"}
     result = leadersim.run(scenario | {"protocol": protocol, "nodes": {"restart": "never"}})

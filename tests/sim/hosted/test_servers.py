@@ -46,7 +46,7 @@ def test_servers_answer_what_libraries_ask_first() -> None:
 def test_library_whose_sockets_are_in_c_is_refused_by_name(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Otherwise it would reach the real network, or block on it forever."""
+    """Such a library would reach the real network, or block on it forever."""
     monkeypatch.setattr(sys, "path", [str(tmp_path), *sys.path])
     (tmp_path / "MySQLdb").mkdir()
     (tmp_path / "MySQLdb" / "__init__.py").write_text("import MySQLdb._mysql\n")

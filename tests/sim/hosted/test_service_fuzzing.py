@@ -35,7 +35,7 @@ def test_the_partition_explains_the_split_brain() -> None:
 
 
 def test_shrinking_a_service_ends_with_its_budget() -> None:
-    """Though another process does the work."""
+    """The budget counts the work of the fork server."""
     tried = []
 
     def fails(case: dict[str, object]) -> int | None:
@@ -62,7 +62,7 @@ def test_fuzz_finds_split_brain_and_its_scenario_fails_in_a_run() -> None:
 
 
 def test_refused_run_is_counted_in_real_time() -> None:
-    """Otherwise the simulated uptime of a service's host, one day, would count as the fuzzer's CPU time."""
+    """The simulated uptime of a service's host, one day, must not count as the fuzzer's CPU time."""
     fenced = scenario("THREAD", []) | {"workload": {"name": "external-store", "fenced": True}}
     with pytest.raises(UserError, match="fencing tokens"):
         leadersim.run(fenced)

@@ -88,7 +88,7 @@ def test_nothing_is_recorded_if_one_program_leads() -> None:
 
 @pytest.mark.parametrize(("renews", "violated"), [(True, []), (False, ["stability"])])
 def test_only_a_missed_deadline_is_unstable(renews: bool, violated: list[str]) -> None:
-    """Otherwise a counterexample for a stuck lock would also fail on the fixed version of its library."""
+    """A counterexample for a stuck lock must not also fail on the fixed version of its library."""
     protocol = {"name": f"{__name__}:TURNS", "nodes": 1, "renews": renews}
     liveness = {"heal_at": "1s", "within": "1s", "steady": "10s"}
     result = leadersim.run(case() | {"duration": "15s", "protocol": protocol, "liveness": liveness})

@@ -102,7 +102,7 @@ def test_a_window_forgets_what_lies_below_the_slowest_and_below_the_newest() -> 
 
 
 def test_a_window_never_takes_back_what_it_forgot() -> None:
-    """Otherwise a server that was down for a long time would be compared with itself."""
+    """A server that was down for a long time must not be compared with its own entries."""
     window: Window[str] = Window()
     window.put(5_000, "x")
     window.prune(slowest=5_000)
@@ -124,7 +124,7 @@ def test_a_jump_of_the_index_costs_neither_time_nor_memory() -> None:
 
 
 def test_the_history_counts_a_server_that_is_down_as_being_where_it_was() -> None:
-    """Otherwise one restart would empty, or fill, the windows."""
+    """One restart must neither empty nor fill the windows."""
     run = Replay(GENERIC, SERVERS)
     history: History = run.invariants[0].history
     entries = tuple(Entry(1, i) for i in range(RETAINED_MIN + PRUNE_EVERY + 10))

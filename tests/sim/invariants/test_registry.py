@@ -36,7 +36,7 @@ def test_opt_in_invariants_apply_only_to_protocols_that_guarantee_them() -> None
 
 
 def test_an_unknown_guarantee_is_refused() -> None:
-    """Otherwise a misspelt guarantee would silently go unchecked."""
+    """A misspelt guarantee would silently go unchecked."""
     misspelt = replace(SPEC, conditions=lambda _: {"exclusive_leader": None})
 
     with pytest.raises(UserError, match="toy guarantees unknown properties: exclusive_leader;"):
@@ -75,7 +75,7 @@ def test_every_property_says_what_it_is_and_handles_only_kinds_that_exist(cls: t
 
 
 def test_names_are_unique() -> None:
-    """They are keys of the table of metrics."""
+    """The names of the properties are keys of the table of metrics."""
     assert len({cls.name for cls in (*GENERIC, *OPT_IN)}) == len(GENERIC) + len(OPT_IN)
 
 

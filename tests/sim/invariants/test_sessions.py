@@ -25,7 +25,7 @@ def names(cls: type[Invariant], *events: Event) -> list[str]:
 
 
 def test_primary_order_is_quiet_on_epochs_in_order() -> None:
-    """Also when an epoch ends early, one has no transactions, or a process begins with a snapshot."""
+    """An epoch may end early or have no transactions, and a process may begin with a snapshot."""
     good: list[Event] = [
         ("applied", "s1", 1, (txn(1, 1), txn(1, 2))),
         ("applied", "s1", 3, (txn(3, 1),)),
@@ -74,7 +74,7 @@ OPENED: list[Event] = [("session_opened", "s1", 7), ("znode_created", "s1", "/e/
 
 
 def test_ephemeral_nodes_that_end_with_their_session_are_as_they_should_be() -> None:
-    """Or by a deletion, which any session may ask for. Persistent nodes belong to no session."""
+    """Any session may delete an ephemeral node. Persistent nodes belong to no session."""
     good: list[Event] = [
         *OPENED,
         ("znode_removed", "s1", "/e/a", 7, False),
@@ -130,7 +130,7 @@ TAKEOVER = [("clock", "s1", 120), ("clock", "s2", 1000), ("service_led", "s2", 2
     ],
 )
 def test_a_session_lasts_as_long_as_its_leader_said(events: list[Event], evidence: list[str]) -> None:
-    """It was renewed at 100 for 50."""
+    """The session was renewed at time 100 for a duration of 50."""
     found = replay((SessionLifetime,), [("service_led", "s1", 1), ("clock", "s1", 100), RENEWED, *events])
 
     assert [said for _, _, said in found] == evidence

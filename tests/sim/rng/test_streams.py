@@ -126,7 +126,7 @@ def _draws(interleaved: bool) -> list[int]:
 
 
 def test_random_is_a_fraction_with_53_bits() -> None:
-    """In [0, 1), a multiple of 2**-53, uniform by a Kolmogorov-Smirnov test (p > 0.001, fixed seed)."""
+    """The values are multiples of 2**-53 in [0, 1), and pass a Kolmogorov-Smirnov test (p > 0.001)."""
     drawn = _fractions("x", 20_000)
 
     assert all(0 <= x < 1 and (x * 2**53).is_integer() for x in drawn)

@@ -124,8 +124,8 @@ def descriptions(schema: Any, path: str = "") -> Iterator[tuple[str, bool]]:
         yield from descriptions(inner, f"{path}.{name}")
 
 
-def test_the_schema_is_one() -> None:
-    """It is a valid schema of its own dialect."""
+def test_the_schema_is_valid() -> None:
+    """The schema is valid in its own dialect of JSON Schema."""
     validator().check_schema(SCHEMA)
     assert SCHEMA["$schema"] == "https://json-schema.org/draft/2020-12/schema"
 

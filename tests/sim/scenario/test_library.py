@@ -31,7 +31,7 @@ def test_only_yaml_files_are_scenarios(shipped: Path) -> None:
 
 @pytest.mark.parametrize("name", ["basics/leader-crash", "leader-crash"])
 def test_a_shipped_scenario_by_name(name: str, shipped: Path) -> None:
-    """With or without its folder."""
+    """A shipped scenario is found with or without the name of its folder."""
     assert find([name]) == [shipped / "basics/leader-crash.yaml"]
 
 
@@ -41,7 +41,10 @@ def test_a_shipped_folder_by_name(shipped: Path) -> None:
 
 
 def test_files_and_directories(shipped: Path, tmp_path: Path) -> None:
-    """In the order given, each once; hidden folders are left out; a file wins over a shipped name."""
+    """Files keep their order and occur once.
+
+    Hidden folders are skipped, and a file precedes a shipped name.
+    """
     for name in ("a/x.yaml", "a/b/y.yaml", "a/.cache/z.yaml", "leader-crash"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text("", encoding="utf-8")
@@ -75,7 +78,6 @@ def test_what_is_not_there(name: str, message: str, shipped: Path, tmp_path: Pat
 
 
 def test_every_missing_path_is_reported(shipped: Path) -> None:
-    """All of them at once."""
     with pytest.raises(ScenarioError) as refused:
         find(["nothing-like-it-1", "leader-crash", "nothing-like-it-2"])
 

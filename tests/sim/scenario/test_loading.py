@@ -59,7 +59,7 @@ def test_defaults() -> None:
 
 
 def test_a_name_is_enough_for_a_protocol() -> None:
-    """And its settings can still be set."""
+    """A protocol can be given by its name alone, and overrides can still change its settings."""
     short, full = (
         loads(f"schema: 2\nname: x\nduration: 1s\nprotocol: {written}\n", overrides=["protocol.nodes=7"])
         for written in ("raft", "{name: raft}")

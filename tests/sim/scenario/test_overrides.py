@@ -160,7 +160,7 @@ def test_a_mistake_shows_the_argument(override: str, expected: str) -> None:
 
 
 def test_mistakes_of_file_and_command_line_come_together() -> None:
-    """Both are reported at once, in a stable order."""
+    """The mistakes of the file and of the command line are reported together, in a stable order."""
     text = SMALL.replace("crash: n1", "crash: n8")
 
     with pytest.raises(ScenarioError) as refused:

@@ -91,7 +91,7 @@ def presets() -> Iterator[tuple[ProtocolSpec, Preset]]:
 
 
 def test_presets_of_all_protocols_are_sound() -> None:
-    """They name parameters that exist, break no rule, and say where each number is from."""
+    """Presets name parameters that exist, break no rule, and give the source of each value."""
     for spec, preset in presets():
         known = {field.name for field in fields(spec.parameters)}
         assert set(preset.settings) <= known, (spec.name, preset.name)

@@ -38,8 +38,10 @@ TICKS = {"name": "raft", "tick": "100ms"}
         ({"name": "etcd-election"}, "keep_alive_timeout", "6s", "without keep_alive_time"),
     ],
 )
-def test_it_is_refused(protocol: dict[str, str], key: str, value: Any, reason: str, unsafe: bool) -> None:
-    """Also if the value is the default, and also with `unsafe: true`."""
+def test_a_setting_without_effect_is_refused(
+    protocol: dict[str, str], key: str, value: Any, reason: str, unsafe: bool
+) -> None:
+    """A setting without effect is refused, even with its default value or with `unsafe: true`."""
     with pytest.raises(ScenarioError, match=f"protocol.{key}: this setting has no effect {reason}"):
         from_dict({"duration": "1s", "protocol": {**protocol, key: value, "unsafe": unsafe}})
 
@@ -51,8 +53,8 @@ def test_a_feature_that_is_off_anyway_may_be_switched_off() -> None:
     assert from_dict({"duration": "1s", "protocol": protocol}).protocol.broken_rules == ()
 
 
-def test_it_cannot_be_varied(tmp_path: Path) -> None:
-    """Otherwise `tune` recommends one of several identical configurations."""
+def test_a_setting_without_effect_cannot_be_varied(tmp_path: Path) -> None:
+    """`tune` must not recommend one of several identical configurations."""
     file = tmp_path / "ticks.yaml"
     file.write_text("{schema: 2, duration: 5s, protocol: {name: raft, tick: 100ms}}", "utf-8")
 

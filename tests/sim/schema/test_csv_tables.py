@@ -57,7 +57,7 @@ def complaint(folder: Path, extra: str, **files: str) -> str:
     ],
 )
 def test_matrices(matrix: str, tmp_path: Path) -> None:
-    """Both shapes, any separator, other units, one-way times: half of the round trip is one way."""
+    """A matrix may have either shape, any separator and other units. Half of a round trip is one way."""
     read = regions(tmp_path, matrix)
 
     assert read.place == {"n1": "us", "n2": "eu", "n3": "eu"}

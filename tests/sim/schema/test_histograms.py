@@ -62,14 +62,14 @@ def test_the_fsync_metric_is_found_in_a_pasted_file(tmp_path: Path) -> None:
 
 
 def test_a_maximum_bounds_the_last_bucket() -> None:
-    """Then nothing is left to say."""
+    """With a maximum, the last bucket needs no notice."""
     loaded = written({"buckets": {"1s": 1, "+Inf": 2}, "maximum": "9s"})
 
     assert (loaded.disk.fsync, loaded.notices) == (Histogram((0, SECOND, 9 * SECOND), (0, 1, 2)), ())
 
 
 def test_the_series_of_several_servers_are_added_up(tmp_path: Path) -> None:
-    """As `sum by (le)` does."""
+    """The series are added as by `sum by (le)` in Prometheus."""
     series = (f'x_seconds_bucket{{pod="{pod}",le="{le}"}} 5' for pod in "ab" for le in ("1", "+Inf"))
     loaded = scraped(tmp_path, "\n".join(series))
 

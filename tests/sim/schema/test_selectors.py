@@ -116,7 +116,6 @@ def test_even_number_of_servers() -> None:
 
 @pytest.mark.parametrize("text", ["minority", "minority with the leader", "minority without the leader"])
 def test_two_servers_have_no_minority(text: str) -> None:
-    """Not even for the leader to be in."""
     assert word(text, Stage(contenders=FIVE[:2], servers=FIVE[:2])) == ()
 
 

@@ -86,7 +86,7 @@ def test_what_the_command_line_names_is_trusted(folder: Path, capsys: pytest.Cap
 
 
 def test_a_baseline_cannot_bring_code(folder: Path) -> None:
-    """Its protocols and settings come from a file, too."""
+    """The protocols and settings of a baseline come from a file, so they need trust too."""
     file = written(RAFT)
     assert status(["run", file, "--save-baseline", "b.json", "--seeds", "2", "-q"]) == 0
     saved = Path("b.json").read_text("utf-8")
@@ -132,7 +132,7 @@ def fsync(file: str, trusted: bool = False) -> Scenario:
 
 
 def test_files_of_its_own_folder_may_be_read(folder: Path) -> None:
-    """Also in folders below; not beside it, not through a link, not by an absolute path."""
+    """Subfolders may be read, but no sibling folder, link or absolute path."""
     table = "fsync_ms\n1\n2\n"
     (folder / "below").mkdir()
     for place in (folder, folder / "below", folder.parent):

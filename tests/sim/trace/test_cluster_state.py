@@ -100,7 +100,7 @@ def test_the_dead_are_not_resumed() -> None:
 
 
 def test_a_paused_leader_keeps_its_term() -> None:
-    """It considers itself leader, but does not run."""
+    """A paused leader considers itself leader, but does not run."""
     world = world_after(Led(1, "a", 1), Led(2, "b", 2), Paused(3, "b"))
 
     assert (world.leader_terms, world.running) == ({"a": 1, "b": 2}, {"a", "c"})

@@ -255,7 +255,6 @@ def test_a_file_that_is_no_trace_or_newer_is_refused(tmp_path: Path, content: by
 
 @pytest.mark.parametrize("name", ["none.jsonl", "none.parquet"])
 def test_a_file_that_is_not_there_is_a_user_error(tmp_path: Path, name: str) -> None:
-    """Not a traceback."""
     assert "No such file" in _error(tmp_path / name)
 
 
@@ -285,7 +284,7 @@ def _parquet(path: Path, metadata: dict[str, str] | None, **columns: list[Any]) 
 def test_a_parquet_file_that_is_no_trace_is_refused(
     tmp_path: Path, metadata: dict[str, str] | None, columns: dict[str, list[Any]], message: str
 ) -> None:
-    """As JSON lines are; the line is the number of the record."""
+    """The error is as for JSON lines, with the number of the record as its line."""
     path = tmp_path / "x.parquet"
     _parquet(path, metadata, **columns)
 
@@ -308,7 +307,7 @@ def test_a_truncated_parquet_file_is_refused(tmp_path: Path, kept: int) -> None:
 @pytest.mark.parametrize("name", WRITERS)
 @pytest.mark.parametrize("below", ["", "deeper"])
 def test_a_directory_that_cannot_be_written_is_one_user_error(tmp_path: Path, name: str, below: str) -> None:
-    """Here: it is a file."""
+    """The path of the directory is taken by a file."""
     obstacle = tmp_path / "file"
     obstacle.write_text("I am not a directory")
     path = obstacle / below / name
@@ -320,7 +319,7 @@ def test_a_directory_that_cannot_be_written_is_one_user_error(tmp_path: Path, na
 
 
 def test_a_target_that_is_a_directory_is_one_user_error(tmp_path: Path) -> None:
-    """And nothing is left beside it."""
+    """The error leaves no temporary file behind."""
     (tmp_path / "trace.jsonl").mkdir()
 
     with pytest.raises(UserError, match="cannot write"):

@@ -62,14 +62,14 @@ def test_a_leader_needs_to_run_and_to_have_its_quorum(events: list[Record], is_i
 
 
 def test_without_quorums_only_cut_links_impair_a_leader() -> None:
-    """As in Bully: dead peers elect nobody else, and those that miss the leader do."""
+    """In Bully, dead peers elect nobody else, but peers that miss the leader do."""
     assert not state_after(*PEERS_DOWN, rules=NoQuorum()).is_impaired("a")
     assert not state_after(cut("a", "b"), rules=NoQuorum()).is_impaired("a")
     assert state_after(cut("a", "bc"), rules=NoQuorum()).is_impaired("a")
 
 
 def test_a_primary_is_impaired_if_enough_monitors_miss_it() -> None:
-    """As with Sentinel. Dead monitors miss nobody."""
+    """Sentinel works in this way. Dead monitors miss nobody."""
 
     def is_impaired(*events: Record, needed: int) -> bool:
         return state_after(*events, contenders="xy", rules=SentinelRules(needed=needed)).is_impaired("x")
@@ -82,7 +82,7 @@ def test_a_primary_is_impaired_if_enough_monitors_miss_it() -> None:
 
 
 def test_a_holder_may_need_fewer_servers_than_a_majority() -> None:
-    """As with Redlock and a `quorum` of its own."""
+    """Redlock needs fewer servers if its `quorum` says so."""
     assert state_after(*PEERS_DOWN, contenders="x", rules=IndependentServers(needed=2)).is_impaired("x")
     assert not state_after(*PEERS_DOWN, contenders="x", rules=IndependentServers(needed=1)).is_impaired("x")
 

@@ -67,7 +67,7 @@ def test_overwritten_update_is_lost_if_it_was_acknowledged(acknowledged_first: b
 
 
 def test_write_based_on_what_is_there_overwrites_nothing() -> None:
-    """Also by another node and in another term; keys are independent."""
+    """The writer may be another node in another term, and keys are independent."""
     bench = database(fenced=False)
     bench.write(10, "n1", 1, 5, "a", 0, update(1))
     bench.write(20, "n2", 2, 5, "b", 1, update(2))
@@ -286,7 +286,7 @@ def test_refusals_count_up_to_the_unused_capacity(served: int, refused: int, wro
 
 
 def test_repeated_request_is_served_once() -> None:
-    """Its answer may have been lost, or the network has duplicated it."""
+    """A request is repeated if its answer was lost, or if the network has duplicated it."""
     bench = limiter(fenced=False)
     for time in (10, 20, 30):
         bench.write(time, "n1", 1, WINDOW, number=7)

@@ -145,7 +145,7 @@ class Caller:
 
 
 def test_call_is_repeated_until_it_is_answered() -> None:
-    """It is always the same request, and the callback runs once."""
+    """Each repetition is the same request, and the callback runs once."""
     caller = Caller()
     caller.calls.write(7, ("do",), caller.replies.append)
     at(caller.cluster, 750)

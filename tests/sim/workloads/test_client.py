@@ -183,7 +183,7 @@ def test_later_commands_go_where_the_last_success_came_from() -> None:
 
 
 def test_request_names_the_oldest_open_command() -> None:
-    """So that servers may forget what they answered before."""
+    """The oldest open command tells the servers which answers they may forget."""
     bench = Bench()
     at(bench.cluster, 350)
     bench.answer(360, "n1", "ok")
@@ -252,7 +252,7 @@ def test_refused_command_may_have_been_accepted_before_the_crash() -> None:
 
 
 def test_read_that_was_not_answered_has_failed_for_certain() -> None:
-    """It has no effect, whether or not it was done."""
+    """A read has no effect, whether or not it was executed."""
     bench = Bench(rate="1/s", reads="100%")
     at(bench.cluster, 2201)
 
@@ -271,7 +271,7 @@ def test_reads_and_writes_come_in_the_share_that_was_asked_for() -> None:
 
 
 def test_crashed_client_starts_with_numbers_that_it_never_used() -> None:
-    """Or servers would take its new commands for old ones, and answer what they answered then."""
+    """Servers would take a reused serial for an old command, and repeat its answer."""
     faults = [{"at": "1050ms", "crash": "c1", "restart_after": "1s"}]
     result = run(scenario(faults, workload=STEADY), trace="summary")
     serials = [record.serial for record in result.details if type(record) is Operation]

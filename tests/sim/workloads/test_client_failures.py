@@ -72,10 +72,10 @@ def test_requests_before_the_first_leader_do_not_count() -> None:
 
 @pytest.mark.parametrize("interrupt", [Node.pause, Node.crash])
 @pytest.mark.parametrize(("sent_ms", "expected"), [(1500, []), (500, [(500, 2000)])])
-def test_a_client_that_stops_running_fails_no_longer_and_its_open_requests_are_excused(
+def test_a_client_that_stops_running_fails_no_longer_and_its_open_requests_do_not_count(
     interrupt: Callable[[Node], object], sent_ms: int, expected: list[tuple[int, int]]
 ) -> None:
-    """It stops at 2 s. A request that was already overdue had failed until then."""
+    """The client stops at 2 s. A request that was already overdue had failed until then."""
     bench = Bench()
     bench.request(sent_ms, 5000, is_ok=False)
     interrupt(at(bench.cluster, 2000).nodes["n1"])

@@ -69,7 +69,7 @@ def test_the_predecessor_is_the_owner_known_before_the_attempt() -> None:
 
 
 def test_the_predecessor_is_unknown_without_a_reply() -> None:
-    """That differs from knowing that no leader has been admitted yet (-1)."""
+    """An unknown predecessor differs from knowing that no leader has been admitted yet (-1)."""
     desk = Desk()
     desk.claim.begin(70)
     assert desk.claim.expected(70) is None
@@ -94,7 +94,7 @@ def test_an_outdated_reply_is_ignored() -> None:
     ids=["refused", "accepted", "refused under an earlier token"],
 )
 def test_a_leader_that_is_refused_resigns(term: int, accepted: bool, resigned: int) -> None:
-    """It named the wrong predecessor. It learns the owner from the reply in any case."""
+    """The leader has named the wrong predecessor. It learns the owner from the reply in any case."""
     desk = Desk()
     desk.leads = 7
     desk.claim.answered(term, accepted, Admitted(9, 3))
@@ -118,7 +118,7 @@ def test_only_fenced_unordered_terms_need_a_claim(protocol: str, fenced: bool, c
 
 
 def test_a_leader_that_was_refused_leads_again_and_is_admitted() -> None:
-    """Both have never reached the store when the first one begins to acquire."""
+    """Neither contender has reached the store when the first one begins to acquire."""
     cut = {"at": "0s", "cut": {"from": ["n1", "n2"], "to": "r1"}, "for": "1500ms"}
     cluster = at(world([cut], protocol=REDLOCK, workload=FENCED), 5000)
     first, second = of(cluster, Led)

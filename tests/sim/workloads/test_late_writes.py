@@ -90,7 +90,7 @@ def test_late_writes_are_few_even_after_the_pool_has_grown() -> None:
 
 
 def test_leader_that_survives_a_partition_does_not_wait_for_the_back_off() -> None:
-    """It writes every 0.1 s."""
+    """The leader writes every 0.1 s."""
     result = isolated(protocol={**LEASE, "ttl": "60s"})
 
     assert result.metrics["leader_changes"] == 0

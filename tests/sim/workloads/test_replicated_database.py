@@ -128,7 +128,7 @@ def test_a_failover_lasts_while_an_earlier_write_waits_for_the_new_primary() -> 
 def test_a_write_waits_for_the_new_primary_only_until_its_own_deadline(
     deadline: str, failover_s: int
 ) -> None:
-    """It was issued at 12 s. A wait of less than the client timeout of 1 s is no stall."""
+    """The write was issued at 12 s. A wait of less than the client timeout of 1 s is no stall."""
     assert with_late_discovery(deadline).metrics["failover_time"] == failover_s
 
 

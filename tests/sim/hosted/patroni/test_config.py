@@ -103,7 +103,7 @@ def test_a_setting_that_does_not_do_what_it_says_has_a_notice(tmp_path: Path, te
 
 @pytest.mark.parametrize(("written", "kept"), [("false", {"nofailover": False}), ("null", {})])
 def test_a_false_tag_overrides_a_priority(written: str, kept: dict[str, bool]) -> None:
-    """As in `Tags._bool_tag`: with `nofailover: false`, a member of priority 0 may be promoted."""
+    """With `nofailover: false`, a member of priority 0 may be promoted (Patroni's `Tags._bool_tag`)."""
     config = read_config(f"tags: {{nofailover: {written}, failover_priority: 0, nosync: false}}")["config"]
 
     assert config.written["tags"] == {"failover_priority": 0, **kept}
@@ -256,6 +256,6 @@ def test_the_protocol_is_listed_without_importing_patroni() -> None:
     ],
 )
 def test_the_tags_that_forbid_a_promotion(tags: str, nodes: tuple[str, ...]) -> None:
-    """As in `Tags._bool_tag`."""
+    """The tags are read as Patroni's `Tags._bool_tag` reads them."""
     config = read_config(f"tags: {tags}")["config"]
     assert quorum_rules(PatroniParameters(nodes=3, config=config)).never_elected == nodes

@@ -104,7 +104,7 @@ def test_a_crash_loses_the_commits_of_the_replication_lag_and_waits_for_the_repl
     ],
 )
 def test_an_old_primary_can_stream_again_only_after_a_rewind(settings: dict[str, Any], action: str) -> None:
-    """It is the only possible synchronous standby, without which strict mode confirms nothing."""
+    """Strict mode confirms nothing without the old primary, which is the only possible standby."""
     strict: dict[str, Any] = {"synchronous_mode": True, "synchronous_mode_strict": True}
     result = run(short(CUT_OFF, nodes=2, duration="70s", **strict, **settings))
 
