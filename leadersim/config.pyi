@@ -616,7 +616,7 @@ class Liveness(_Liveness):
 
 class MustTolerate(_MustTolerate):
     def __init__(self, *, clock_rate: str | None = None, clock_error: str | None = None, pause: str | None = None, delay: str | None = None) -> None:
-        r"""Limits within which the protocol must be safe, even if they exceed its own assumptions. A violation within these limits fails the run. It is excused only if the run exceeded both the limit given here and the protocol's assumption.
+        r"""Limits within which the protocol must be safe, even if they exceed its own assumptions. A violation within these limits fails the run. It is beyond the assumptions only if the run exceeded both the limit given here and the protocol's assumption.
 
         Args:
             clock_rate: maximum clock rate error
