@@ -63,7 +63,7 @@ from protocols.lease.base import (
     server_role,
     shortened,
 )
-from protocols.quorum_rules import ClusterView, IndependentServers, NoQuorum, Obstacle, QuorumRules
+from protocols.quorum_rules import ClusterView, ElectionBlocked, IndependentServers, NoQuorum, QuorumRules
 from protocols.randomness import Random
 from protocols.registry import get, names, register
 from protocols.script import Call, Gather, Script, ScriptRunner, Sleep
@@ -79,6 +79,7 @@ __all__ = [
     "Client",
     "ClusterView",
     "Contender",
+    "ElectionBlocked",
     "EmptyStorage",
     "Entry",
     "Gather",
@@ -93,7 +94,6 @@ __all__ = [
     "MayLagBehind",
     "NoQuorum",
     "NodeId",
-    "Obstacle",
     "PreloadableStorage",
     "Preset",
     "Process",

@@ -4,7 +4,7 @@ The simulator asks the `QuorumRules` of a protocol whenever a process, a disk or
 the answers. Election times, availability, the liveness check and `explain` all rest on those answers.
 
 The rules see only a `ClusterView`, and never a variable of a process. Otherwise a protocol with a bug could
-declare that no election was possible, and so excuse itself.
+declare that no election was possible, and so pass the liveness check.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from typing import ClassVar, Literal
 
 from protocols.quorum import majority
 
-ObstacleReason = Literal["no candidate", "no quorum", "no server"]
+BlockedReason = Literal["no candidate", "no quorum", "no server"]
 
 
 @dataclass(frozen=True, slots=True)
-class Obstacle:
+class ElectionBlocked:
     """Why nobody can be elected.
 
     Attributes:
@@ -28,12 +28,12 @@ class Obstacle:
         explanation: A sentence for the user, if a setting is responsible.
 
     Example:
-        >>> from leadersim.protocol import Obstacle
-        >>> Obstacle("no server", "The witness is down.").reason
+        >>> from leadersim.protocol import ElectionBlocked
+        >>> ElectionBlocked("no server", "The witness is down.").reason
         'no server'
     """
 
-    reason: ObstacleReason
+    reason: BlockedReason
     explanation: str = ""
 
 
@@ -104,7 +104,8 @@ class QuorumRules:
     Example:
         >>> from leadersim.protocol import ClusterView, QuorumRules
         >>> nodes = ("n1", "n2", "n3")
-        >>> QuorumRules().obstacle(ClusterView(nodes, nodes, [set(nodes)], running={"n1"})).reason
+        >>> view = ClusterView(nodes, nodes, [set(nodes)], running={"n1"})
+        >>> QuorumRules().election_blocked(view).reason
         'no quorum'
     """
 
@@ -158,7 +159,7 @@ class QuorumRules:
         """
         return self.has_quorum(view, node)
 
-    def obstacle(self, view: ClusterView) -> Obstacle | None:
+    def election_blocked(self, view: ClusterView) -> ElectionBlocked | None:
         """Return why nobody can be elected, or None if somebody can.
 
         Args:
@@ -170,17 +171,17 @@ class QuorumRules:
             barred = f"({self.setting}: {', '.join(self.never_elected)})"
             quorate = {node for node in running if self.has_quorum(view, node)}
             if not eligible:
-                return Obstacle("no candidate", f"No {self._CANDIDATE} is running {barred}.")
+                return ElectionBlocked("no candidate", f"No {self._CANDIDATE} is running {barred}.")
             if quorate and quorate.isdisjoint(eligible):
-                return Obstacle("no candidate", f"No {self._CANDIDATE} reaches a majority {barred}.")
+                return ElectionBlocked("no candidate", f"No {self._CANDIDATE} reaches a majority {barred}.")
         candidates = [node for node in eligible if node not in view.without_daemon]
         if not candidates:
-            return Obstacle("no candidate")
+            return ElectionBlocked("no candidate")
         # A save is a barrier, so a node that waits for its disk takes no part in an election.
         working = replace(view, running=view.running - view.blocked) if view.blocked else view
         if any(self.has_quorum(working, node) for node in candidates if node in working.running):
             return None
-        return Obstacle("no quorum" if len(view.servers) > 1 else "no server")
+        return ElectionBlocked("no quorum" if len(view.servers) > 1 else "no server")
 
     def must_recover(self, view: ClusterView) -> bool:
         """Return whether the protocol promises a leader if the cluster stays in this state.
@@ -188,7 +189,7 @@ class QuorumRules:
         Args:
             view: The state of the cluster. It has no `primaries`, since choosing one is part of the recovery.
         """
-        return self.obstacle(view) is None
+        return self.election_blocked(view) is None
 
 
 @dataclass(frozen=True)
@@ -203,7 +204,7 @@ class NoQuorum(QuorumRules):
     Example:
         >>> from leadersim.protocol import ClusterView, NoQuorum
         >>> nodes = ("n1", "n2", "n3")
-        >>> print(NoQuorum().obstacle(ClusterView(nodes, nodes, [set(nodes)], running={"n1"})))
+        >>> print(NoQuorum().election_blocked(ClusterView(nodes, nodes, [set(nodes)], running={"n1"})))
         None
     """
 
@@ -216,15 +217,15 @@ class NoQuorum(QuorumRules):
         """
         return self.is_quorum(view, node, view.connected_servers(node))
 
-    def obstacle(self, view: ClusterView) -> Obstacle | None:
-        """Return an obstacle only if no contender that may be elected is working.
+    def election_blocked(self, view: ClusterView) -> ElectionBlocked | None:
+        """Return a reason only if no contender that may be elected is working.
 
         Args:
             view: The state of the cluster.
         """
         working = view.running - view.blocked - set(view.without_daemon) - set(self.never_elected)
         if working.isdisjoint(view.contenders):
-            return Obstacle("no candidate")
+            return ElectionBlocked("no candidate")
         return None
 
 

@@ -347,7 +347,7 @@ class _Scan:
         if reached:
             return Hindrance.FAILING if reached == 1 else Hindrance.UNREACHABLE
         if not cluster.can_elect():
-            return Hindrance.NO_QUORUM if cluster.election.obstacle == "no quorum" else Hindrance.NO_ELECTION
+            return Hindrance.NO_QUORUM if cluster.election.blocked == "no quorum" else Hindrance.NO_ELECTION
         newest = max(cluster.leader_terms, key=cluster.leader_terms.__getitem__, default=None)
         if newest is None or newest in self._stale or cluster.is_impaired(newest):
             return None

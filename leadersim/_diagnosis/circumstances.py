@@ -106,7 +106,7 @@ def _obstacle(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
             state.apply(record)
         if at_ns >= from_ns:
             down -= state.running
-            needs_quorum = needs_quorum or state.election.obstacle == "no quorum"
+            needs_quorum = needs_quorum or state.election.blocked == "no quorum"
             lacks_quorum = lacks_quorum and not any(state.nodes[node].has_quorum for node in start.servers)
             is_cut = is_cut and any(state.nodes[node].is_partitioned for node in start.servers)
     fields = {"duration": (to_ns - from_ns) / SECOND, "down": sorted(down)}

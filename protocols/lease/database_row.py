@@ -44,7 +44,7 @@ from protocols.lease.base import (
     unsafe_parameter,
 )
 from protocols.lease.connections import Listener, TcpContender
-from protocols.quorum_rules import ClusterView, IndependentServers, Obstacle, QuorumRules
+from protocols.quorum_rules import ClusterView, ElectionBlocked, IndependentServers, QuorumRules
 from protocols.script import Script, Sleep
 
 TIMES = ("statement", "transaction", "client")
@@ -678,10 +678,12 @@ class PrimaryAndStandby(IndependentServers):
         """Return whether there is a running primary, which the node must then be cut off from."""
         return not view.running.isdisjoint(view.primaries)
 
-    def obstacle(self, view: ClusterView) -> Obstacle | None:
+    def election_blocked(self, view: ClusterView) -> ElectionBlocked | None:
         """Return why nobody can be elected. The databases do not vote, so they have no quorum to lose."""
-        obstacle = super().obstacle(view)
-        return Obstacle("no server") if obstacle and obstacle.reason == "no quorum" else obstacle
+        blocked = super().election_blocked(view)
+        if blocked and blocked.reason == "no quorum":
+            return ElectionBlocked("no server")
+        return blocked
 
     def must_recover(self, view: ClusterView) -> bool:
         """Return whether a contender and both databases run. Either may have to wait for the other."""

@@ -6,7 +6,7 @@ from collections.abc import Set
 from dataclasses import dataclass
 
 from protocols.quorum import majority
-from protocols.quorum_rules import ClusterView, Obstacle, QuorumRules
+from protocols.quorum_rules import ClusterView, ElectionBlocked, QuorumRules
 from protocols.sentinel.parameters import SentinelParameters
 
 
@@ -28,15 +28,15 @@ class SentinelRules(QuorumRules):
         """Return whether enough sentinels are connected to the master. One that is down misses nobody."""
         return self.is_quorum(view, node, view.connected_servers(node))
 
-    def obstacle(self, view: ClusterView) -> Obstacle | None:
+    def election_blocked(self, view: ClusterView) -> ElectionBlocked | None:
         """Return why no failover is possible, or None."""
         running = view.running & set(view.servers)
         most = max((len(running & view.connected_servers(server)) for server in running), default=0)
         if most < self.needed:
             has = f"only {most} can take part" if most else "none is running"
             sentence = f"A failover needs {self.needed} of the {len(view.servers)} sentinels, and {has}."
-            return Obstacle("no server", sentence)
-        return super().obstacle(view)
+            return ElectionBlocked("no server", sentence)
+        return super().election_blocked(view)
 
 
 def quorum_rules(parameters: SentinelParameters) -> SentinelRules:

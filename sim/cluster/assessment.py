@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from protocols.quorum_rules import ClusterView, Obstacle, QuorumRules
+from protocols.quorum_rules import ClusterView, ElectionBlocked, QuorumRules
 from sim.trace.cluster_state import DISTURBANCES, State
 from sim.trace.records import (
     Crashed,
@@ -28,7 +28,7 @@ class Assessor:
         self._blocked: set[str] = set()
         self._daemon_faults: Counter[tuple[int, tuple[str, ...]]] = Counter()  # by (index, targets)
         self._answers: dict[str, tuple[bool, bool, bool]] = {}
-        self._obstacle: Obstacle | None = None
+        self._election_blocked: ElectionBlocked | None = None
         # The view shares the collections that `apply` updates.
         self.view = ClusterView(
             start.contenders,
@@ -72,10 +72,10 @@ class Assessor:
             if answer != self._answers.get(node):
                 self._answers[node] = answer
                 records.append(NodeAssessed(at_ns, node, *answer))
-        obstacle = rules.obstacle(view)
-        if obstacle != self._obstacle:
-            self._obstacle = obstacle
-            reason, explanation = (obstacle.reason, obstacle.explanation) if obstacle else (None, "")
+        blocked = rules.election_blocked(view)
+        if blocked != self._election_blocked:
+            self._election_blocked = blocked
+            reason, explanation = (blocked.reason, blocked.explanation) if blocked else (None, "")
             records.append(ElectionAssessed(at_ns, reason, explanation))
         return records
 

@@ -119,7 +119,7 @@ class State:
 
     def can_elect(self) -> bool:
         """Return whether some contender could be elected."""
-        return self.election.obstacle is None
+        return self.election.blocked is None
 
     # Leaders ------------------------------------------------------------------------------------
 

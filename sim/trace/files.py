@@ -23,7 +23,7 @@ from sim.files import open_file, write_atomically
 from sim.trace.records import BY_KIND, Record, as_dict
 
 FORMAT = "leadersim-trace"
-VERSION = 4
+VERSION = 5
 _BATCH = 512
 _ROWS = 50_000
 _CONTROL = re.compile(rb"(?<!\\)(?:\\\\)*\\u00(?:[01]|7[fF]|[89])")  # as JSON writes it

@@ -23,8 +23,8 @@ def apart(node: str, others: str) -> set[tuple[str, str]]:
 
 def reason(rules: QuorumRules, cluster: ClusterView) -> str | None:
     """Return why nobody can be elected, or None."""
-    obstacle = rules.obstacle(cluster)
-    return obstacle.reason if obstacle else None
+    blocked = rules.election_blocked(cluster)
+    return blocked.reason if blocked else None
 
 
 def rules_of(protocol: str, **settings: Any) -> QuorumRules:
@@ -73,14 +73,14 @@ def test_a_server_that_does_not_vote_has_no_quorum() -> None:
         pytest.param(view(down="bc"), "no quorum", False, id="nobody has a majority"),
     ],
 )
-def test_a_setting_that_bars_contenders_is_named_only_if_it_is_the_obstacle(
+def test_a_setting_that_bars_contenders_is_named_only_if_it_blocks_the_election(
     cluster: ClusterView, expected: str | None, names_setting: bool
 ) -> None:
     rules = QuorumRules(never_elected=("b", "c"), setting="priority 0")
-    obstacle = rules.obstacle(cluster)
+    blocked = rules.election_blocked(cluster)
 
     assert reason(rules, cluster) == expected
-    assert (obstacle is not None and "priority 0" in obstacle.explanation) is names_setting
+    assert (blocked is not None and "priority 0" in blocked.explanation) is names_setting
 
 
 def test_without_a_quorum_any_working_contender_can_be_elected() -> None:

@@ -9,7 +9,7 @@ import pytest
 
 from leadersim import run
 from protocols.api import SECOND
-from protocols.quorum_rules import ClusterView, Obstacle, QuorumRules
+from protocols.quorum_rules import ClusterView, ElectionBlocked, QuorumRules
 from protocols.raft.membership import Membership
 from protocols.raft.timers import CheckQuorum
 from sim.cluster.cluster import Cluster
@@ -276,9 +276,13 @@ def test_bully_must_recover_without_a_majority(monkeypatch: pytest.MonkeyPatch) 
 class NeedsWitness(QuorumRules):
     """The rules of a protocol in which nobody is elected without n3."""
 
-    def obstacle(self, view: ClusterView) -> Obstacle | None:
-        """Return an obstacle while the witness is down, and otherwise the usual one."""
-        return super().obstacle(view) if "n3" in view.running else Obstacle("no server", "No witness.")
+    def election_blocked(self, view: ClusterView) -> ElectionBlocked | None:
+        """Block the election while the witness is down, and otherwise apply the usual rules."""
+        return (
+            super().election_blocked(view)
+            if "n3" in view.running
+            else ElectionBlocked("no server", "No witness.")
+        )
 
 
 @pytest.mark.parametrize(

@@ -240,9 +240,9 @@ def test_a_corrupt_line_is_named(written: Path, corruption: str) -> None:
         (b'{"kind":"run_started"}\n', ":1: not a leadersim trace"),
         (
             b'{"format":"leadersim-trace","version":1}\n',
-            ":1: trace version 1; this leadersim reads version 4. Run the",
+            ":1: trace version 1; this leadersim reads version 5. Run the",
         ),
-        (b'{"format":"leadersim-trace"}\n', ":1: trace version None; this leadersim reads version 4"),
+        (b'{"format":"leadersim-trace"}\n', ":1: trace version None; this leadersim reads version 5"),
     ],
 )
 def test_a_file_that_is_no_trace_or_newer_is_refused(tmp_path: Path, content: bytes, message: str) -> None:
@@ -272,13 +272,13 @@ def _parquet(path: Path, metadata: dict[str, str] | None, **columns: list[Any]) 
         (
             {"format": FORMAT, "version": "1"},
             {"record": ["{}"]},
-            ":1: trace version 1; this leadersim reads version 4. Run the",
+            ":1: trace version 1; this leadersim reads version 5. Run the",
         ),
         ({"format": FORMAT, "version": "two"}, {"record": ["{}"]}, ":1: trace version two"),
-        ({"format": FORMAT, "version": b"4"}, {"x": [1]}, ":1: no column `record`"),
-        ({"format": FORMAT, "version": b"4"}, {"record": ["{}", "{"]}, ":2: not a record: "),
-        ({"format": FORMAT, "version": b"4"}, {"record": [None, "{}"]}, ":1: not a record: "),
-        ({"format": FORMAT, "version": b"4"}, {"record": ["{}"]}, ":1: unknown kind of record"),
+        ({"format": FORMAT, "version": b"5"}, {"x": [1]}, ":1: no column `record`"),
+        ({"format": FORMAT, "version": b"5"}, {"record": ["{}", "{"]}, ":2: not a record: "),
+        ({"format": FORMAT, "version": b"5"}, {"record": [None, "{}"]}, ":1: not a record: "),
+        ({"format": FORMAT, "version": b"5"}, {"record": ["{}"]}, ":1: unknown kind of record"),
     ],
 )
 def test_a_parquet_file_that_is_no_trace_is_refused(
