@@ -14,7 +14,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.answers import Answer, Block, Finding, Lanes, Step, html, markdown, say, terminal
+from analysis.answers import Answer, Block, Displayed, Finding, Lanes, Step, html
 from analysis.answers.lanes.element import Excerpt, close_up
 from analysis.measures.columns import frame, rows_of, with_columns
 from analysis.measures.metrics import Metrics
@@ -40,11 +40,16 @@ if TYPE_CHECKING:
 TRACES = ("trace.jsonl", "trace.parquet")
 CLOSE_UP = "close-up.json"
 EVENTS_MAX = 10
+_FENCE_THE_SERVICE = (
+    "Stop working at a deadline on the monotonic clock. For writes that are already on their way by then, "
+    "let the store check a fencing token, name it with `leading(token=...)`, "
+    "and add --set workload.fenced=true"
+)
 _ALWAYS_RECORDED = frozenset(TRACE_EVENTS)
 
 
 @dataclass(eq=False, repr=False)
-class Result(Run):
+class Result(Run, Displayed):
     """The result of one run, as returned by `leadersim.run` and `leadersim.read`.
 
     Start with `summary`, `metrics` and `leader_changes`. These and all tables are computed on first access.
@@ -264,20 +269,17 @@ class Result(Run):
         steps = list(answer.steps)
         if self.metrics["stale_writes"] and not started(self.records).fenced:
             is_service = self.scenario is not None and self.scenario.protocol.spec.is_service
-            fix = say("fence-the-service" if is_service else "fence-it")
+            fix = (
+                _FENCE_THE_SERVICE
+                if is_service
+                else "Let the store check fencing tokens: --set workload.fenced=true"
+            )
             if self.verdict.status == "unsafe_as_expected":
                 # The file expects the harm, so it would fail once that is gone.
-                fix = say("without-expectations", fix=fix)
+                fix += ' --set "expect={}"'
             steps.insert(0, Step("fix", fix))
         steps += year_steps(self.summary, self.scenario)
         return replace(answer, blocks=blocks, steps=steps)
-
-    def as_markdown(self) -> str:
-        """Return what `print` shows as Markdown, for a ticket or a pull request."""
-        return markdown.render(self._answer())
-
-    def __str__(self) -> str:
-        return terminal.render(self._answer()).rstrip("\n")
 
     def _repr_html_(self) -> str:
         blocks = [
@@ -373,7 +375,11 @@ def year_steps(summary: Summary, scenario: Scenario | None) -> list[Step]:
     replay = summary.replay(summary.worst_seed)
     if not replay or not all(fault.rate or fault.seen for fault in scenario.faults):
         return []
-    return [Step("next", say("simulate-a-year"), _as_year(replay))]
+    return [
+        Step(
+            "next", "Rare faults seldom strike in one run. Estimate what they do in a year.", _as_year(replay)
+        )
+    ]
 
 
 def _as_year(replay: str) -> str:

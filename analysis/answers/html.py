@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis.answers.blocks import Lanes
-from analysis.answers.catalogue import say
 from analysis.answers.lanes.element import asset, element
 from analysis.answers.model import Answer
 from analysis.measures.metrics import Metrics
@@ -49,7 +48,7 @@ def page(answers: Sequence[Answer], appendix: Sequence[Answer] = ()) -> str:
     bodies += [_body(answer, 2, _in_page) for answer in appendix]
     return _template("page.html").render(
         first=answers[0],
-        origin=say("page-simulated"),
+        origin="Simulated with leadersim",
         bodies=bodies,
         style=asset("lanes.css") + _text("page.css") + _text("answer.css"),
         script=asset("lanes.js"),

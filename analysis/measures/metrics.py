@@ -404,8 +404,8 @@ def missed_faults(facts: Facts) -> Value:
     """
     struck = facts.of(FaultStarted)
     listed = {*range(len(facts.start.faults)), *(fault.fault for fault in struck)}
-    excused = {*facts.start.random_faults, *(each.fault for each in struck if each.random or not each.missed)}
-    return len(listed - excused)
+    tested = {*facts.start.random_faults, *(each.fault for each in struck if each.random or not each.missed)}
+    return len(listed - tested)
 
 
 @metric("detail.at_end.paused_leaders", unit="count")

@@ -16,7 +16,7 @@ from operator import attrgetter
 
 from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.state_history import FaultHistory, FaultSpan
-from analysis.measures.timeline import Hindrance, Interval, Timeline
+from analysis.measures.timeline import Interval, OutageReason, Timeline
 from protocols.api import SECOND
 from sim.trace.records import FaultStarted, RunStarted
 
@@ -33,8 +33,8 @@ class Outage:
     fault: FaultStarted | None
     cause: str
     leader_change: bool
-    hindrance: Hindrance | None = None
-    hindered_ns: int = 0
+    reason: OutageReason | None = None
+    reason_downtime_ns: int = 0
 
     @property
     def duration_ns(self) -> int:
@@ -47,9 +47,9 @@ class Outage:
         return self.unserved < 0.9
 
     @property
-    def main_hindrance(self) -> Hindrance | None:
-        """The `hindrance`, if it accounts for most of the downtime."""
-        return self.hindrance if 2 * self.hindered_ns > self.downtime_ns else None
+    def main_reason(self) -> OutageReason | None:
+        """The `reason`, if it accounts for most of the downtime."""
+        return self.reason if 2 * self.reason_downtime_ns > self.downtime_ns else None
 
 
 def outages(
@@ -69,7 +69,7 @@ def outages(
         during = changes[first : bisect_right(changes, latest_ns, lo=first, key=attrgetter("from_ns"))]
         is_within = any(to_ns <= change.to_ns + margin_ns for change in during)
         fault = next((each.fault for each in during if each.fault and each.fault.at_ns <= latest_ns), None)
-        fault = fault or line.first_setback(from_ns, latest_ns)
+        fault = fault or line.first_harmful_fault(from_ns, latest_ns)
         was_healthy = was_healthy and history.has_hit(latest_ns)
         if fault is None and not during and was_healthy:
             fault = history.suspect(from_ns, latest_ns)
@@ -78,8 +78,8 @@ def outages(
             meanwhile = history.started(from_ns, during[-1].to_ns)
             if any(span.start.fault != fault.fault for span in meanwhile):
                 fault = None
-        hindrances = line.hindrances_ns(from_ns, min(to_ns, start.duration_ns))
-        hindrance = max(hindrances, key=hindrances.__getitem__, default=None)
+        reasons = line.reasons_ns(from_ns, min(to_ns, start.duration_ns))
+        reason = max(reasons, key=reasons.__getitem__, default=None)
         yield Outage(
             from_ns,
             to_ns,
@@ -89,13 +89,13 @@ def outages(
             fault=fault,
             cause=history.cause(fault, latest_ns),
             leader_change=is_within,
-            hindrance=hindrance,
-            hindered_ns=hindrances[hindrance] if hindrance else 0,
+            reason=reason,
+            reason_downtime_ns=reasons[reason] if reason else 0,
         )
 
 
 @dataclass(slots=True)
-class _Period:
+class _UnservedPeriod:
     """Consecutive moments in which some client is not served. `to_ns` is None if they last to the end."""
 
     from_ns: int
@@ -104,16 +104,16 @@ class _Period:
     has_failures: bool = False
 
 
-def _unserved(line: Timeline) -> list[_Period]:
-    periods: list[_Period] = []
+def _unserved(line: Timeline) -> list[_UnservedPeriod]:
+    periods: list[_UnservedPeriod] = []
     for moment in dropwhile(lambda moment: not moment.effective, line.moments):
         is_open = bool(periods) and periods[-1].to_ns is None
         if moment.served < 1:
             if not is_open:
-                periods.append(_Period(moment.at_ns))
+                periods.append(_UnservedPeriod(moment.at_ns))
             periods[-1].lacks_leader |= moment.reached < 1
             periods[-1].has_failures |= (
-                moment.served < moment.reached or moment.hindrance is Hindrance.STALLED
+                moment.served < moment.reached or moment.reason is OutageReason.STALLED
             )
         elif is_open:
             periods[-1].to_ns = moment.at_ns
@@ -122,7 +122,7 @@ def _unserved(line: Timeline) -> list[_Period]:
 
 def _listed(line: Timeline, timeout_ns: int) -> Iterator[tuple[int, int | None]]:
     """Yield the start of each outage, and its end or None."""
-    merged: list[_Period] = []
+    merged: list[_UnservedPeriod] = []
     for period in _unserved(line):
         last = merged[-1] if merged and merged[-1].has_failures and period.has_failures else None
         if last and last.to_ns is not None and period.from_ns - last.to_ns < timeout_ns:

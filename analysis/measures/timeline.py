@@ -46,7 +46,7 @@ Interval = tuple[int, int]
 _AT = attrgetter("at_ns")
 
 
-class Hindrance(StrEnum):
+class OutageReason(StrEnum):
     """Why clients are not served, other than that an election has yet to take place."""
 
     NO_QUORUM = "no quorum"  # no contender reaches a working majority of the servers
@@ -66,7 +66,7 @@ class Moment(NamedTuple):
         served: The part of `reached` that is not failing.
         is_split: Whether there is split brain.
         can_elect: Whether any contender could be elected.
-        hindrance: Why some clients are not served, if it is not merely for want of an election.
+        reason: Why some clients are not served, if it is not merely for want of an election.
     """
 
     at_ns: int
@@ -75,7 +75,7 @@ class Moment(NamedTuple):
     served: float
     is_split: bool
     can_elect: bool
-    hindrance: Hindrance | None = None
+    reason: OutageReason | None = None
 
     @property
     def leaders(self) -> Literal["none", "one", "several"]:
@@ -110,7 +110,7 @@ class Timeline:
         replacements: The leaders that were replaced, or were due to be when the run ended.
         releases: The times that a lock was released on purpose.
         impairments: When each contender was impaired.
-        setbacks: The faults that directly left more clients unserved, each with the time at which it did.
+        harmful_faults: The faults that directly left more clients unserved, each with its time.
         gaps: There was no effective leader, including before the first one and while a lock was idle.
         unclaimed: No running node considered itself leader.
         electable: Some running contender reached the majority that it needs to become leader.
@@ -128,7 +128,7 @@ class Timeline:
     replacements: list[Replacement] = field(default_factory=list)
     releases: list[Release] = field(default_factory=list)
     impairments: Impairments = field(default_factory=Impairments)
-    setbacks: list[tuple[int, FaultStarted]] = field(default_factory=list)
+    harmful_faults: list[tuple[int, FaultStarted]] = field(default_factory=list)
     gaps: Spans = field(default_factory=Spans)
     unclaimed: Spans = field(default_factory=Spans)
     electable: Spans = field(default_factory=Spans)
@@ -154,11 +154,11 @@ class Timeline:
         """Return the position in `moments` of the one that holds at a time."""
         return bisect_right(self.moments, at_ns, key=_AT) - 1
 
-    def first_setback(self, from_ns: int, to_ns: int) -> FaultStarted | None:
-        """Return the first of `setbacks` between two times, inclusive, if there is any."""
-        index = bisect_left(self.setbacks, from_ns, key=itemgetter(0))
-        if index < len(self.setbacks) and self.setbacks[index][0] <= to_ns:
-            return self.setbacks[index][1]
+    def first_harmful_fault(self, from_ns: int, to_ns: int) -> FaultStarted | None:
+        """Return the first of `harmful_faults` between two times, inclusive, if there is any."""
+        index = bisect_left(self.harmful_faults, from_ns, key=itemgetter(0))
+        if index < len(self.harmful_faults) and self.harmful_faults[index][0] <= to_ns:
+            return self.harmful_faults[index][1]
         return None
 
     def downtime_ns(self, from_ns: int, to_ns: int) -> int:
@@ -166,12 +166,12 @@ class Timeline:
         parts = self.between(from_ns, to_ns)
         return sum(round((1 - moment.served) * (until - since)) for moment, since, until in parts)
 
-    def hindrances_ns(self, from_ns: int, to_ns: int) -> Counter[Hindrance]:
-        """Return the part of `downtime_ns` that each hindrance accounts for."""
-        times: Counter[Hindrance] = Counter()
+    def reasons_ns(self, from_ns: int, to_ns: int) -> Counter[OutageReason]:
+        """Return the part of `downtime_ns` that each reason accounts for."""
+        times: Counter[OutageReason] = Counter()
         for moment, since, until in self.between(from_ns, to_ns):
-            if moment.hindrance:
-                times[moment.hindrance] += round((1 - moment.served) * (until - since))
+            if moment.reason:
+                times[moment.reason] += round((1 - moment.served) * (until - since))
         return times
 
     def electable_ns(self, from_ns: int, to_ns: int) -> int:
@@ -286,12 +286,12 @@ class _Scan:
         return fault
 
     def _attribute_to(self, fault: FaultStarted | None, at_ns: int) -> None:
-        """Attribute what follows to a fault, and note a setback if the one before left clients unserved."""
+        """Attribute what follows to a fault, and record the previous one if it left clients unserved."""
         if fault is self._cause:
             return
         reached = self._reached(at_ns, self._cluster.effective_leaders())
         if self._cause and reached < self._reached_before:
-            self._line.setbacks.append((at_ns, self._cause))
+            self._line.harmful_faults.append((at_ns, self._cause))
         self._cause, self._reached_before = fault, reached
 
     def _cause_of(self, record: Record) -> FaultStarted | None:
@@ -321,7 +321,7 @@ class _Scan:
         named = tuple(self._succession.leaders[node] for node in effective)
         reached = self._reached(at_ns, effective)
         served = self._served(reached, effective)
-        hindrance = self._hindrance(reached, stalled) if served < 1 else None
+        reason = self._reason(reached, stalled) if served < 1 else None
         leaders = [(term, node) for node, term in cluster.leader_terms.items() if node in cluster.running]
         line.gaps.update(at_ns, not effective)
         line.unclaimed.update(at_ns, not leaders)
@@ -330,7 +330,7 @@ class _Scan:
         line.stale_leader.update(at_ns, bool(self._stale))
         # Two leaders in one term can both commit, even where a leader needs a quorum.
         is_split = len(leaders) > 1 and (cluster.start.leaders_act_alone or len(dict(leaders)) < len(leaders))
-        line.moments.append(Moment(at_ns, named, reached, served, is_split, can_elect, hindrance))
+        line.moments.append(Moment(at_ns, named, reached, served, is_split, can_elect, reason))
         line.split_brain.update(at_ns, is_split)
         if line.split_brain.since is not None:
             line.rivals.setdefault(line.split_brain.since, {}).update(dict.fromkeys(leaders))
@@ -342,20 +342,22 @@ class _Scan:
         reaching = [each for each in clients if reached == 1 or self._cluster.reaches_any(each, effective)]
         return sum(not self._overdue[client] for client in reaching) / len(clients)
 
-    def _hindrance(self, reached: float, stalled: Collection[str]) -> Hindrance | None:
+    def _reason(self, reached: float, stalled: Collection[str]) -> OutageReason | None:
         cluster = self._cluster
         if reached:
-            return Hindrance.FAILING if reached == 1 else Hindrance.UNREACHABLE
+            return OutageReason.FAILING if reached == 1 else OutageReason.UNREACHABLE
         if not cluster.can_elect():
-            return Hindrance.NO_QUORUM if cluster.election.blocked == "no quorum" else Hindrance.NO_ELECTION
+            if cluster.election.blocked == "no quorum":
+                return OutageReason.NO_QUORUM
+            return OutageReason.NO_ELECTION
         newest = max(cluster.leader_terms, key=cluster.leader_terms.__getitem__, default=None)
         if newest is None or newest in self._stale or cluster.is_impaired(newest):
             return None
         if cluster.start.resources and not cluster.reaches_resource(newest):
-            return Hindrance.NO_STORE
+            return OutageReason.NO_STORE
         if not cluster.share_reaching([newest]):
-            return Hindrance.UNREACHABLE
-        return Hindrance.STALLED if newest in stalled else None
+            return OutageReason.UNREACHABLE
+        return OutageReason.STALLED if newest in stalled else None
 
     def _reached(self, at_ns: int, effective: Collection[str]) -> float:
         # Between two runs of a scheduled job, nobody tries to acquire the lock.

@@ -63,7 +63,7 @@ def decide(parts: Iterable[str | bool | None]) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class ConditionOutcome:
     """The result of checking one condition of `preconditions:` or `expect:`.
 
     Attributes:
@@ -126,8 +126,8 @@ class Verdict:
     """
 
     status: Status
-    expectations: tuple[Outcome, ...]
-    preconditions: tuple[Outcome, ...]
+    expectations: tuple[ConditionOutcome, ...]
+    preconditions: tuple[ConditionOutcome, ...]
     violations: tuple[Violated, ...]
     unexpected: tuple[str, ...]
     reasons: tuple[str, ...]
@@ -288,9 +288,9 @@ def _allows(stated: Sequence[Condition], violation: Violated) -> bool:
     return False
 
 
-def _outcome_in(values: Metrics, condition: Condition) -> Outcome:
+def _outcome_in(values: Metrics, condition: Condition) -> ConditionOutcome:
     if condition.percentile and PERCENTILES[condition.percentile][1] > 1:
-        return Outcome(condition, None, None)
+        return ConditionOutcome(condition, None, None)
     if condition.metric in TIMES:
         lines = _by_line(values, condition.metric)
         return outcome_of_percentile(condition, largest(lines, condition.percentile or "max"))
@@ -325,7 +325,7 @@ def _has_judged_all_writes(values: Metrics) -> bool:
     return bool(has_writes) and not values["detail.at_end.pending_writes"]
 
 
-def allowing_for_missed_outages(outcome: Outcome) -> Outcome:
+def allowing_for_missed_outages(outcome: ConditionOutcome) -> ConditionOutcome:
     """Return an outcome as undecided if outages that only a workload would have shown could change it."""
     condition, worst = outcome.condition, NEEDS_WORKLOAD.get(outcome.condition.metric)
     if worst is None or outcome.measured is None:
@@ -333,7 +333,7 @@ def allowing_for_missed_outages(outcome: Outcome) -> Outcome:
     return replace(outcome, ok=_decided(condition, outcome.measured, worst))
 
 
-def outcome_of_percentile(condition: Condition, observed: Observed | None) -> Outcome:
+def outcome_of_percentile(condition: Condition, observed: Observed | None) -> ConditionOutcome:
     """Check a condition against a percentile, which may be censored or unknown."""
     if observed is None:
         return outcome_of(condition, None, None)
@@ -342,12 +342,12 @@ def outcome_of_percentile(condition: Condition, observed: Observed | None) -> Ou
     return outcome_of(condition, observed.value, None)
 
 
-def outcome_of(condition: Condition, measured: float | None, at_least: float | None) -> Outcome:
+def outcome_of(condition: Condition, measured: float | None, at_least: float | None) -> ConditionOutcome:
     """Check a condition against a value or, if that is None, against its lower bound."""
     if measured is not None:
-        return Outcome(condition, measured, condition.holds(measured))
+        return ConditionOutcome(condition, measured, condition.holds(measured))
     decided = condition.allows_any or (None if at_least is None else _decided(condition, at_least))
-    return Outcome(condition, None, decided, at_least)
+    return ConditionOutcome(condition, None, decided, at_least)
 
 
 def _decided(condition: Condition, known: float, extreme: float = math.inf) -> bool | None:

@@ -8,8 +8,10 @@ from typing import Any
 
 import pandas as pd
 
-from analysis.answers import say
-from analysis.formatting import setting_name
+from analysis.formatting import (
+    counted,
+    setting_name,
+)
 from analysis.measures.columns import AT_LEAST
 from analysis.measures.leader_changes import TIMES
 from analysis.plots.style import truncated
@@ -54,13 +56,18 @@ class Captions:
         values = runs.filter([name + bound for name in metrics for bound in ("", AT_LEAST)])
         absent = runs[values.isna().all(axis=1).to_numpy()]
         errors = absent.filter(["error"]).fillna("").ne("").any(axis=1).sum()
-        counts = {"left-out-error": errors}
+        quantity, total = metrics[0].replace("_", " "), counted(len(runs), "run")
+        others = len(absent) - errors
+        if errors:
+            yield f"Left out: {errors:,} of {total}, which ended with an error."
         if metrics[0] in TIMES:
-            leaderless = absent.filter(["startup_time" + AT_LEAST]).notna().any(axis=1).sum()
-            counts["left-out-leaderless"] = leaderless
-            counts["left-out-unchanged"] = len(absent) - errors - leaderless
-        else:
-            counts["left-out-unmeasured"] = len(absent) - errors
-        for key, count in counts.items():
-            if count:
-                yield say(key, count=int(count), total=len(runs), quantity=metrics[0].replace("_", " "))
+            if leaderless := absent.filter(["startup_time" + AT_LEAST]).notna().any(axis=1).sum():
+                yield (
+                    f"Left out of {quantity}: {leaderless:,} of {total}, which never had an effective leader."
+                )
+            if others := others - leaderless:
+                yield (
+                    f"Left out of {quantity}: {others:,} of {total}, which had no such leader change to time."
+                )
+        elif others:
+            yield f"Left out of {quantity}: {others:,} of {total}, which did not measure it."

@@ -11,8 +11,10 @@ from matplotlib.axes import Axes
 from matplotlib.ticker import PercentFormatter
 
 from analysis import tables
-from analysis.answers import say
-from analysis.formatting import format_duration, format_time_of_day
+from analysis.formatting import (
+    format_duration,
+    format_time_of_day,
+)
 from analysis.measures.distribution import Distribution, Observed
 from analysis.plots.captions import Captions
 from analysis.plots.style import (
@@ -231,7 +233,9 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
     keys = phase_groups(table, by)
     if by is None and len(table[run_columns(table)].drop_duplicates()) <= 1:
         if len(table) > MAX_FAILOVERS:
-            notes.append(say("left-out-later", count=MAX_FAILOVERS, total=len(table)))
+            notes.append(
+                f"Only the first {MAX_FAILOVERS:,} of {len(table):,} timed leader changes are shown."
+            )
         table, keys = table.head(MAX_FAILOVERS), ["cause"]
         table = table.assign(cause=[_cause_and_time(row, start_of(loaded)) for row in rows_of(table)])
     groups = list(grouped(tables.phases(table, keys), keys))
@@ -255,7 +259,7 @@ def _cause_and_time(row: Mapping[str, Any], time_of_day_ns: int | None) -> str:
     time = f"{row['onset_s']:.4g} s"
     if time_of_day_ns is not None:
         time = format_time_of_day(time_of_day_ns + row["onset_s"] * 1e9)
-    return say("failover-at", cause=row["cause"], time=time)
+    return f"{row['cause']} at {time}"
 
 
 def _phases_remark(total_s: float, count: int, not_recovered: int) -> str:

@@ -7,8 +7,8 @@ from typing import Any
 from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 
-from analysis.answers import say
-from analysis.answers.lanes import Part, first_anomalies, outages, parts, roles, strikes
+from analysis.answers.lanes import Segment, first_anomalies, outages, parts, roles, strikes
+from analysis.formatting import counted
 from analysis.measures.state_history import nodes_of
 from analysis.plots.style import (
     ANOMALY,
@@ -39,7 +39,7 @@ _ROLES = {
 }  # fmt: skip
 
 
-def _color(part: Part) -> str:
+def _color(part: Segment) -> str:
     if part.role == "campaigns":
         return INK
     if part.leadership < 0:
@@ -116,8 +116,10 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     for name, handle in legend.items():
         handle.set_label(name)
     label_rows(ax, rows)
-    legend_below(ax, list(legend.values()), 4, say("lanes-legend", roles="; ".join(roles(run.records))))
+    legend_below(
+        ax, list(legend.values()), 4, f"{'; '.join(roles(run.records))}. Each leadership has its own colour."
+    )
     ax.set_title(title(run.records), pad=7 + draw_faults(ax, run.records))
     time_axis(ax, facts.duration_ns / 1e9, facts.start.time_of_day_ns)
     total = found[0].summary.runs
-    return footnote(ax, [say("left-out-better", total=total)] if total > 1 else [])
+    return footnote(ax, [f"Only the worst of {counted(total, 'run')} is shown."] if total > 1 else [])

@@ -10,8 +10,7 @@ import pandas as pd
 from matplotlib.axes import Axes
 
 from analysis import tables
-from analysis.answers import say
-from analysis.formatting import format_duration
+from analysis.formatting import counted, format_duration
 from analysis.measures.columns import AT_LEAST
 from analysis.measures.metrics import METRICS
 from analysis.plots.captions import Captions
@@ -115,7 +114,9 @@ def _differences(source: Source, by: str | None) -> tuple[pd.DataFrame, list[str
         for metric in table.query("pairs + unpaired + censored > 0")["metric"].unique():
             notes += captions.left_out(runs, metric)
     for row in rows_of(table.query("unpaired > 0 and censored == 0")):
-        notes.append(say("left-out-unpaired", row=_row_name(row), count=row["unpaired"]))
+        notes.append(
+            f'Left out of the row "{_row_name(row)}": {counted(row["unpaired"], "run")} without a value of the same seed to compare with.'
+        )
     return table, notes
 
 
@@ -183,7 +184,10 @@ def heat_map(
     notes = list(captions.left_out(table, metric))
     for column in varied:
         if table[column].groupby([table[y], table[x]]).nunique().max() > 1:
-            notes.append(say("cells-average", setting=captions.name(column)))
+            notes.append(
+                f"Each cell also averages over {captions.name(column)}. To separate its values, filter "
+                f"the table of runs."
+            )
     ax = axes_or_new(ax, 1.6 + 0.42 * len(cells) + 0.2 * len(notes))
     remarks = {(cell[0], cell[1]): _cell_remark(rows, metric) for cell, rows in grouped(table, [y, x])}
     draw_heat_map(

@@ -21,8 +21,8 @@ from analysis.answers import (
     Step,
     html,
     rank_of,
-    say,
 )
+from analysis.formatting import counted
 from analysis.measures.distribution import Distribution
 from analysis.result import Result
 from analysis.summary.comparison import Comparison
@@ -66,7 +66,9 @@ def _comparison(sweep: Sweep, comparison: Comparison) -> Iterator[Answer]:
     subject = [*answer.subject, *_faults(sweep.summaries)] if is_one_scenario else answer.subject
     blocks = [*answer.blocks, *_distributions(names)]
     if len(worst) < len(names):
-        blocks.append(Paragraph(say("configurations-left-out", count=len(names) - len(worst))))
+        blocks.append(
+            Paragraph(f"The table has {counted(len(names) - len(worst), 'further configuration')}.")
+        )
     yield replace(answer, subject=subject, blocks=blocks)
     for summary, name in names.items():
         if summary in worst:
@@ -78,7 +80,7 @@ def _comparison(sweep: Sweep, comparison: Comparison) -> Iterator[Answer]:
 def _faults(summaries: Sequence[Summary]) -> list[Paragraph]:
     """Name the faults, which a table of many runs does only if they led to an election or an outage."""
     names = dict.fromkeys(row["name"] for summary in summaries for row in summary.rows("faults"))
-    return [Paragraph(say("page-faults", faults="; ".join(names)), minor=True)] if names else []
+    return [Paragraph(f"Faults: {'; '.join(names)}", minor=True)] if names else []
 
 
 def _configuration(sweep: Sweep, summary: Summary, answer: Answer, is_alone: bool) -> Answer:
@@ -94,15 +96,20 @@ def _configuration(sweep: Sweep, summary: Summary, answer: Answer, is_alone: boo
         subject += _faults([summary])
         blocks += _distributions({summary: ""})
     elif is_alone:
-        subject.append(Paragraph(say("page-one-run"), minor=True))
+        subject.append(
+            Paragraph(
+                "This is one simulated run. With another seed, the same faults can have another outcome.",
+                minor=True,
+            )
+        )
     settings = _settings(sweep, summary)
     try:
         run = sweep.result(summary=summary)
     except UserError as error:
-        blocks += [Paragraph(say("run-not-shown", problem=str(error))), *settings]
+        blocks += [Paragraph(f"This run cannot be shown: {error}"), *settings]
     else:
         if summary.runs > 1:
-            heading = say("heading-worst-run", seed=run.seed)
+            heading = f"The worst run: seed {run.seed}"
             blocks += [Section(heading, [*_results(run), *_run(run)], folded=not is_alone), *settings]
         else:
             blocks += _run(run, settings)
@@ -116,7 +123,7 @@ def _settings(sweep: Sweep, summary: Summary) -> list[Block]:
     if not values:
         return []
     written = yaml.safe_dump(dict(values), sort_keys=False, default_flow_style=None, allow_unicode=True)
-    return [Section(say("heading-settings"), [Code(written)], folded=True)]
+    return [Section("Settings", [Code(written)], folded=True)]
 
 
 def _with_replay(steps: Sequence[Step], command: str) -> list[Step]:
@@ -139,8 +146,9 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[Block]:
             title, curve = title[:1].upper() + title[1:], name or row.cause
             figures.setdefault(title, {})[curve] = row
             if absent := summary.runs - row.runs:
-                left_out[title, curve] = say(
-                    "left-out-of-curve", curve=curve, count=absent, total=summary.runs
+                left_out[title, curve] = (
+                    f"{curve}: {absent:,} of {counted(summary.runs, 'run')} left out, which did not measure "
+                    f"this"
                 )
     is_failover_slow = any(map(has_slow_failover, names))
     for title, curves in figures.items():
@@ -149,7 +157,7 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[Block]:
         shown = dict([*curves.items()][:MAX_CURVES])
         notes = [left_out[title, curve] for curve in shown if (title, curve) in left_out]
         if len(curves) > MAX_CURVES:
-            title = say("first-curves", title=title, shown=MAX_CURVES, count=len(curves))
+            title = f"{title} (the first {MAX_CURVES} of {len(curves):,})"
         plot = _plot(title, plots.cdf(shown, "duration", notes=notes))
         is_failover = any(row.metric == "failover_time" for row in curves.values())
         yield _folded(plot) if is_failover and not is_failover_slow else plot
@@ -159,7 +167,7 @@ def _results(run: Result) -> list[Block]:
     """Return the verdict and the main results of one of many runs."""
     answer = run.summary._answer()
     assert answer.conclusion is not None  # every run has a verdict
-    verdict = say("page-verdict", label=answer.conclusion.label, text=answer.conclusion.sentences)
+    verdict = f"{answer.conclusion.label}: {answer.conclusion.sentences}"
     return [Paragraph(verdict), *answer.figures]
 
 
@@ -168,15 +176,15 @@ def _run(run: Result, settings: Sequence[Block] = ()) -> list[Block]:
     facts = run.metrics.facts
     blocks: list[Block] = []
     if events := events_table(facts, MAX_EVENTS):
-        blocks.append(Section(say("heading-events"), events))
-    blocks.append(Section(say("heading-lanes"), [Lanes(run.metrics, run.close_up)]))
+        blocks.append(Section("What happened", events))
+    blocks.append(Section("Who led when", [Lanes(run.metrics, run.close_up)]))
     details: list[Block] = []
     if any(change.recovered for change in facts.leader_changes):
-        details.append(_folded(_plot(say("heading-phases"), plots.failover_phases(run))))
+        details.append(_folded(_plot("Phases of each failover", plots.failover_phases(run))))
     if any(type(record) is Message for record in run.details):
-        details.append(_folded(_plot(say("heading-messages"), plots.message_cost(run))))
+        details.append(_folded(_plot("Messages by type", plots.message_cost(run))))
     details += of_one_run(run.metrics, run.summary, with_definitions=True)
-    return [*blocks, Section(say("heading-more"), [*details, *settings])]
+    return [*blocks, Section("Details", [*details, *settings])]
 
 
 def _folded(plot: Plot) -> Section:

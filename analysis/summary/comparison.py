@@ -22,10 +22,13 @@ from analysis.answers import (
     Table,
     by_severity,
     rank_of,
-    say,
 )
 from analysis.confidence import FEWEST_FOR_A_MEAN
-from analysis.formatting import setting_name
+from analysis.formatting import (
+    counted,
+    listed,
+    setting_name,
+)
 from analysis.measures.metrics import headlines
 from analysis.measures.verdict import ACCEPTED, decide
 from analysis.summary import side_by_side
@@ -44,7 +47,7 @@ _BUGS = ("simulation-failed", "uncaught-exception", "invariant-violated")
 class Comparison(Displayed):
     """The summaries of several configurations that ran with the same seeds. `print` shows it as a table.
 
-    Every configuration is shown. Only those without a `Summary.objection` are ranked or recommended, so none
+    Every configuration is shown. One with a `Summary.disqualification` is not ranked, and so none
     that was unsafe or did not recover in any run. Configurations are tied if their figures print alike, or if
     the difference is not significant. For a mean from 100 runs on, that is judged by the 95 % confidence
     interval of the paired difference, and with fewer by a one-sided sign test at the 5 % level. With under
@@ -97,6 +100,9 @@ class Comparison(Displayed):
         cells = zip(self._differing, self._cells[summary], strict=True)
         return " ".join(f"{self._settings[p]}={cell}" if p in summary.varied else cell for p, cell in cells)
 
+    def _listed(self, summaries: Sequence[Summary]) -> str:
+        return listed([self.name(summary) for summary in summaries])
+
     # Ranking ------------------------------------------------------------------------------------
 
     @cached_property
@@ -108,12 +114,12 @@ class Comparison(Displayed):
         return list(groups.values())
 
     def is_ranked(self, summary: Summary) -> bool:
-        """Return whether a configuration has no `objection`, and its goal was measured.
+        """Return whether a configuration has no `disqualification`, and its goal was measured.
 
         Args:
             summary: One of `summaries`.
         """
-        return summary.objection is None and self._goal.value(summary) is not None
+        return summary.disqualification is None and self._goal.value(summary) is not None
 
     def _best_of(self, group: Sequence[Summary]) -> list[Summary]:
         best = [summary for summary in group if self.is_ranked(summary)]
@@ -232,7 +238,7 @@ class Comparison(Displayed):
         return {summary: self.name(summary) for summary in self.summaries}
 
     def _on_the_ranking(self) -> Iterator[Finding]:
-        unmeasured = [s for s in self.summaries if s.objection is None and not self.is_ranked(s)]
+        unmeasured = [s for s in self.summaries if s.disqualification is None and not self.is_ranked(s)]
         if unmeasured and not (self.purpose == "tune" and self._is_too_few):
             place = ", ".join(map(self.name, unmeasured))
             yield Finding("goal-not-measured", {"goal": self.goal}, place=place)
@@ -264,10 +270,12 @@ class Comparison(Displayed):
         names, first = self._names, self.summaries[0]
         title, subject = first.title, []
         if len({summary.scenario for summary in self.summaries}) > 1:
-            title = say("scenarios", count=len({summary.scenario for summary in self.summaries}))
+            title = f"{counted(len({summary.scenario for summary in self.summaries}), 'scenario')}"
         elif first.description:
             subject.append(Paragraph(first.description))
-        subject.append(Paragraph(say("configurations", count=len(names), seeds=first.seeds), minor=True))
+        subject.append(
+            Paragraph(f"{counted(len(names), 'configuration')}, each with {first.seeds}", minor=True)
+        )
         goals = {"sweep": [], "compare": [self._goal], "tune": [self._goal, _LEADERS_LOST]}[self.purpose]
         figures = side_by_side.table(names, goals, self._marks())
         blocks: list[Block] = self._systems()
@@ -286,15 +294,15 @@ class Comparison(Displayed):
             by_protocol.setdefault(summary.protocol, summary)
         shown = self.summaries if len(self.summaries) <= _SYSTEMS_MAX else by_protocol.values()
         rows = [[self.name(s), s.system] for s in self.summaries if s in shown]
-        return [Table([Column(), Column(say("heading-simulated"))], rows)]
+        return [Table([Column(), Column("what was simulated")], rows)]
 
     def _marks(self) -> dict[Summary, str]:
         if self.purpose == "sweep":
             return {}
-        marks = {s: say("not-ranked") for s in self.summaries if s.status == "pass" and not self.is_ranked(s)}
+        marks = {s: "not ranked" for s in self.summaries if s.status == "pass" and not self.is_ranked(s)}
         for group in self._groups:
             best = [summary for summary in group if summary in self.best]
-            marks |= dict.fromkeys(best, say("tie") if len(best) > 1 else say("best"))
+            marks |= dict.fromkeys(best, "tie" if len(best) > 1 else "best")
         return marks
 
     def _steps(self) -> list[Step]:
@@ -313,7 +321,12 @@ class Comparison(Displayed):
             return self._verdict_of_sweep(status)
         if self._broken:
             return Conclusion(
-                status, LABELS[status], say("guarantee-broken", names=[*map(self.name, self._broken)])
+                status,
+                LABELS[status],
+                (
+                    f"These raised an exception, or violated one of their own guarantees: "
+                    f"{self._listed(self._broken)}."
+                ),
             )
         if self.purpose == "tune":
             return self._advice(status)
@@ -322,12 +335,15 @@ class Comparison(Displayed):
 
     def _verdict_of_sweep(self, status: str) -> Conclusion:
         if status == "pass":
-            has_warnings = any(finding.is_serious for finding in self.findings)
-            key = "sweep-passed-with-warnings" if has_warnings else "passed-many"
-            return Conclusion(status, LABELS[status], say(key, total=self.runs))
+            text = f"Nothing unsafe happened in {self.runs:,} runs."
+            if any(finding.is_serious for finding in self.findings):
+                text = f"Nothing unsafe happened in {self.runs:,} runs, but there are warnings."
+            return Conclusion(status, LABELS[status], text)
         worst = [summary for summary in self.summaries if summary.status == status]
-        key = "sweep-all" if len(worst) == len(self.summaries) else "sweep-some"
-        text = say(key, count=len(worst), total=len(self.summaries), names=[*map(self.name, worst)])
+        count, total = len(worst), len(self.summaries)
+        text = "This verdict applies to every configuration."
+        if count < total:
+            text = f"This verdict applies to {self._listed(worst)} ({count:,} of {total:,} configurations)."
         deciding = worst[0].deciding
         if deciding is not None:
             # A merged finding says where else it was found. This one may be among those left out.
@@ -336,13 +352,16 @@ class Comparison(Displayed):
         return Conclusion(status, LABELS[status], text, deciding)
 
     def _advice(self, status: str) -> Conclusion:
-        is_any_sound = any(summary.objection is None for summary in self.summaries)
+        is_any_sound = any(summary.disqualification is None for summary in self.summaries)
         if self.best:
             return Conclusion(status, "RECOMMENDED", self._ranking(self.summaries))
         if is_any_sound and self._is_identical:
-            text = say("no-difference")
+            text = "These settings make no difference in this scenario."
         elif is_any_sound and self._is_too_few:
-            text = say("too-few-for-advice", count=self._runs, needed=self._needed)
+            text = (
+                f"A recommendation needs {self._needed} runs of each setting, and there were "
+                f"{self._runs:,}. Raise --seeds."
+            )
         else:
             text = self._ranking(self.summaries)
         return Conclusion(status, "NO RECOMMENDATION", text)
@@ -351,13 +370,11 @@ class Comparison(Displayed):
         """Return whole sentences on which configurations of a group are the best."""
         best, goal = self._best_of(group), self._goal
         excluded = [summary for summary in group if not self.is_ranked(summary)]
-        reasons = (summary.objection or Finding("goal-not-measured") for summary in excluded)
-        exclusion = {
-            "names": [*map(self.name, excluded)],
-            "titles": [*dict.fromkeys(f.title for f in reasons)],
-        }
+        reasons = (summary.disqualification or Finding("goal-not-measured") for summary in excluded)
+        titles = listed([*dict.fromkeys(finding.title for finding in reasons)])
+        exclusion = f"These findings rule out {self._listed(excluded)}: {titles}."
         if not best:
-            return say("none-sound", **exclusion)
+            return exclusion
         others = [summary for summary in group if summary not in best and self.is_ranked(summary)]
         equals = [other for other in others if not goal.is_worse(other, best[0])]
         avoided = [
@@ -366,21 +383,28 @@ class Comparison(Displayed):
             for code, title in _serious(other).items()
             if code not in _serious(best[0])
         ]
-        fields = {"name": self.name(best[0]), "goal": goal.label, "value": goal.text(best[0])}
+        name, value = self.name(best[0]), goal.text(best[0])
         if len(best) > 1:
-            sentences = [say("ranked-tie", names=[*map(self.name, best)], **fields)]
+            sentences = [
+                (
+                    f"{self._listed(best)} tie for the lowest {goal.label}; their differences are not "
+                    f"significant."
+                )
+            ]
         elif not others and excluded:
-            sentences = [say("ranked-alone", **fields)]
+            sentences = [f"Only {name} can be ranked. Its {goal.label} is {value}."]
         elif avoided:
-            sentences = [say("ranked-by-warnings", avoided=avoided[0], **fields)]
+            sentences = [
+                f"{name} ties for the lowest {goal.label} ({value}), and avoids this finding: {avoided[0]}."
+            ]
         elif equals:
-            sentences = [say("ranked-by-longest-outage", **fields)]
+            sentences = [f"{name} ties for the lowest {goal.label} ({value}), and recovers soonest."]
         else:
-            sentences = [say("ranked-best", **fields)]
+            sentences = [f"{name} has the lowest {goal.label}: {value}."]
         if len(best) == 1 and (warnings := _serious(best[0])):
-            sentences.append(say("ranked-with-warnings", name=fields["name"], titles=[*warnings.values()]))
+            sentences.append(f"Mind the warnings for {name}: {listed([*warnings.values()])}.")
         if excluded:
-            sentences.append(say("ranked-without", **exclusion))
+            sentences.append(exclusion)
         return " ".join(sentences)
 
     def as_dict(self) -> dict[str, Any]:

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from analysis.answers import LABELS, Block, Column, Section, Table, say
-from analysis.formatting import format_duration, format_instant, format_value
+from analysis.answers import LABELS, Block, Column, Section, Table
+from analysis.formatting import (
+    format_duration,
+    format_instant,
+    format_value,
+)
 from analysis.measures.metrics import METRICS, Metrics, format_metric, is_unfinished
 from analysis.measures.verdict import bounds
 from analysis.summary.findings import measured_value
@@ -23,12 +27,12 @@ def of_one_run(metrics: Metrics, runs: Runs, with_definitions: bool = False) -> 
     run = metrics.facts.run
     measured = dict(_metrics(metrics))
     tables = {
-        say("heading-violations"): _violations(metrics),
-        say("heading-expectations"): _expectations(runs),
-        say("heading-assumptions"): _assumptions(metrics),
-        say("heading-metrics"): _metrics_table(measured, False, with_definitions),
-        say("heading-details"): _metrics_table(measured, True, with_definitions),
-        say("heading-drawn"): Table(
+        "Violated properties": _violations(metrics),
+        "Expectations": _expectations(runs),
+        "Assumptions of the protocol": _assumptions(metrics),
+        "Metrics": _metrics_table(measured, False, with_definitions),
+        "Detailed metrics": _metrics_table(measured, True, with_definitions),
+        "Values drawn at random, and the digest": Table(
             [Column(), Column()], [*run.drawn.items(), ("digest", run.digest or "-")]
         ),
     }
@@ -42,9 +46,9 @@ def _violations(metrics: Metrics) -> Table:
         time = format_instant(each.at_ns, facts.start.time_of_day_ns, decimals=6)
         rows.append([time, each.property, each.evidence])
         if each.broken_assumption:
-            rows.append(["", "", say("violation-after", assumption=each.broken_assumption)])
+            rows.append(["", "", f"An assumption had been broken before: {each.broken_assumption}"])
     if hidden := len(facts.of(Violated)[_VIOLATIONS_MAX:]):
-        rows.append(["", say("and-more", count=hidden), ""])
+        rows.append(["", f"and {hidden:,} more", ""])
     return Table([_NUMBER, Column(), Column()], rows)
 
 
@@ -54,7 +58,7 @@ def _expectations(runs: Runs) -> Table:
         [
             f"{row['section']}: {row['name']}",
             row["expected"],
-            measured_value(row) or say("not-measured"),
+            measured_value(row) or "not measured",
             row["outcome"],
         ]
         for row in runs.rows("expectations")
@@ -109,8 +113,8 @@ def of_many_runs(runs: Runs) -> list[Block]:
     ]
     limits = [Column(title, "number") for title in ("median", "from", "to")]
     tables = {
-        say("heading-intervals"): Table([Column(), *limits], medians),
-        say("heading-runs"): Table(
+        "Medians and their 95% confidence intervals": Table([Column(), *limits], medians),
+        "Each run": Table(
             [Column("seed", "number"), Column("verdict"), Column("longest outage", "number"), Column()], each
         ),
     }

@@ -6,14 +6,20 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from math import inf, isclose
 
-from analysis.answers import Block, Column, Paragraph, Table, say
+from analysis.answers import Block, Column, Paragraph, Table
 from analysis.answers.lanes import first_anomalies
-from analysis.formatting import format_instant
+from analysis.formatting import (
+    counted,
+    format_duration,
+    format_instant,
+    format_seconds,
+    listed,
+)
 from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.outages import Outage
 from analysis.measures.state_history import FaultSpan
-from analysis.measures.timeline import Hindrance
+from analysis.measures.timeline import OutageReason
 from analysis.measures.verdict import violation_code
 from protocols.api import SECOND
 from sim.trace.records import AnomalyDetected, Exited, Led, Logged, Violated, WriteJudged
@@ -21,12 +27,12 @@ from sim.trace.records import AnomalyDetected, Exited, Led, Logged, Violated, Wr
 _NEGLIGIBLE = 0.2
 """Times that differ by less than this fraction are not both shown."""
 _OUTAGES = {
-    Hindrance.NO_QUORUM: "event-no-quorum",
-    Hindrance.NO_ELECTION: "event-no-election",
-    Hindrance.UNREACHABLE: "event-leader-unreachable",
-    Hindrance.NO_STORE: "event-store-unreachable",
-    Hindrance.STALLED: "event-leader-stalled",
-    Hindrance.FAILING: "event-requests-failed",
+    OutageReason.NO_QUORUM: "there was no quorum",
+    OutageReason.NO_ELECTION: "no election was possible",
+    OutageReason.UNREACHABLE: "the leader was not reachable",
+    OutageReason.NO_STORE: "the leader could not reach the store",
+    OutageReason.STALLED: "the leader's writes stalled",
+    OutageReason.FAILING: "requests failed although there was a leader",
 }
 
 
@@ -45,17 +51,22 @@ class Event:
 
 def events_table(facts: Facts, limit: int | None) -> list[Block]:
     """Return the table of the events of a run, or of the `limit` most serious ones."""
-    listed = events(facts)
-    if not listed:
+    found = events(facts)
+    if not found:
         return []
-    shown = sorted(sorted(listed, key=lambda event: -event.weight)[:limit], key=lambda event: event.at_ns)
+    shown = sorted(sorted(found, key=lambda event: -event.weight)[:limit], key=lambda event: event.at_ns)
     rows = [
         [format_instant(event.at_ns, facts.start.time_of_day_ns), event.what, "; ".join(event.effects)]
         for event in shown
     ]
     blocks: list[Block] = [Table([Column(kind="number"), Column(), Column()], rows)]
-    if len(shown) < len(listed):
-        blocks.append(Paragraph(say("events-left-out", shown=len(shown), count=len(listed)), minor=True))
+    if len(shown) < len(found):
+        blocks.append(
+            Paragraph(
+                f"These are the {len(shown)} most serious of {len(found):,} events. --verbose shows all.",
+                minor=True,
+            )
+        )
     return blocks
 
 
@@ -63,7 +74,7 @@ def events(facts: Facts) -> list[Event]:
     """Return the events of a run. What a fault led to at once is an effect of that fault."""
     outages = [outage for outage in facts.outages if not outage.leader_change]
     by_fault: dict[int, list[Event]] = {id(span.start): [] for span in facts.faults}
-    listed = []
+    found = []
     previous_end_ns = 0
     for change in facts.leader_changes:
         # If a successor is replaced before it has served, the downtime belongs to both changes.
@@ -74,24 +85,28 @@ def events(facts: Facts) -> list[Event]:
         if change.fault and 0 <= change.fault.at_ns - change.onset_ns <= margin_ns:
             by_fault[id(change.fault)].append(event)
         else:
-            listed.append(event)
+            found.append(event)
     for outage in outages:
         # An effect is shown at the time of its fault, so an outage that began much later is its own event.
         if outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:
             by_fault[id(outage.fault)].append(_outage(outage))
         else:
-            listed.append(_outage(outage))
+            found.append(_outage(outage))
     faults = [_fault(span, by_fault[id(span.start)], facts) for span in facts.faults]
-    return sorted([*faults, *listed, *_programs(facts), *_harms(facts)], key=lambda event: event.at_ns)
+    return sorted([*faults, *found, *_programs(facts), *_harms(facts)], key=lambda event: event.at_ns)
 
 
 def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
     fault, what = span.start, span.start.event
     if not (fault.at_once or fault.missed) and fault.at_ns < span.to_ns < facts.duration_ns:
-        key = "event-down" if fault.category in ("crash", "stop") else "event-lasting"
-        what = say(key, event=what, duration=(span.to_ns - fault.at_ns) / SECOND)
+        duration = format_duration(span.to_ns - fault.at_ns)
+        what = (
+            f"{what}, down for {duration}"
+            if fault.category in ("crash", "stop")
+            else f"{what} for {duration}"
+        )
     if fault.description:
-        what = say("event-described", description=fault.description, event=what)
+        what = f"{fault.description}: {what}"
     effects = tuple(effect for event in caused for effect in event.effects)
     # The user's own account of an incident is kept whole, however little a part of it mattered.
     least = SECOND if fault.description else 0
@@ -108,77 +123,85 @@ def _step_down(change: LeaderChange, facts: Facts) -> list[str]:
     elapsed_ns = (change.new.since_ns if change.new else facts.duration_ns) - onset_ns
     if not _NEGLIGIBLE * elapsed_ns < went_on_ns < (1 - _NEGLIGIBLE) * elapsed_ns:
         return []
-    return [say("event-stepped-down", old=old.node, duration=went_on_ns / SECOND)]
+    return [f"{old.node} stopped leading after {format_duration(went_on_ns)}"]
 
 
 def _leader_change(change: LeaderChange, facts: Facts, is_shared: bool) -> Event:
     old, new, onset_ns = change.old.node, change.new, change.onset_ns
-    key = "event-shared-downtime" if is_shared else "event-downtime"
-    downtime = say(key, duration=change.downtime_ns / SECOND)
+    downtime = f"downtime {format_duration(change.downtime_ns)}"
+    if is_shared:
+        downtime += ", in the same outage"
     if new is None:
-        effects = [say("event-no-successor")]
+        effects = ["no new leader until the run ended"]
     elif change.planned and change.recovered:
-        effects = [say("event-took-over", new=new.node, duration=(change.to_ns - onset_ns) / SECOND)]
+        effects = [f"{new.node} took over after {format_seconds((change.to_ns - onset_ns) / SECOND)}"]
     else:
         elapsed_ns = new.since_ns - onset_ns
-        key = "event-elected-again" if new.node == old else "event-elected"
-        effects = [say(key, new=new.node, duration=elapsed_ns / SECOND)]
+        elapsed = format_duration(elapsed_ns)
+        effects = [
+            f"{old} elected again after {elapsed}"
+            if new.node == old
+            else f"{new.node} elected after {elapsed}"
+        ]
         if change.blocked_ns:
-            effects.append(say("event-blocked", duration=change.blocked_ns / SECOND))
+            effects.append(f"no election was possible for {format_duration(change.blocked_ns)} of that")
         if not isclose(change.downtime_ns, elapsed_ns, rel_tol=_NEGLIGIBLE):
             effects.append(downtime)
     weight = change.to_ns - change.from_ns if change.recovered else inf
-    key = "event-leader-replaced" if new and new.node != old else "event-leader-lost"
+    what = f"{old} was replaced" if new and new.node != old else f"{old} lost its role"
     if change.from_last_contact and onset_ns == change.last_contact_ns:
-        key = "event-last-contact"
+        what = f"last contact with the leader {old}"
     if change.cause == "unknown":
-        effects.append(say("event-cause-unknown"))
-    return Event(onset_ns, say(key, old=old), (*_step_down(change, facts), *effects), weight)
+        effects.append("cause unknown")
+    return Event(onset_ns, what, (*_step_down(change, facts), *effects), weight)
 
 
 def _outage(outage: Outage) -> Event:
-    duration = outage.duration_ns / SECOND
-    if outage.is_partial:
-        key = "event-partial-outage" if outage.recovered else "event-endless-partial-outage"
+    duration = format_duration(outage.duration_ns)
+    if outage.is_partial and outage.recovered:
+        effects = [f"some clients were not served for {duration}"]
+    elif outage.is_partial:
+        effects = ["some clients were not served until the run ended"]
     else:
-        key = "event-outage" if outage.recovered else "event-endless-outage"
-    effects = [say(key, duration=duration)]
-    if outage.main_hindrance:
-        effects.append(say(_OUTAGES[outage.main_hindrance]))
+        effects = [f"no service for {duration}" if outage.recovered else "no service until the run ended"]
+    if outage.main_reason:
+        effects.append(_OUTAGES[outage.main_reason])
     weight = outage.duration_ns if outage.recovered else inf
-    return Event(outage.from_ns, say("event-outage-began"), tuple(effects), weight)
+    return Event(outage.from_ns, "an outage began", tuple(effects), weight)
 
 
 def _programs(facts: Facts) -> Iterator[Event]:
     """Yield the exits of processes, and the reasons that hosted programs have logged."""
     for record in facts.of(Exited):
-        restart = say("event-not-restarted")
+        restart = "not restarted"
         if record.restart_after_ns >= 0:
-            restart = say("event-restarted", duration=record.restart_after_ns / SECOND)
-        yield Event(record.at_ns, say("event-exited", node=record.node), (record.reason, restart), 1)
+            restart = f"restarted after {format_duration(record.restart_after_ns)}"
+        yield Event(record.at_ns, f"{record.node} exited", (record.reason, restart), 1)
     first_led_ns = next((led.at_ns for led in facts.of(Led)), 0)
     for said in facts.of(Logged):
         if said.at_ns >= first_led_ns:  # how the first election went is of no interest if it succeeded
-            what = say("event-logged", program=said.program, node=said.node)
+            what = f"{said.program} on {said.node} reported:"
             yield Event(said.at_ns, what, (said.message,), SECOND)
 
 
 def _harms(facts: Facts) -> Iterator[Event]:
     for incident in facts.split_brain:
         nodes, duration = list(dict.fromkeys(incident.nodes)), incident.duration_ns / SECOND
-        effect = say("event-led-together", nodes=nodes, duration=duration)
-        yield Event(incident.from_ns, say("event-split-brain"), (effect,), inf)
+        effect = f"{listed(nodes)} led for {format_seconds(duration)}"
+        yield Event(incident.from_ns, "split brain began", (effect,), inf)
     for lost in facts.of(AnomalyDetected):
         if lost.anomaly == "updates_lost" and lost.since_ns >= 0:
-            effect = say("event-lost-writes", count=lost.amount)
-            yield Event(lost.since_ns, say("event-losing-writes", node=lost.node), (effect,), inf)
+            effect = f"{counted(lost.amount, 'write was', 'writes were')} lost"
+            yield Event(
+                lost.since_ns, f"{lost.node} confirmed the first write that was later lost", (effect,), inf
+            )
     for violation in {each.property: each for each in reversed(facts.of(Violated))}.values():
         code = violation_code(violation.property, bool(violation.broken_assumption))
         if code in ("invariant-violated", "assumption-broken", "liveness-violated"):
-            yield Event(violation.at_ns, say("event-violated", property=violation.property), (), inf)
+            yield Event(violation.at_ns, f"{violation.property} was violated", (), inf)
     for mark in first_anomalies(facts.run.records):
         if mark.code not in ("", "lost-write"):  # those have their events above
-            yield Event(mark.at_ns, say("event-first-anomaly", title=mark.title), (), inf)
+            yield Event(mark.at_ns, f"{mark.title} began", (), inf)
     yield from _stale_writes(facts)
 
 
@@ -190,7 +213,7 @@ def _stale_writes(facts: Facts) -> Iterator[Event]:
     located = [record for record in facts.of(AnomalyDetected) if record.made_at]
     places = {(record.node, record.term): record.made_at for record in reversed(located)}
     for (node, term), writes in by_leader.items():
-        effects = [say("event-stale-writes", count=len(writes))]
+        effects = [f"the store accepted {counted(len(writes), 'write')}"]
         if place := places.get((node, term)):
-            effects.append(say("event-made-at", place=place))
-        yield Event(writes[0].at_ns, say("event-wrote-late", node=node), tuple(effects), inf)
+            effects.append(f"made at {place}")
+        yield Event(writes[0].at_ns, f"{node} wrote as a stale leader", tuple(effects), inf)

@@ -7,10 +7,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from statistics import fmean
 
-from analysis.answers import Block, Column, Paragraph, Table, say
+from analysis.answers import Block, Column, Paragraph, Table
+from analysis.formatting import counted, format_percent, format_seconds, format_share
 from analysis.measures.columns import Row, observed_in
 from analysis.measures.distribution import Distribution, Observed
-from analysis.measures.timeline import Hindrance
+from analysis.measures.timeline import OutageReason
 from analysis.summary.runs import ANOMALY_CODES, Runs, anomaly_title
 from sim.trace.expectation import DETAIL, PERCENTILES
 
@@ -18,13 +19,14 @@ _LISTED_MAX = 4
 """Up to this many times of one run are listed one by one."""
 _NOTABLE = 1.1
 """A failover that takes this many times as long as its election is shown too."""
-_HINDRANCES = {
-    Hindrance.NO_QUORUM: "no-quorum",
-    Hindrance.NO_ELECTION: "no-election",
-    Hindrance.UNREACHABLE: "leader-unreachable",
-    Hindrance.NO_STORE: "store-unreachable",
-    Hindrance.STALLED: "leader-stalled",
-    Hindrance.FAILING: "requests-failed",
+_OUTAGE_REASONS = {
+    # The label among many runs, and the words after the downtime of one run.
+    OutageReason.NO_QUORUM: ("without a quorum", "of it for lack of a quorum"),
+    OutageReason.NO_ELECTION: ("no election possible", "of it because no election was possible"),
+    OutageReason.UNREACHABLE: ("leader not reachable", "of it with a leader that clients could not reach"),
+    OutageReason.NO_STORE: ("store not reachable", "of it with a leader that could not reach the store"),
+    OutageReason.STALLED: ("writes stalled", "of it with a leader whose writes stalled"),
+    OutageReason.FAILING: ("a leader, but no answers", "of it with a leader, but failing requests"),
 }
 _SECONDS = Distribution("", "seconds")
 
@@ -50,18 +52,16 @@ def has_partial_outages(runs: Runs) -> bool:
     return any(_NOTABLE * row["unserved"] < 1 for row in runs.rows("outages"))
 
 
-def _hindered(runs: Runs) -> dict[str, Distribution]:
-    """Return the downtime in each run that each notable hindrance accounts for, by the key of its phrase."""
+def _downtime_by_reason(runs: Runs) -> Iterator[tuple[OutageReason, Distribution]]:
+    """Yield each reason that accounts for a notable part of the downtime, with that part in each run."""
     total = sum(runs.values("downtime").values())
-    hindered = {}
-    for hindrance, key in _HINDRANCES.items():
+    for reason, (label, _) in _OUTAGE_REASONS.items():
         by_seed: Counter[int] = Counter()
         for row in runs.rows("outages"):
-            if row["hindrance"] == hindrance and row["hindered_s"]:
-                by_seed[row["seed"]] += row["hindered_s"]
+            if row["reason"] == reason and row["reason_downtime_s"]:
+                by_seed[row["seed"]] += row["reason_downtime_s"]
         if sum(by_seed.values()) > total / 20:
-            hindered[key] = Distribution(key, "seconds", {seed: [Observed(t)] for seed, t in by_seed.items()})
-    return hindered
+            yield reason, Distribution(label, "seconds", {seed: [Observed(t)] for seed, t in by_seed.items()})
 
 
 # One run --------------------------------------------------------------------------------------------
@@ -90,108 +90,128 @@ def _listed(changes: Sequence[Row], metric: str) -> Iterator[str]:
     if len(times) > _LISTED_MAX:
         all_of_them = replace(_SECONDS, by_seed={0: times})
         median, longest = (_SECONDS.format(all_of_them.percentile(name)) for name in ("p50", "max"))
-        yield say("many-times", count=len(times), median=median, longest=longest)
+        yield f"median {median}, longest {longest} ({len(times):,} changes of leader)"
     elif times:
         yield ", ".join(map(_SECONDS.format, times))
 
 
 def _elections(run: Row, changes: Sequence[Row], runs: Runs) -> Iterator[str]:
     elected = [row for row in changes if row["new_leader"] is not None]
-    hindrances = {row["hindrance"] for row in runs.rows("outages")}
+    reasons = {row["reason"] for row in runs.rows("outages")}
     yield from _listed([row for row in elected if not row["blocked_s"]], "election_time")
     delayed = [row for row in elected if row["blocked_s"] and not row["planned"]]
-    lacked_quorum = Hindrance.NO_QUORUM in hindrances and Hindrance.NO_ELECTION not in hindrances
+    lacked_quorum = OutageReason.NO_QUORUM in reasons and OutageReason.NO_ELECTION not in reasons
     for times in _listed(delayed, "election_time"):
-        key = "election-after-no-quorum" if lacked_quorum else "election-after-blocked"
-        yield say(key, times=times, blocked=sum(row["blocked_s"] for row in delayed))
+        blocked = format_seconds(sum(row["blocked_s"] for row in delayed))
+        if lacked_quorum:
+            yield f"{times}, of which {blocked} without a quorum"
+        else:
+            yield f"{times}, of which {blocked} with no election possible"
     for times in _listed(elected, "handover_time"):
-        yield say("handovers", times=times)
+        yield f"planned handover: {times}"
     if len(elected) < len(changes):
-        yield say("no-successor")
+        yield "no new leader was elected before the run ended"
     if not run["detail.leaderships"]:
-        yield say("never-elected")
+        yield "no leader was ever elected"
     elif not changes and run["acquire_time"] is not None:
-        yield say("only-releases", wait=run["acquire_time"])
+        yield f"no failover; a released lock was acquired within {format_seconds(run['acquire_time'])}"
     elif not changes and run["startup_time"] is not None:
-        yield say("only-first-election", startup=run["startup_time"])
+        yield f"no change of leader; the first one served after {format_seconds(run['startup_time'])}"
     elif not changes:
-        yield say("no-leader-change")
+        yield "no change of leader"
 
 
 def _split_brain(run: Row) -> str:
     if run["split_brain_time"]:
         duration = _SECONDS.format(Observed(run["split_brain_time"], bool(run["detail.at_end.split_brain"])))
         if run["fencing"] == "fenced":
-            return say("split-brain-fenced", duration=duration, rejected=run["detail.writes.refused"])
-        return say("split-brain-unfenced", duration=duration)
+            return f"{duration}, fenced; the store rejected {counted(run['detail.writes.refused'], 'write')}"
+        return f"{duration}, unfenced"
     if not run["stale_leader_time"]:
-        return say("none")
+        return "none"
     if run["stale_writes"]:
-        return say("stale-and-wrote")
-    return say(
-        "stale-and-paused" if run["acts_alone"] else "stale-without-quorum", duration=run["stale_leader_time"]
-    )
+        return "none, but a leader that had been replaced wrote late"
+    duration = format_seconds(run["stale_leader_time"])
+    if run["acts_alone"]:
+        return f"none; a leader was stale for {duration}, but two never ran at once"
+    return f"none; an old leader was stale for {duration}, but could not commit"
 
 
 def _downtime(run: Row, runs: Runs) -> Iterator[str]:
     if run["availability"] is None:
-        yield say("not-measured")
+        yield "not measured"
         return
-    key = "downtime" if run["has_workload"] else "downtime-of-leadership"
-    yield say(key, downtime=run["downtime"], period=run["period_s"], availability=run["availability"])
-    for key, hindered in _hindered(runs).items():
-        (observed,) = hindered.observations
-        is_nearly_all = _NOTABLE * observed.value >= run["downtime"]
-        yield say(f"downtime-{key}", part=say("nearly-all") if is_nearly_all else _SECONDS.format(observed))
+    downtime, period = format_seconds(run["downtime"]), format_seconds(run["period_s"])
+    yield f"{downtime} of {period} ({_availability(runs)})"
+    for reason, times in _downtime_by_reason(runs):
+        (observed,) = times.observations
+        part = "nearly all" if _NOTABLE * observed.value >= run["downtime"] else _SECONDS.format(observed)
+        yield f"{part} {_OUTAGE_REASONS[reason][1]}"
     outages = runs.rows("outages")
     longest = max(outages, key=lambda row: row["duration_s"], default=None)
     # A run that `stop_when` ends at an election is not known to have had a lasting outage.
     if outages and not outages[-1]["recovered"] and (run["not_recovered"] or run["ends_with_leader"]):
-        key = "downtime-extended" if run["not_recovered"] else "downtime-ongoing"
-        yield say(key, duration=outages[-1]["duration_s"])
+        duration = format_seconds(outages[-1]["duration_s"])
+        if run["not_recovered"]:
+            yield f"the last outage had lasted {duration} when the extended run was given up"
+        else:
+            yield f"the last outage had lasted {duration} when the run ended"
     elif longest is not None and longest["duration_s"] > _NOTABLE * longest["downtime_s"]:
-        key = "downtime-some-clients" if _NOTABLE * longest["unserved"] < 1 else "downtime-beyond-duration"
-        yield say(key, duration=longest["duration_s"])
+        duration = format_seconds(longest["duration_s"])
+        if _NOTABLE * longest["unserved"] < 1:
+            yield f"this is the mean of all clients; an outage lasted {duration}"
+        else:
+            yield f"one outage outlasted the scenario's duration, and took {duration} in all"
     if run["split_brain_time"]:
-        yield say("leader-shares", **_shares(runs))
+        none, one, several = _shares(runs)
+        yield f"time with no leader {none}, one {one}, several {several}"
 
 
-def _shares(runs: Runs) -> dict[str, float]:
+def _availability(runs: Runs) -> str:
+    share = format_percent(fmean(runs.values("availability").values()))
+    return f"availability {share}" if runs.setting("has_workload") else f"time with a leader {share}"
+
+
+def _shares(runs: Runs) -> list[str]:
     """Return the mean shares of the time with no leader, with one, and with several."""
-    metrics = {"none": "no_leader_share", "one": "one_leader_share", "several": "split_brain_share"}
-    return {name: fmean(runs.values(metric).values()) for name, metric in metrics.items()}
+    metrics = "no_leader_share", "one_leader_share", "split_brain_share"
+    return [format_percent(fmean(runs.values(metric).values())) for metric in metrics]
 
 
 def _writes(run: Row) -> Iterator[str]:
     stale, lost = run["stale_writes"], run["lost_writes"]
     if stale == 0 and not lost and run["same_term"]:
-        yield say("stale-unknown")
+        yield "stale ones cannot be told apart, since two leaders had the same token"
     elif stale is not None and lost is not None:
-        yield say("stale-and-lost" if stale or lost else "none-stale-or-lost", stale=stale, lost=lost)
+        yield (f"{stale:,} stale, {lost:,} lost" if stale or lost else "none stale or lost")
     elif stale is not None:
-        yield say("some-stale" if stale else "none-stale", stale=stale)
+        yield (f"{stale:,} stale" if stale else "none stale")
     elif lost is not None:
-        yield say("some-lost" if lost else "none-lost", lost=lost)
+        yield (f"{lost:,} lost" if lost else "none lost")
     else:
-        yield say("writes-not-checked")
+        yield "not checked, since no workload writes"
     if run["lost_write_period"]:
-        yield say("lost-write-period", duration=run["lost_write_period"])
+        yield f"the loss covers {format_seconds(run['lost_write_period'])} of confirmed writes (RPO)"
     if run["detail.writes.refused"] and not run["split_brain_time"]:
-        yield say("writes-rejected", rejected=run["detail.writes.refused"])
+        yield f"fencing rejected {counted(run['detail.writes.refused'], 'outdated write')}"
     if run["failed_writes"]:
-        key = "writes-failed-or-lost" if lost else "writes-failed"
-        yield say(key, share=run["failed_writes"], timeout=run["timeout_s"])
+        share, timeout = format_share(run["failed_writes"]), format_seconds(run["timeout_s"])
+        if lost:
+            yield f"{share} of the requests failed, were lost or took over {timeout}"
+        else:
+            yield f"{share} of the requests failed or took over {timeout}"
     if run["detail.latency.p50"] is not None:
-        key = "latency-of-the-rest" if run["failed_writes"] else "write-latency"
-        yield say(key, median=run["detail.latency.p50"], p99=run["detail.latency.p99"])
+        label = "latency if successful" if run["failed_writes"] else "latency"
+        p50, p99 = format_seconds(run["detail.latency.p50"]), format_seconds(run["detail.latency.p99"])
+        yield f"{label}: median {p50}, p99 {p99}"
 
 
 def _anomalies(run: Row) -> Iterator[str]:
     """Yield what the workload checks in addition to writes. That it found nothing is a result too."""
     for metric in ANOMALY_CODES:
         if metric.startswith(DETAIL) and run[metric] is not None:
-            key = "anomaly-count" if run[metric] else "no-anomalies"
-            yield say(key, title=anomaly_title(metric), count=run[metric])
+            title = anomaly_title(metric)
+            yield f"{title}: {run[metric]:,}" if run[metric] else f"{title}: none"
 
 
 # Many runs ------------------------------------------------------------------------------------------
@@ -205,13 +225,13 @@ def _of_many_runs(runs: Runs) -> list[Block]:
     if has_slow_failover(runs):
         lines += _by_cause(runs.times("failover_time"))
     if max(runs.values("leader_changes").values()) > 1:
-        lines.append((say("changes-label"), runs.distribution("leader_changes")))
+        lines.append(("changes of leader in a run", runs.distribution("leader_changes")))
     lines += _by_cause([row for row in runs.by_fault if not row.metric])
     lines += [(row.label, row) for row in runs.client_distributions]
     if runs.runs_with("stale_writes") == 0:
-        lines.append(("stale writes", say("stale-unknown-cell" if runs.runs_with("same_term") else "none")))
+        lines.append(("stale writes", ("unknown" if runs.runs_with("same_term") else "none")))
     if runs.runs_with("lost_writes") == 0:
-        lines.append(("lost writes", say("none")))
+        lines.append(("lost writes", "none"))
 
     counts = [row.runs for _, row in lines if isinstance(row, Distribution)]
     shown = [name for name, (_, needed) in PERCENTILES.items() if max(counts, default=0) >= needed]
@@ -230,21 +250,21 @@ def _of_many_runs(runs: Runs) -> list[Block]:
 
 def _legend(runs: Runs, counts: Sequence[int]) -> Iterator[str]:
     if runs.runs_with("downtime"):
-        yield say("legend-mean", downtime=fmean(runs.values("downtime").values()))
+        yield f"The mean downtime is {format_seconds(fmean(runs.values('downtime').values()))}."
     if has_partial_outages(runs):
-        yield say("legend-some-clients")
+        yield "Downtime is that of the average client; some were not served for longer."
     if any(count < runs.runs for count in counts):
-        yield say("legend-runs", total=runs.runs)
+        yield f"Each row covers only those of the {runs.runs:,} runs in which it occurred."
     if any(row["blocked_s"] for row in runs.rows("leader_changes")):
-        yield say("legend-blocked")
+        yield '"Blocked" marks the changes that include time in which no election was possible.'
     if any(observed.censored for row in runs.distributions for observed in row.observations):
-        yield say("legend-censored")
+        yield '">" marks a time that had not ended when its run did.'
     if runs.runs_with("split_brain_time") and runs.setting("fencing") != "fenced":
-        yield say("legend-split-brain")
+        yield "Split brain by itself does not count as downtime."
     if not runs.checks_writes:
-        yield say("legend-no-writes")
+        yield "Stale and lost writes were not checked, since no workload writes."
     if runs.runs < PERCENTILES["p99"][1]:
-        yield say("legend-p99", needed=PERCENTILES["p99"][1])
+        yield f"From {PERCENTILES['p99'][1]} runs on, the table also shows p99."
 
 
 def _by_cause(distributions: Sequence[Distribution]) -> Iterator[_Line]:
@@ -260,38 +280,41 @@ def _election_lines(runs: Runs) -> Iterator[_Line]:
     if elections and all(
         row.fault is not None for row in elections
     ):  # otherwise any fault may have had a part in those
-        yield from (
-            ("  " + say("no-election-after", fault=name), "") for name in runs.faults_without_election
-        )
+        yield from ((f"  no election after: {name}", "") for name in runs.faults_without_election)
     elif not elections:
         yield "election time", ""
-        key = "only-planned-changes" if runs.rows("leader_changes") else "no-leader-change"
         if not runs.runs_with("detail.leaderships"):
-            key = "never-elected"
-        yield f"  {say(key)}", ""
+            yield "  no leader was ever elected", ""
+        else:
+            yield "  only planned handovers" if runs.rows("leader_changes") else "  no change of leader", ""
     yield from _by_cause(runs.times("handover_time"))
 
 
 def _split_brain_lines(runs: Runs) -> Iterator[_Line]:
     times = runs.distribution("split_brain_time", affected=True)
     if times.runs:
-        yield say("fenced-label" if runs.setting("fencing") == "fenced" else "unfenced-label"), times
+        yield (
+            ("split brain, fenced" if runs.setting("fencing") == "fenced" else "split brain, unfenced"),
+            times,
+        )
     else:
-        yield "split brain", say("none")
+        yield "split brain", "none"
         stale = runs.distribution("stale_leader_time", affected=True)
         if stale.runs:
-            yield f"  {say('stale-leader-label')}", stale
+            yield "  stale leader, in total", stale
 
 
 def _downtime_lines(runs: Runs) -> Iterator[_Line]:
     if not runs.values("availability"):
-        yield "downtime", say("not-measured")
+        yield "downtime", "not measured"
         return
-    yield say("downtime-label", period=fmean(runs.values("period_s").values())), runs.distribution("downtime")
-    for key, hindered in _hindered(runs).items():
-        yield f"  {say(f'{key}-label')}", hindered
-    key = "availability-label" if runs.setting("has_workload") else "time-with-leader-label"
-    yield say(key, availability=fmean(runs.values("availability").values())), ""
+    period = format_seconds(fmean(runs.values("period_s").values()))
+    yield f"downtime in {period}", runs.distribution("downtime")
+    for _, times in _downtime_by_reason(runs):
+        yield f"  {times.label}", times
+    yield _availability(runs), ""
     if runs.runs_with("split_brain_time"):
-        for name, share in _shares(runs).items():
-            yield "  " + say(f"share-{name}-label", share=share), ""
+        none, one, several = _shares(runs)
+        yield f"  no leader {none}", ""
+        yield f"  one leader {one}", ""
+        yield f"  several leaders {several}", ""

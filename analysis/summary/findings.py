@@ -8,12 +8,15 @@ from dataclasses import replace
 from statistics import fmean
 from typing import Any
 
-from analysis.answers import Finding, Severity, by_severity, say
-from analysis.formatting import format_duration, format_value
+from analysis.answers import Finding, Severity, by_severity
+from analysis.formatting import (
+    format_duration,
+    format_value,
+)
 from analysis.measures.columns import Row
 from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import NEEDS_WORKLOAD, format_metric
-from analysis.measures.timeline import Hindrance
+from analysis.measures.timeline import OutageReason
 from analysis.measures.verdict import violation_code
 from analysis.summary.runs import ANOMALY_CODES, Runs
 from protocols.api import SECOND
@@ -48,7 +51,7 @@ def findings(runs: Runs, protocol: str, percentiles: Sequence[Row]) -> list[Find
     return by_severity(found)
 
 
-def objection(found: Iterable[Finding], tolerated: Container[str] = ()) -> Finding | None:
+def disqualification(found: Iterable[Finding], tolerated: Container[str] = ()) -> Finding | None:
     """Return why a configuration must not be recommended, or None if it may be.
 
     This is the one rule for advice. A configuration is recommended only if nothing unsafe happened, its
@@ -129,7 +132,7 @@ class _Finder:
     def _waiting(self, seed: int) -> str:
         """Return the lines at which the threads and tasks of a stuck program wait."""
         places = self._runs.values("waiting").get(seed)
-        return f"{say('program-waits', seed=seed)}\n{places}" if places else ""
+        return f"Where the program waits at the end of the run with seed {seed}:\n{places}" if places else ""
 
     # Safety -------------------------------------------------------------------------------------
 
@@ -233,7 +236,7 @@ class _Finder:
             seeds = [seed for seed, text in obstacles.items() if text == obstacle]
             yield self._found("failover-impossible", seeds, obstacle=obstacle)
         lasting = [row for row in runs.rows("outages") if not row["recovered"] and row["seed"] in lost]
-        if no_quorum := [row for row in lasting if row["hindrance"] == Hindrance.NO_QUORUM]:
+        if no_quorum := [row for row in lasting if row["reason"] == OutageReason.NO_QUORUM]:
             yield self._found("quorum-lost", _seeds(no_quorum))
 
     def clients(self) -> Iterator[Finding]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from analysis.answers import say
 from analysis.confidence import Estimate, is_mostly_positive, is_rarer, quantile
 from analysis.formatting import format_duration
 from analysis.measures.distribution import Distribution
@@ -32,8 +31,8 @@ class Goal:
         """The goal in words, such as "mean downtime" or "failover_time.p99"."""
         if self.percentile:
             return f"{self.metric}.{self.percentile}"
-        key = {"failed_writes": "goal-failed-writes", "leadership_lost": "goal-leaders-lost"}.get(self.metric)
-        return say(key or "goal-mean", metric=self.metric)
+        labels = {"failed_writes": "share of failed requests", "leadership_lost": "leaders lost per run"}
+        return labels.get(self.metric, f"mean {self.metric}")
 
     def value(self, runs: Runs) -> float | None:
         """Return its value, or None if it was not measured, is censored, or needs more runs."""

@@ -8,7 +8,7 @@ from functools import cached_property
 from itertools import product
 from typing import Any, Self
 
-from analysis.answers.catalogue import catalogue, say
+from analysis.answers.catalogue import catalogue
 from analysis.answers.finding import CODE_OF_ANOMALY
 from analysis.confidence import Estimate, difference, mean
 from analysis.measures.columns import AT_LEAST, Row, Rows, observed_in
@@ -32,8 +32,8 @@ def anomaly_title(metric: str) -> str:
 def line_title(cause: str, blocked: bool, from_last_contact: bool) -> str:
     """Return the name of a line of leader changes with one cause."""
     if from_last_contact:
-        cause = say("cause-last-contact", cause=cause)
-    return say("cause-blocked", cause=cause) if blocked else cause
+        cause = f"{cause}, from last contact"
+    return f"{cause}, blocked" if blocked else cause
 
 
 class Runs:
@@ -204,8 +204,8 @@ class Runs:
         distributions: list[Distribution] = []
         for index, fault in sorted(faults.items()):
             distributions += self._lines(index, fault["name"])
-        distributions += self._lines(None, say("cause-none"), "none")
-        distributions += self._lines(None, say("cause-unknown"), "unknown")
+        distributions += self._lines(None, "without a fault", "none")
+        distributions += self._lines(None, "no single known cause", "unknown")
         return [row for row in distributions if row.runs]
 
     def _lines(self, fault: int | None, name: str, cause: str = "") -> Iterator[Distribution]:
@@ -232,7 +232,7 @@ class Runs:
                     if observed := observed_in(row, metric):
                         times.add(row["seed"], observed)
                 yield times
-        outages = Distribution(say("outages-label"), "seconds", fault=fault, cause=name, name=_OUTAGES[cause])
+        outages = Distribution("other outages", "seconds", fault=fault, cause=name, name=_OUTAGES[cause])
         for row in of_cause("outages"):
             if not row["leader_change"]:
                 outages.add(row["seed"], Observed(row["duration_s"], not row["recovered"]))
@@ -261,10 +261,10 @@ class Runs:
         """The distributions of what the workload observed, for the runs in which it observed anything."""
         rows = [self.distribution(metric, anomaly_title(metric), affected=True) for metric in ANOMALY_CODES]
         rows += [
-            self.distribution("lost_write_period", say("lost-write-period-label"), affected=True),
-            self.distribution("detail.writes.refused", say("rejected-label"), affected=True),
-            self.distribution("acquire_time", say("acquire-time-label")),
-            self.distribution("failed_writes", say("failed-writes-label")),
-            self.distribution("detail.latency.p99", say("latency-label")),
+            self.distribution("lost_write_period", "period of lost writes (RPO)", affected=True),
+            self.distribution("detail.writes.refused", "writes rejected by fencing", affected=True),
+            self.distribution("acquire_time", "wait for a released lock"),
+            self.distribution("failed_writes", "failed requests"),
+            self.distribution("detail.latency.p99", "write latency, p99 of a run"),
         ]
         return [row for row in rows if row.runs]

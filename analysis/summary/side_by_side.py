@@ -8,8 +8,8 @@ from functools import partial
 from statistics import median
 from textwrap import wrap
 
-from analysis.answers import LABELS, Block, Column, Finding, Paragraph, Table, by_severity, say
-from analysis.formatting import format_duration
+from analysis.answers import LABELS, Block, Column, Finding, Paragraph, Table, by_severity
+from analysis.formatting import format_duration, format_seconds, format_share
 from analysis.measures.distribution import Distribution
 from analysis.summary.figures import has_partial_outages, has_slow_failover
 from analysis.summary.goal import Goal
@@ -50,17 +50,20 @@ def table(names: Names, goals: Sequence[Goal], marks: Mapping[Summary, str]) -> 
 def _legend(summaries: Sequence[Summary]) -> Iterator[str]:
     periods = [period for summary in summaries for period in summary.values("period_s").values()]
     if periods:
-        yield say("legend-means", period=max(periods))
+        yield (
+            f"Downtime and availability are means over runs of up to "
+            f"{format_seconds(max(periods))}, from their first leader on. Downtime adds up all outages of a run."
+        )
     if any(map(has_partial_outages, summaries)):
-        yield say("legend-some-clients")
+        yield "Downtime is that of the average client; some were not served for longer."
     if any(len(summary.times("election_time")) > 1 for summary in summaries):
-        yield say("legend-slowest-fault")
+        yield "Several faults caused elections; the times are those of the slowest."
     if any(row["blocked_s"] for summary in summaries for row in summary.rows("leader_changes")):
-        yield say("legend-includes-blocked")
+        yield "Some election times include time in which no election was possible."
     if any(s.runs_with("split_brain_time") and s.setting("fencing") != "fenced" for s in summaries):
-        yield say("legend-split-brain")
+        yield "Split brain by itself does not count as downtime."
     if not any(summary.checks_writes for summary in summaries):
-        yield say("legend-no-writes")
+        yield "Stale and lost writes were not checked, since no workload writes."
 
 
 def _columns(summaries: Sequence[Summary], goals: Sequence[Goal]) -> Iterator[tuple[str, _Cell]]:
@@ -117,15 +120,15 @@ def _runs_with(metric: str, summary: Summary) -> str:
     count = summary.runs_with(metric)
     if count is None:
         return "-"
-    return say("some-runs", share=count / summary.runs) if count else say("none")
+    return f"{format_share(count / summary.runs)}" if count else "none"
 
 
 def _split_brain(summary: Summary) -> str:
     count = summary.runs_with("split_brain_time")
     if not count:
         return _runs_with("split_brain_time", summary)
-    key = "runs-fenced" if summary.setting("fencing") == "fenced" else "runs-unfenced"
-    return say(key, share=count / summary.runs)
+    share = format_share(count / summary.runs)
+    return f"{share}, fenced" if summary.setting("fencing") == "fenced" else f"{share}, unfenced"
 
 
 def _latency(summary: Summary) -> str:
@@ -171,7 +174,7 @@ def _placed(finding: Finding, owners: Sequence[Summary], names: Names) -> Findin
     distinct = [names[summary] for summary in dict.fromkeys(owners)]
     short = ""
     if len(distinct) == len(names) > 1:
-        short = say("every-configuration")
+        short = "every configuration"
     elif len(distinct) > _NAMED_MAX:
-        short = say("some-configurations", count=len(distinct), total=len(names))
+        short = f"{len(distinct):,} of {len(names):,} configurations"
     return replace(finding, place=", ".join(distinct), short_place=short)

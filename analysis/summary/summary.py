@@ -20,15 +20,15 @@ from analysis.answers import (
     Step,
     by_severity,
     rank_of,
-    say,
 )
 from analysis.confidence import Estimate
+from analysis.formatting import format_seconds
 from analysis.measures.columns import expectation_row
 from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import headlines
 from analysis.measures.verdict import (
     ACCEPTED,
-    Outcome,
+    ConditionOutcome,
     allowing_for_missed_outages,
     decide,
     outcome_of,
@@ -36,7 +36,7 @@ from analysis.measures.verdict import (
 )
 from analysis.summary.details import of_many_runs
 from analysis.summary.figures import figures
-from analysis.summary.findings import LATEST_START, findings, missed_in_every_run, objection
+from analysis.summary.findings import LATEST_START, disqualification, findings, missed_in_every_run
 from analysis.summary.runs import ANOMALY_CODES, Runs
 from sim.trace.expectation import Condition
 
@@ -116,11 +116,11 @@ class Summary(Runs, Displayed):
         return Counter(run["verdict"] for run in self._runs)
 
     @property
-    def expectations(self) -> list[Outcome]:
+    def expectations(self) -> list[ConditionOutcome]:
         """The outcomes of the expectations on percentiles, such as `failover_time.p99: < 2s`."""
         return list(map(self._outcome, self._expect))
 
-    def _outcome(self, condition: Condition) -> Outcome:
+    def _outcome(self, condition: Condition) -> ConditionOutcome:
         outcome = outcome_of_percentile(condition, self.percentile(condition.metric, condition.percentile))
         if outcome.ok is None and condition.metric in TIMES:
             # One line may break the limit, although another has too few runs.
@@ -192,13 +192,13 @@ class Summary(Runs, Displayed):
         ]
 
     @property
-    def objection(self) -> Finding | None:
+    def disqualification(self) -> Finding | None:
         """Why this configuration must not be ranked or recommended, or None if it may be.
 
         That is any finding that is more severe than a warning, even if the scenario expects it, and a warning
         that the settings are unsafe or that the runs tested too little.
         """
-        return objection(self.findings)
+        return disqualification(self.findings)
 
     @property
     def worst_seed(self) -> int:
@@ -235,7 +235,7 @@ class Summary(Runs, Displayed):
 
         Returns:
             A dict with the attributes of the same names, `means` and `runs_with` by metric, and `vary`.
-            `deciding` and `objection` are codes of findings. `text` has what the screen shows.
+            `deciding` and `disqualification` are codes of findings. `text` has what the screen shows.
         """
         counted = ("split_brain_incidents", "stale_writes", "lost_writes", "not_recovered", "outages")
         return {
@@ -245,7 +245,7 @@ class Summary(Runs, Displayed):
             "system": self.system,
             "status": self.status,
             "deciding": self.deciding and self.deciding.code,
-            "objection": self.objection and self.objection.code,
+            "disqualification": self.disqualification and self.disqualification.code,
             "runs": self.runs,
             "verdicts": {status: self.verdicts[status] for status in reversed(LABELS)},
             "distributions": [row.as_dict() for row in self.distributions],
@@ -260,7 +260,7 @@ class Summary(Runs, Displayed):
 
     def _answer(self, verbose: bool = False) -> Answer:
         subject = [Paragraph(self.description)] if self.description else []
-        subject.append(Paragraph(say("system", system=self.system, seeds=self.seeds), minor=True))
+        subject.append(Paragraph(f"{self.system}; {self.seeds}", minor=True))
         blocks: list[Block] = of_many_runs(self) if verbose and self.runs > 1 else []
         steps = list(self._steps()) if self.runs else []
         return Answer(
@@ -274,29 +274,37 @@ class Summary(Runs, Displayed):
             may_be_unsafe |= any(finding.code == "invariants-not-checked" for finding in self.findings)
             is_safe = self.runs and not may_be_unsafe and not any(run["error"] for run in self._runs)
             is_down = deciding is not None and deciding.code in ("not-recovered", "no-leader")
-            key = "safe-but-undecided" if is_down and status == "inconclusive" else "passed"
-            return Conclusion(status, LABELS[status], say(key) if is_safe else "", deciding)
-        if deciding is None:
-            key = "passed-many" if self.runs > 1 else "passed"
-        elif deciding.severity is Severity.ERROR:
-            key = "passed-with-allowed-error"
-        elif deciding.severity is Severity.INCONCLUSIVE:
-            key = "passed-but-untested"
-        else:
-            key = "passed-with-warning"
-        sentences = [say(key, total=self.runs, title=deciding and deciding.title)]
+            text = "Nothing unsafe happened."
+            if is_down and status == "inconclusive":
+                text = "Nothing unsafe happened, so this does not count as a failure."
+            return Conclusion(status, LABELS[status], text if is_safe else "", deciding)
+        sentences = [self._passed(deciding)]
         # A page leads with the verdict, and a long outage must not hide behind it.
         longest = max(self.values("longest_outage").values(), default=0)
         if self.runs == 1 and longest > self.setting("timeout_s"):
-            sentences.append(say("passed-longest-outage", duration=longest))
+            sentences.append(f"The longest outage lasted {format_seconds(longest)}.")
         # A condition that allows anything, as those of --safety do, has checked nothing.
         has_expectations = self._expect or any(
             row["section"] == "expect" and row["expected"] not in self._allowances
             for row in self.rows("expectations")
         )
-        if has_expectations and key != "passed-with-allowed-error":
-            sentences.append(say("expectations-met"))
+        if has_expectations and not (deciding and deciding.severity is Severity.ERROR):
+            sentences.append("The scenario's expectations are met.")
         return Conclusion(status, LABELS[status], " ".join(sentences))
+
+    def _passed(self, warning: Finding | None) -> str:
+        """Return the first sentence of the conclusion of runs that pass."""
+        if warning is None:
+            return (
+                f"Nothing unsafe happened in {self.runs:,} runs."
+                if self.runs > 1
+                else "Nothing unsafe happened."
+            )
+        if warning.severity is Severity.ERROR:
+            return "Nothing unsafe happened, and the error is allowed by `expect:` or --safety."
+        if warning.severity is Severity.INCONCLUSIVE:
+            return "Nothing unsafe happened, but the scenario may not have tested what it was meant to."
+        return f"Nothing unsafe happened, but there is a warning: {warning.title}."
 
     def _steps(self) -> Iterator[Step]:
         deciding, replay = self.deciding, self.replay(self.worst_seed)

@@ -14,7 +14,7 @@ from itertools import chain, count, islice
 from math import comb, inf
 
 from analysis.confidence import is_rarer
-from analysis.summary.findings import objection
+from analysis.summary.findings import disqualification
 from leadersim._cases.editing import Case, put
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim._diagnosis.fault_classes import FAULT_CLASSES, FaultClass
@@ -245,7 +245,7 @@ def _is_advisable(signature: FailureSignature, tolerated: Collection[str], case:
     """Return whether a run has neither the failure nor anything else that speaks against its settings."""
     if not signature.is_absent(case):
         return False
-    return objection(run(case, seed=case["seed"]).summary.findings, tolerated) is None
+    return disqualification(run(case, seed=case["seed"]).summary.findings, tolerated) is None
 
 
 def _faults(trials: _Trials, case: Case, end_s: float) -> tuple[Ablation, ...]:

@@ -11,7 +11,7 @@ from dataclasses import Field, dataclass, fields, replace
 from typing import Any
 
 from analysis.answers import Severity, say
-from analysis.measures.timeline import Hindrance
+from analysis.measures.timeline import OutageReason
 from analysis.result import Result
 from analysis.summary.findings import UNTESTED
 from protocols.api import Assumptions, ParameterKind, ProtocolSpec, effective_fields, fields_of_kind
@@ -151,14 +151,14 @@ def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigat
     """Yield the usual remedies for what happened."""
     if incident.metrics["stale_writes"]:  # only fencing also prevents them under longer faults
         yield from fence(scenario)
-    if any(outage.main_hindrance is Hindrance.NO_QUORUM for outage in incident.metrics.facts.outages):
+    if any(outage.main_reason is OutageReason.NO_QUORUM for outage in incident.metrics.facts.outages):
         parameters = scenario.protocol.parameters
         name = "servers" if hasattr(parameters, "servers") else "nodes"
         yield Mitigation(f"protocol.{name}={getattr(parameters, name) + 2}", say("cost-more-voters"))
 
 
 def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
-    """Return the codes of the findings that are no objection to a mitigation, because it cannot prevent them.
+    """Return the codes of the findings that do not disqualify a mitigation, because it cannot prevent them.
 
     `explained` is the metric of the finding that it has to prevent.
     """

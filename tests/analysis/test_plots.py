@@ -17,9 +17,10 @@ from matplotlib.text import Text
 
 import leadersim
 from analysis import plots, tables
-from analysis.answers import say
 from analysis.examples import nothing_happened, split_brain, three_elections
-from analysis.formatting import setting_name
+from analysis.formatting import (
+    setting_name,
+)
 from analysis.measures.state_history import fault_spans
 from analysis.plots.style import HUES
 from analysis.report.page import _distributions
@@ -335,7 +336,7 @@ def test_distribution_has_a_curve_for_the_changes_that_are_timed_from_the_last_c
 
     assert {text.split(":")[0] for text in legend if "(n = 1)" in text} == {
         "raft, crash",
-        f"raft, {say('cause-last-contact', cause='isolate')}",
+        "raft, isolate, from last contact",
     }
 
 

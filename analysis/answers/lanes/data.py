@@ -12,14 +12,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from analysis.answers.catalogue import say
 from analysis.answers.finding import CODE_OF_ANOMALY, Finding
 from analysis.formatting import format_duration
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import Metrics
 from analysis.measures.split_brain import Leadership, leaderships
 from analysis.measures.state_history import end_ns, fault_spans, nodes_of, started, state_spans
-from analysis.measures.timeline import Hindrance
+from analysis.measures.timeline import OutageReason
 from sim.trace.records import (
     AnomalyDetected,
     Campaigned,
@@ -40,7 +39,7 @@ NOBODY = -1
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class Segment:
     """A segment [from, to) of a node's lane.
 
     Attributes:
@@ -66,7 +65,7 @@ def leadership_numbers(led: Sequence[Leadership]) -> dict[tuple[str, int], int]:
     }
 
 
-def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) -> list[Part]:
+def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) -> list[Segment]:
     """Return the segments of all contenders and servers, node by node and in time order.
 
     A follower belongs to the last leader that it heard of, until it campaigns, leads or crashes.
@@ -79,7 +78,7 @@ def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) ->
             heard.setdefault(record.node, []).append((record.at_ns, place))
         elif type(record) in (LeaderKnown, Campaigned, Crashed):
             heard.setdefault(record.node, []).append((record.at_ns, NOBODY))
-    segments: list[Part] = []
+    segments: list[Segment] = []
     for span in state_spans(records):
         role, condition = _ROLES[span.state]
         if role == "follows" and span.term is not None:  # a paused leader still considers itself leader
@@ -88,7 +87,7 @@ def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) ->
         if role == "leads" and leadership == NOBODY:
             role = "serves"
         known = heard.get(span.node, []) if role == "follows" else []
-        segments += _split(Part(span.node, role, condition, leadership, span.from_ns, span.to_ns), known)
+        segments += _split(Segment(span.node, role, condition, leadership, span.from_ns, span.to_ns), known)
     return segments
 
 
@@ -106,17 +105,17 @@ _ROLES: dict[str, tuple[Role, Condition]] = {
 }
 
 
-def _split(part: Part, heard: Sequence[tuple[int, int]]) -> Iterator[Part]:
+def _split(part: Segment, heard: Sequence[tuple[int, int]]) -> Iterator[Segment]:
     """Yield the segment, split wherever the node began to follow another leader."""
     since, leadership = part.from_ns, part.leadership
     for at_ns, now in heard:
         if at_ns >= part.to_ns:
             break
         if at_ns > since and now != leadership:
-            yield Part(part.node, part.role, part.condition, leadership, since, at_ns)
+            yield Segment(part.node, part.role, part.condition, leadership, since, at_ns)
             since = at_ns
         leadership = now
-    yield Part(part.node, part.role, part.condition, leadership, since, part.to_ns)
+    yield Segment(part.node, part.role, part.condition, leadership, since, part.to_ns)
 
 
 def roles(records: Sequence[Record]) -> list[str]:
@@ -124,13 +123,15 @@ def roles(records: Sequence[Record]) -> list[str]:
     start = started(records)
     # Clients have no lanes, but faults may name them.
     targeted = {node for span in fault_spans(records) for node in span.start.targets}
-    by_phrase = {
-        "lanes-contenders": start.contenders,
-        "lanes-servers": [node for node in start.servers if node not in start.contenders + start.resources],
-        "lanes-store": start.resources,
-        "lanes-clients": [node for node in start.clients if node in targeted],
+    by_role = {
+        "contenders": start.contenders,
+        "coordination servers": [
+            node for node in start.servers if node not in start.contenders + start.resources
+        ],
+        "store": start.resources,
+        "clients": [node for node in start.clients if node in targeted],
     }
-    return [say(key, nodes=_abridged(nodes)) for key, nodes in by_phrase.items() if nodes]
+    return [f"{role}: {_abridged(nodes)}" for role, nodes in by_role.items() if nodes]
 
 
 def _abridged(nodes: Sequence[str]) -> str:
@@ -146,7 +147,7 @@ def _abridged(nodes: Sequence[str]) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Outage:
+class OutageBand:
     """A period in which some client was not served, with its name, its duration and its reason in words.
 
     The reason is "" if the clients mainly waited for an election.
@@ -159,33 +160,35 @@ class Outage:
     why: str = ""
 
 
-_HINDRANCES = {
-    Hindrance.NO_QUORUM: "lanes-no-quorum",
-    Hindrance.NO_ELECTION: "no-election-label",
-    Hindrance.UNREACHABLE: "leader-unreachable-label",
-    Hindrance.NO_STORE: "store-unreachable-label",
-    Hindrance.STALLED: "leader-stalled-label",
-    Hindrance.FAILING: "requests-failed-label",
+_OUTAGE_REASONS = {
+    OutageReason.NO_QUORUM: "no quorum",
+    OutageReason.NO_ELECTION: "no election possible",
+    OutageReason.UNREACHABLE: "leader not reachable",
+    OutageReason.NO_STORE: "store not reachable",
+    OutageReason.STALLED: "writes stalled",
+    OutageReason.FAILING: "a leader, but no answers",
 }
 
 
-def outages(facts: Facts) -> list[Outage]:
+def outages(facts: Facts) -> list[OutageBand]:
     """Return the outages, or the whole run if no leader ever served. A censored one shows no duration."""
     if facts.first_leader_ns is None:
         return [
-            Outage(0, facts.duration_ns, say("lanes-never-served" if facts.of(Led) else "lanes-never-led"))
+            OutageBand(
+                0, facts.duration_ns, ("the leader never served" if facts.of(Led) else "never had a leader")
+            )
         ]
     periods = []
     for each in facts.outages:
-        what, length = say("lanes-partial-outage" if each.is_partial else "lanes-outage"), ""
+        what, length = ("partial outage" if each.is_partial else "outage"), ""
         if each.recovered:
             length = format_duration(each.duration_ns)
         elif facts.was_stopped or facts.timeline.moments[-1].reached:
-            what = say("lanes-until-the-end", outage=what)
+            what = f"{what} until the end"
         else:
-            what = say("lanes-not-recovered")
-        why = say(_HINDRANCES[each.main_hindrance]) if each.main_hindrance else ""
-        periods.append(Outage(each.from_ns, each.to_ns, what, length, why))
+            what = "not recovered"
+        why = _OUTAGE_REASONS[each.main_reason] if each.main_reason else ""
+        periods.append(OutageBand(each.from_ns, each.to_ns, what, length, why))
     return periods
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
 
-from analysis.answers.lanes import NOBODY, Part, parts, roles
+from analysis.answers.lanes import NOBODY, Segment, parts, roles
 from analysis.formatting import format_duration, format_time_of_day, round_steps
 from analysis.measures.state_history import end_ns, nodes_of, started
 from analysis.measures.verdict import violation_code
@@ -14,7 +14,7 @@ from sim.trace.records import FaultEnded, FaultStarted, LinksCut, Record, Violat
 
 
 @dataclass(frozen=True, slots=True)
-class State:
+class NodeSymbol:
     """A node state and its symbol in a lane. `plain` is the ASCII fallback.
 
     The states follow `analysis.measures.state_history`, plus a separate one for a paused leader.
@@ -26,16 +26,16 @@ class State:
 
 
 STATES = (
-    State("down", "\u00d7", "x"),
-    State("leader, paused", "▚", "&"),
-    State("paused", "=", "="),
-    State("leader, partitioned", "▓", "%"),
-    State("partitioned", "╌", "~"),
-    State("candidate", "?", "?"),
-    State("leader", "█", "#"),
-    State("service leader", "▒", "*"),
-    State("follower", "─", "-"),
-    State("not started", " ", " "),
+    NodeSymbol("down", "\u00d7", "x"),
+    NodeSymbol("leader, paused", "▚", "&"),
+    NodeSymbol("paused", "=", "="),
+    NodeSymbol("leader, partitioned", "▓", "%"),
+    NodeSymbol("partitioned", "╌", "~"),
+    NodeSymbol("candidate", "?", "?"),
+    NodeSymbol("leader", "█", "#"),
+    NodeSymbol("service leader", "▒", "*"),
+    NodeSymbol("follower", "─", "-"),
+    NodeSymbol("not started", " ", " "),
 )
 """In order of precedence: if a node has several states within one column, the first one is shown."""
 _RANK = {state.name: rank for rank, state in enumerate(STATES)}
@@ -48,7 +48,7 @@ HUES = ("blue", "yellow", "green", "magenta", "cyan", "bright_black")
 class Cell:
     """One column of a lane: the state of the node, and the leadership that it belongs to (negative: none)."""
 
-    state: State
+    state: NodeSymbol
     leadership: int
 
     @property
@@ -93,7 +93,7 @@ def lanes(records: Sequence[Record], scale: Scale) -> dict[str, list[Cell]]:
     }
 
 
-def _rank(part: Part) -> int:
+def _rank(part: Segment) -> int:
     if part.role == "leads":
         return _RANK[f"leader, {part.condition}" if part.condition else "leader"]
     names = {"serves": "service leader", "campaigns": "candidate", "follows": "follower"}
@@ -116,7 +116,7 @@ LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 
 @dataclass(frozen=True, slots=True)
-class Span:
+class FaultMark:
     """One occurrence of a fault. `until_ns` is None if it never ended."""
 
     fault: int
@@ -130,9 +130,9 @@ class Span:
         return LETTERS[self.fault] if self.fault < len(LETTERS) else "*"
 
 
-def spans(records: Sequence[Record]) -> list[Span]:
+def spans(records: Sequence[Record]) -> list[FaultMark]:
     """Return every occurrence of a fault, ordered by start time."""
-    occurrences: list[Span] = []
+    occurrences: list[FaultMark] = []
     active: dict[tuple[int, tuple[str, ...]], list[int]] = {}
     for number, record in enumerate(records):
         if isinstance(record, FaultStarted):
@@ -145,7 +145,7 @@ def spans(records: Sequence[Record]) -> list[Span]:
             description = (
                 f" ({record.description})" if record.description and record.description != what else ""
             )
-            occurrences.append(Span(record.fault, record.at_ns, None, what + description))
+            occurrences.append(FaultMark(record.fault, record.at_ns, None, what + description))
         elif isinstance(record, FaultEnded) and active.get((record.fault, record.targets)):
             first = active[record.fault, record.targets].pop(0)
             occurrences[first] = replace(occurrences[first], until_ns=record.at_ns)
@@ -166,7 +166,7 @@ def sides(nodes: Sequence[str], cut: Sequence[tuple[str, str]]) -> str:
     return " | ".join(map(" ".join, groups))
 
 
-def fault_rows(occurrences: Sequence[Span], scale: Scale, filler: str) -> list[str]:
+def fault_rows(occurrences: Sequence[FaultMark], scale: Scale, filler: str) -> list[str]:
     """Return rows that mark the start of each fault with its letter, and its duration with `filler`.
 
     Overlapping faults go to further rows. Beyond `ROWS_MAX` rows, they overwrite each other in the last one.
@@ -184,9 +184,9 @@ def fault_rows(occurrences: Sequence[Span], scale: Scale, filler: str) -> list[s
     return ["".join(row) for row in rows]
 
 
-def fault_keys(occurrences: Sequence[Span]) -> list[str]:
+def fault_keys(occurrences: Sequence[FaultMark]) -> list[str]:
     """Return the legend: a line per fault of the scenario, with its letter, time, duration and action."""
-    by_fault: dict[int, list[Span]] = {}
+    by_fault: dict[int, list[FaultMark]] = {}
     for span in occurrences:
         by_fault.setdefault(span.fault, []).append(span)
     keys = [_key(by_fault[fault]) for fault in sorted(by_fault)]
@@ -194,7 +194,7 @@ def fault_keys(occurrences: Sequence[Span]) -> list[str]:
     return keys if hidden <= 0 else [*keys[:KEYS_MAX], f"and {hidden} more faults"]
 
 
-def _key(occurrences: list[Span]) -> str:
+def _key(occurrences: list[FaultMark]) -> str:
     first = occurrences[0]
     lasted = (
         ""

@@ -9,7 +9,7 @@ import pytest
 
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
-from analysis.measures.timeline import Hindrance
+from analysis.measures.timeline import OutageReason
 from protocols.quorum_rules import NoQuorum, QuorumRules
 from sim.trace.records import (
     ClientFailed,
@@ -175,7 +175,11 @@ def test_a_client_whose_requests_fail_is_not_served_although_it_reaches_the_lead
     (outage,) = metrics.facts.outages
 
     assert (outage.from_ns, outage.to_ns, outage.downtime_ns, outage.leader_change) == (20, 60, 25, False)
-    assert (outage.hindrance, outage.hindered_ns, metrics["downtime"]) == (Hindrance.FAILING, 25, 25e-9)
+    assert (outage.reason, outage.reason_downtime_ns, metrics["downtime"]) == (
+        OutageReason.FAILING,
+        25,
+        25e-9,
+    )
 
 
 def test_a_client_that_is_both_cut_off_and_failing_counts_once() -> None:

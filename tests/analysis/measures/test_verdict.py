@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from analysis.measures.verdict import Outcome, Verdict, judge
+from analysis.measures.verdict import ConditionOutcome, Verdict, judge
 from leadersim._loading import from_dict
 from sim.trace.expectation import Condition
 from sim.trace.records import Followed, LastContact, Led, Record, Served, Started, Violated
@@ -42,8 +42,8 @@ def test_all_that_was_asked_for_holds() -> None:
 
     assert found == Verdict(
         "pass",
-        (Outcome(line("detail.highest_term == 1"), 1, True),),
-        (Outcome(line("detail.leaderships >= 1"), 1, True),),
+        (ConditionOutcome(line("detail.highest_term == 1"), 1, True),),
+        (ConditionOutcome(line("detail.leaderships >= 1"), 1, True),),
         (),
         (),
         (),
@@ -55,7 +55,7 @@ def test_an_expectation_that_does_not_hold_fails() -> None:
     found = verdict(expect="detail.highest_term == 2")
 
     assert (found.status, found.reasons) == ("fail", ("expectation-failed",))
-    assert found.expectations == (Outcome(line("detail.highest_term == 2"), 1, False),)
+    assert found.expectations == (ConditionOutcome(line("detail.highest_term == 2"), 1, False),)
 
 
 def test_what_was_never_reached_is_inconclusive() -> None:
@@ -63,7 +63,7 @@ def test_what_was_never_reached_is_inconclusive() -> None:
     missed = verdict(preconditions="leader_changes >= 1", expect="detail.highest_term == 1")
 
     assert (missed.status, missed.reasons) == ("inconclusive", ("precondition-failed",))
-    assert missed.preconditions == (Outcome(line("leader_changes >= 1"), 0, False),)
+    assert missed.preconditions == (ConditionOutcome(line("leader_changes >= 1"), 0, False),)
     assert verdict(preconditions="leader_changes >= 1", expect="detail.highest_term == 2").status == "fail"
     assert verdict(preconditions="detail.latency.p50 < 1").status == "inconclusive"
 
@@ -74,7 +74,7 @@ def test_an_expectation_that_compared_nothing_is_inconclusive() -> None:
 
     assert found.status == "inconclusive"
     assert found.reasons == ("expectation-undecided",)
-    assert found.expectations[0] == Outcome(line("detail.latency.p99 < 1"), None, None)
+    assert found.expectations[0] == ConditionOutcome(line("detail.latency.p99 < 1"), None, None)
 
 
 def test_a_violation_fails_the_run() -> None:
@@ -191,7 +191,7 @@ def test_a_censored_time_is_compared_with_what_it_must_exceed(text: str, ok: boo
     condition = line(f"startup_time {text}")
     found = judge(run(recorded()), [], [condition, line("not_recovered == 1")])
 
-    assert found.expectations[0] == Outcome(condition, None, ok, 1e-7)
+    assert found.expectations[0] == ConditionOutcome(condition, None, ok, 1e-7)
     assert found.status == {True: "pass", False: "fail", None: "inconclusive"}[ok]
 
 
@@ -225,7 +225,9 @@ def test_a_percentile_of_a_run_is_the_largest_of_any_fault() -> None:
         events += elected(at + duration, "a", term + 1)
     condition = replace(line("election_time < 6e-9"), percentile="p50")
 
-    assert judge(run(recorded(*events)), [], [condition]).expectations == (Outcome(condition, 5e-9, True),)
+    assert judge(run(recorded(*events)), [], [condition]).expectations == (
+        ConditionOutcome(condition, 5e-9, True),
+    )
 
 
 def test_a_percentile_of_a_run_does_not_pool_a_blocked_change_with_the_others() -> None:
@@ -238,7 +240,9 @@ def test_a_percentile_of_a_run_does_not_pool_a_blocked_change_with_the_others() 
         events += elected(at + duration, "a", term + 1)
     condition = replace(line("election_time < 6e-9"), percentile="p50")
 
-    assert judge(run(recorded(*events)), [], [condition]).expectations == (Outcome(condition, 9e-9, False),)
+    assert judge(run(recorded(*events)), [], [condition]).expectations == (
+        ConditionOutcome(condition, 9e-9, False),
+    )
 
 
 @pytest.mark.parametrize(("limit", "status"), [("<= 15e-9", "pass"), ("< 15e-9", "fail")])

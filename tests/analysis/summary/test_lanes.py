@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from analysis.answers import say
 from analysis.answers.lanes import drawing, first_anomalies, outages, parts, roles, strikes
 from analysis.answers.lanes.messages import HIDDEN, messages
 from analysis.examples import split_brain, three_elections
@@ -122,7 +121,7 @@ def test_an_outage_with_a_leader_says_why() -> None:
         run(SHORT | {"workload": {"name": "database-primary"}, "faults": [fault]}).metrics.facts
     )
 
-    assert outage.why == say("leader-unreachable-label")
+    assert outage.why == "leader not reachable"
 
 
 def test_only_serious_anomalies_are_marked_in_red() -> None:

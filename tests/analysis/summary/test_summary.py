@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from analysis.answers import say
+from analysis.formatting import format_percent, format_seconds
 from analysis.measures.distribution import Distribution, Observed
 from analysis.summary.comparison import Comparison
 from analysis.summary.events import events
@@ -50,11 +50,11 @@ def test_reassurance_needs_the_whole_summary() -> None:
     violation = Violated(8 * S, "log_matching", ("n1",), "entry 3 differs", "")
     untested = ten_seconds(faults=("crash of n2",), random_faults=(0,)).summary
 
-    assert conclusion(ten_seconds().summary) == say("passed")
-    assert say("passed") not in conclusion(ten_seconds(violation).summary)
+    assert conclusion(ten_seconds().summary) == "Nothing unsafe happened."
+    assert "Nothing unsafe happened." not in conclusion(ten_seconds(violation).summary)
     assert (serious_codes(untested), conclusion(untested)) == (
         ["no-fault-struck"],
-        say("passed-with-warning", title="no fault struck"),
+        f"Nothing unsafe happened, but there is a warning: {'no fault struck'}.",
     )
 
 
@@ -65,12 +65,12 @@ def test_one_run_names_the_cause_the_duration_and_the_period() -> None:
 
     assert figures_of(run.summary) == {
         "election time": ["0.90 s"],
-        "split brain": [say("none")],
-        "downtime": [say("downtime", downtime=0.9, period=9, availability=0.9)],
-        "writes": [say("writes-not-checked")],
+        "split brain": ["none"],
+        "downtime": [f"{format_seconds(0.9)} of {format_seconds(9)} (availability {format_percent(0.9)})"],
+        "writes": ["not checked, since no workload writes"],
     }
     assert (event.at_ns, event.what) == (4 * S, run.metrics.facts.faults[0].start.event)
-    assert event.effects == (say("event-elected", new="n2", duration=0.9),)
+    assert event.effects == (f"{'n2'} elected after {format_seconds(0.9)}",)
 
 
 def test_an_unrecovered_outage_is_never_a_duration() -> None:
@@ -109,7 +109,7 @@ def test_fenced_split_brain_is_reported_but_passes() -> None:
 
     assert fenced.deciding == finding_of(fenced, "fenced-split-brain")
     assert fenced.deciding.fields == {"duration": 2, "incidents": 1, "rejected": 1}
-    assert (fenced.status, fenced.objection) == ("pass", None)
+    assert (fenced.status, fenced.disqualification) == ("pass", None)
     assert ten_seconds(*SPLIT, needs_quorum_to_serve=False).summary.status == "fail"
 
 
@@ -119,7 +119,9 @@ def test_a_stale_raft_leader_is_not_split_brain() -> None:
     margin = finding_of(summary, "safety-margin")
 
     assert (summary.status, summary.runs_with("split_brain_incidents")) == ("pass", 0)
-    assert figures_of(summary)["split brain"] == [say("stale-without-quorum", duration=3)]
+    assert figures_of(summary)["split brain"] == [
+        f"none; an old leader was stale for {format_seconds(3)}, but could not commit"
+    ]
     assert (margin.severity, margin.fields["measured"], margin.fields["assumed"]) == (
         "detail",
         "3.0 s",
@@ -185,7 +187,10 @@ def test_requests_are_rare_if_a_fault_meets_less_than_one_in_each_client_timeout
 
 def test_the_shares_of_leaders_are_shown_wherever_split_brain_occurred() -> None:
     """Of the 9 s since the first leader, none runs from 2 s to 4 s, and two do from 5 s to 7 s."""
-    shares = say("leader-shares", none=2 / 9, one=5 / 9, several=2 / 9)
+    shares = (
+        f"time with no leader {format_percent(2 / 9)}, one {format_percent(5 / 9)}, several "
+        f"{format_percent(2 / 9)}"
+    )
 
     assert shares in figures_of(ten_seconds(*SPLIT, resources=("r1",), fenced=True).summary)["downtime"]
     assert len(figures_of(ten_seconds(*SPLIT).summary)["downtime"]) == 1
@@ -210,7 +215,7 @@ def test_high_percentiles_need_enough_runs(runs: int, shown: list[str]) -> None:
     summary = summary_of(lambda seed: failover(S), runs)
 
     assert [column.title for column in main_table(summary).columns[2:-1]] == shown
-    assert (say("legend-p99", needed=300) in summary.as_markdown()) == (runs < 300)
+    assert (f"From {300} runs on, the table also shows p99." in summary.as_markdown()) == (runs < 300)
 
 
 def test_each_fault_has_its_own_row() -> None:
@@ -335,7 +340,7 @@ def test_a_configuration_that_fails_once_is_shown_but_not_ranked() -> None:
     assert [row[-1] for row in main_table(comparison).rows] == [
         "INCONCLUSIVE",
         "PASSED",
-        f"PASSED, {say('best')}",
+        "PASSED, best",
     ]
 
 
@@ -345,7 +350,7 @@ def test_a_tie_is_called_a_tie(runs: int) -> None:
     comparison = Comparison([taking("a", 1000, runs), taking("b", 1001, runs, -1)], "compare")
 
     assert comparison.best == comparison.summaries
-    assert [row[-1] for row in main_table(comparison).rows] == [f"PASSED, {say('tie')}"] * 2
+    assert [row[-1] for row in main_table(comparison).rows] == ["PASSED, tie"] * 2
 
 
 def test_tune_recommends_nothing_without_an_effect_or_enough_runs() -> None:
@@ -385,5 +390,5 @@ def test_downtime_that_two_changes_share_is_marked() -> None:
     first, second = events(run.metrics.facts)
 
     assert (run.leader_changes["downtime_s"].tolist(), run.metrics["downtime"]) == ([4, 3], 4)
-    assert say("event-downtime", duration=4) in first.effects
-    assert say("event-shared-downtime", duration=3) in second.effects
+    assert f"downtime {format_seconds(4)}" in first.effects
+    assert f"downtime {format_seconds(3)}, in the same outage" in second.effects

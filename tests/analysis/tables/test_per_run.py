@@ -50,7 +50,7 @@ COLUMNS = {
     "outages": {
         "from_s": "float64", "to_s": "float64", "duration_s": "float64", "unserved": "float64",
         "downtime_s": "float64", "recovered": "bool", "fault": "Int64", "cause": "string",
-        "leader_change": "bool", "hindrance": "string", "hindered_s": "float64",
+        "leader_change": "bool", "reason": "string", "reason_downtime_s": "float64",
     },
     "operations": {
         "invoked_at_s": "float64", "completed_at_s": "float64", "latency_s": "float64", "client": "string",

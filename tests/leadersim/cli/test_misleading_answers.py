@@ -286,7 +286,7 @@ def test_clients_that_are_not_served_decide_a_comparison(tmp_path: Path) -> None
 
 
 @pytest.mark.parametrize(
-    ("fault", "objection"),
+    ("fault", "disqualification"),
     [
         ("{at: 25s, crash: servers}", "not-recovered"),
         ("{at: 5s, pause: leader, for: 1min}", "ended-too-early"),
@@ -294,14 +294,14 @@ def test_clients_that_are_not_served_decide_a_comparison(tmp_path: Path) -> None
     ],
 )
 def test_a_scenario_that_ends_before_its_faults_have_played_out(
-    tmp_path: Path, fault: str, objection: str | None
+    tmp_path: Path, fault: str, disqualification: str | None
 ) -> None:
     """The lease outlasts the duration, or its old holder has yet to resume. A dead one is harmless."""
     summary = leadersim.run(
         scenario(tmp_path, f"duration: 30s\nprotocol: kubernetes\nfaults: [{fault}]")
     ).summary
 
-    assert (summary.objection and summary.objection.code) == objection
+    assert (summary.disqualification and summary.disqualification.code) == disqualification
 
 
 def test_every_fault_that_may_have_prevented_the_recovery_is_named(tmp_path: Path) -> None:

@@ -41,13 +41,17 @@ def test_timers_that_allow_split_brain_are_not_ranked_although_no_run_has_any() 
     tuned = leadersim.tune(CRASH, {"protocol.lease_duration": ["5s", "15s"]}, seeds=2, jobs=1)
 
     short, long = (summary.as_dict() for summary in tuned.summaries)
-    assert (short["status"], short["objection"], long["objection"]) == ("pass", "unsafe-settings", None)
+    assert (short["status"], short["disqualification"], long["disqualification"]) == (
+        "pass",
+        "unsafe-settings",
+        None,
+    )
 
 
 def test_a_fenced_store_makes_those_timers_safe() -> None:
     fenced = CRASH | {"workload": {"name": "external-store", "fenced": True, "rate": "1/s"}}
 
-    assert leadersim.run(fenced, overrides={"protocol.lease_duration": "5s"}).summary.objection is None
+    assert leadersim.run(fenced, overrides={"protocol.lease_duration": "5s"}).summary.disqualification is None
 
 
 @pytest.mark.parametrize(

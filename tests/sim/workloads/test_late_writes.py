@@ -46,7 +46,7 @@ def test_write_arrives_after_the_partition_and_a_run_that_ends_before_has_a_warn
     assert short.metrics["stale_writes"] == long.metrics["split_brain_time"] == 0
     assert short.metrics["detail.at_end.pending_writes"] == (long.metrics["stale_writes"] or 0) > 0
     assert "stale-writes-pending" in codes(short) - codes(long)
-    assert short.summary.objection is not None
+    assert short.summary.disqualification is not None
     assert "stale-write" in long.verdict.reasons
 
 

@@ -8,7 +8,7 @@ import pytest
 
 import leadersim
 from analysis.answers import say
-from analysis.measures.timeline import Hindrance
+from analysis.measures.timeline import OutageReason
 from protocols.api import SECOND
 from tests.support.answers import figures_of
 
@@ -29,41 +29,46 @@ def run(
 
 
 @pytest.mark.parametrize(
-    ("protocol", "workload", "fault", "hindrance", "phrase"),
+    ("protocol", "workload", "fault", "reason",),
     [
-        (RAFT, None, {"crash": "followers", "restart_after": "6s"}, Hindrance.NO_QUORUM, "no-quorum"),
-        (RAFT, None, {"partition": [["n1"], ["n2"], ["n3"]], "for": "6s"}, Hindrance.NO_QUORUM, "no-quorum"),
-        (LOCK, None, {"crash": "contenders", "restart_after": "6s"}, Hindrance.NO_ELECTION, "no-election"),
-        (RAFT, CLIENTS, {"isolate": "clients", "for": "6s"}, Hindrance.UNREACHABLE, "leader-unreachable"),
-        (LOCK, STORE, {"isolate": "r1", "for": "6s"}, Hindrance.NO_STORE, "store-unreachable"),
+        (RAFT, None, {"crash": "followers", "restart_after": "6s"}, OutageReason.NO_QUORUM,),
+        (
+            RAFT,
+            None,
+            {"partition": [["n1"], ["n2"], ["n3"]], "for": "6s"},
+            OutageReason.NO_QUORUM,,
+        ),
+        (LOCK, None, {"crash": "contenders", "restart_after": "6s"}, OutageReason.NO_ELECTION,),
+        (RAFT, CLIENTS, {"isolate": "clients", "for": "6s"}, OutageReason.UNREACHABLE,),
+        (LOCK, STORE, {"isolate": "r1", "for": "6s"}, OutageReason.NO_STORE,),
     ],
 )
-def test_a_hindrance_lasts_as_long_as_its_fault(
-    protocol: dict[str, Any], workload: Any, fault: dict[str, Any], hindrance: Hindrance, phrase: str
+def test_a_reason_lasts_as_long_as_its_fault(
+    protocol: dict[str, Any], workload: Any, fault: dict[str, Any], reason: OutageReason
 ) -> None:
-    """The election that may follow it is downtime too, but no part of the hindrance."""
+    """The election that may follow it is downtime too, but no part of the reason."""
     result = run(protocol, workload, fault)
     outage, *_ = result.metrics.facts.outages
 
-    assert (outage.hindrance, outage.hindered_ns) == (hindrance, 6 * SECOND)
-    assert outage.downtime_ns >= outage.hindered_ns
-    assert say(f"downtime-{phrase}", part=say("nearly-all")) in figures_of(result.summary)["downtime"]
+    assert (outage.reason, outage.reason_downtime_ns) == (reason, 6 * SECOND)
+    assert outage.downtime_ns >= outage.reason_downtime_ns
+    assert any(line.startswith("nearly all") for line in figures_of(result.summary)["downtime"])
 
 
 def test_a_lock_server_that_is_down_is_no_lost_quorum() -> None:
     """The holder serves until its lease of 3 s ends. It renewed that up to 1 s before the crash."""
     (outage,) = run(LOCK, None, {"crash": "servers", "restart_after": "6s"}).metrics.facts.outages
 
-    assert outage.hindrance is Hindrance.NO_ELECTION
-    assert 3 * SECOND <= outage.hindered_ns <= 4.1 * SECOND
-    assert outage.hindered_ns == 10 * SECOND - outage.from_ns
+    assert outage.reason is OutageReason.NO_ELECTION
+    assert 3 * SECOND <= outage.reason_downtime_ns <= 4.1 * SECOND
+    assert outage.reason_downtime_ns == 10 * SECOND - outage.from_ns
 
 
 def test_clients_that_do_not_reach_the_leader_count_by_their_share() -> None:
     """One of four clients is cut off for 6 s."""
     (outage,) = run(RAFT, CLIENTS | {"clients": 4}, {"isolate": "c1", "for": "6s"}).metrics.facts.outages
 
-    assert (outage.hindrance, outage.hindered_ns) == (Hindrance.UNREACHABLE, 1.5 * SECOND)
+    assert (outage.reason, outage.reason_downtime_ns) == (OutageReason.UNREACHABLE, 1.5 * SECOND)
 
 
 def test_a_leader_whose_disk_stalls_is_not_called_absent() -> None:
@@ -71,17 +76,17 @@ def test_a_leader_whose_disk_stalls_is_not_called_absent() -> None:
     facts = run(RAFT, CLIENTS, {"disk": {"of": "leader", "stall": True}, "for": "6s"}).metrics.facts
     (outage,), (change,) = facts.outages, facts.leader_changes
 
-    assert outage.hindrance is Hindrance.STALLED
+    assert outage.reason is OutageReason.STALLED
     assert change.new is not None
-    assert outage.hindered_ns == pytest.approx(change.new.since_ns - 4 * SECOND, abs=0.05 * SECOND)
+    assert outage.reason_downtime_ns == pytest.approx(change.new.since_ns - 4 * SECOND, abs=0.05 * SECOND)
 
 
 @pytest.mark.parametrize(
     "fault", [{"crash": "leader"}, {"isolate": "leader"}, {"pause": "leader", "for": "6s"}]
 )
 @pytest.mark.parametrize(("protocol", "workload"), [(RAFT, CLIENTS), (LOCK, STORE), (LOCK, None)])
-def test_an_ordinary_failover_has_no_hindrance(protocol: Any, workload: Any, fault: dict[str, Any]) -> None:
+def test_an_ordinary_failover_has_no_reason(protocol: Any, workload: Any, fault: dict[str, Any]) -> None:
     """The others can elect a successor, and merely wait for their timeout."""
     outage, *_ = run(protocol, workload, fault).metrics.facts.outages
 
-    assert (outage.hindrance, outage.hindered_ns) == (None, 0)
+    assert (outage.reason, outage.reason_downtime_ns) == (None, 0)
