@@ -62,6 +62,7 @@ class Metric(MetricInfo):
 
     compute: Callable[[Facts], Measurement]
     censored: bool = False  # whether the function may return `AtLeast`
+    label: str = ""  # its name among the main results, or "" if it is not one
 
 
 UNFINISHED = {"split_brain_time": "detail.at_end.split_brain"}
@@ -78,7 +79,7 @@ METRICS: dict[str, Metric] = {}
 
 
 def metric(
-    name: str, *, unit: MetricUnit, doc: str = "", censored: bool = False
+    name: str, *, unit: MetricUnit, doc: str = "", censored: bool = False, label: str = ""
 ) -> Callable[[_Compute], _Compute]:
     """Return a decorator that registers a function of `Facts` as a metric.
 
@@ -87,6 +88,7 @@ def metric(
         unit: The unit of the value that the function returns.
         doc: The description for users. The default is the first paragraph of the function's docstring.
         censored: Whether the function may return `AtLeast`. The runs table then has a column for it.
+        label: A name under which the main table of a run, of many runs and of a comparison shows it.
 
     Raises:
         ValueError: A metric of that name already exists.
@@ -97,7 +99,7 @@ def metric(
             raise ValueError(f"the metric {name} is declared twice")
         summary = (compute.__doc__ or "").partition("\n\n")[0]
         summary = " ".join(summary.split()).removesuffix(".")
-        METRICS[name] = Metric(unit, doc or summary[:1].lower() + summary[1:], compute, censored)
+        METRICS[name] = Metric(unit, doc or summary[:1].lower() + summary[1:], compute, censored, label)
         return compute
 
     return register
@@ -106,6 +108,11 @@ def metric(
 def headlines() -> list[str]:
     """Return the names of the metrics that are not details."""
     return [name for name in METRICS if not name.startswith(DETAIL)]
+
+
+def labelled() -> list[str]:
+    """Return the names of the metrics that are declared with a `label`."""
+    return [name for name, declared in METRICS.items() if declared.label]
 
 
 def format_metric(name: str, value: float | None) -> str:

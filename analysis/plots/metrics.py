@@ -114,8 +114,9 @@ def _differences(source: Source, by: str | None) -> tuple[pd.DataFrame, list[str
         for metric in table.query("pairs + unpaired + censored > 0")["metric"].unique():
             notes += captions.left_out(runs, metric)
     for row in rows_of(table.query("unpaired > 0 and censored == 0")):
+        name, count = _row_name(row), counted(row["unpaired"], "run")
         notes.append(
-            f'Left out of the row "{_row_name(row)}": {counted(row["unpaired"], "run")} without a value of the same seed to compare with.'
+            f'Left out of the row "{name}": {count} without a value of the same seed to compare with.'
         )
     return table, notes
 

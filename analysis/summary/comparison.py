@@ -33,6 +33,7 @@ from analysis.measures.metrics import headlines
 from analysis.measures.verdict import ACCEPTED, decide
 from analysis.summary import side_by_side
 from analysis.summary.goal import Goal
+from analysis.summary.layout import comparison_table
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
 from sim.trace.expectation import PERCENTILES
 
@@ -277,7 +278,7 @@ class Comparison(Displayed):
             Paragraph(f"{counted(len(names), 'configuration')}, each with {first.seeds}", minor=True)
         )
         goals = {"sweep": [], "compare": [self._goal], "tune": [self._goal, _LEADERS_LOST]}[self.purpose]
-        figures = side_by_side.table(names, goals, self._marks())
+        figures = comparison_table(names, goals, self._marks())
         blocks: list[Block] = self._systems()
         if verbose:
             blocks = [_section(name, summary._answer(verbose)) for summary, name in names.items()]

@@ -1,17 +1,24 @@
-"""The table that stands first in every answer: election time, split brain and downtime, and then the rest."""
+"""`FIGURES`: the main results, in the order in which every answer shows them.
+
+Each figure says how it appears for one run, for many runs and in a comparison. `layout` builds the three
+tables from that. A metric that is declared with a `label` needs no entry here.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
-from statistics import fmean
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from statistics import fmean, median
+from typing import NamedTuple
 
-from analysis.answers import Block, Column, Paragraph, Table
 from analysis.formatting import counted, format_percent, format_seconds, format_share
 from analysis.measures.columns import Row, observed_in
 from analysis.measures.distribution import Distribution, Observed
+from analysis.measures.metrics import METRICS, labelled
 from analysis.measures.timeline import OutageReason
+from analysis.summary.goal import Goal
 from analysis.summary.runs import ANOMALY_CODES, Runs, anomaly_title
 from sim.trace.expectation import DETAIL, PERCENTILES
 
@@ -29,13 +36,6 @@ _OUTAGE_REASONS = {
     OutageReason.FAILING: ("a leader, but no answers", "of it with a leader, but failing requests"),
 }
 _SECONDS = Distribution("", "seconds")
-
-
-def figures(runs: Runs) -> list[Block]:
-    """Return the main results of one run or of many. There are none if no run has finished."""
-    if not runs.values("period_s"):
-        return []
-    return [_of_one_run(runs)] if runs.runs == 1 else _of_many_runs(runs)
 
 
 def has_slow_failover(runs: Runs) -> bool:
@@ -67,23 +67,6 @@ def _downtime_by_reason(runs: Runs) -> Iterator[tuple[OutageReason, Distribution
 # One run --------------------------------------------------------------------------------------------
 
 
-def _of_one_run(runs: Runs) -> Table:
-    (run,) = runs.rows("runs")
-    changes = runs.rows("leader_changes")
-    cells = {
-        "election time": list(_elections(run, changes, runs)),
-        "split brain": [_split_brain(run)],
-        "downtime": list(_downtime(run, runs)),
-        "failover time": list(_listed(changes, "failover_time")) if has_slow_failover(runs) else [],
-        "writes": list(_writes(run)),
-        "workload": list(_anomalies(run)),
-    }
-    rows = [
-        ["" if number else label, line] for label, lines in cells.items() for number, line in enumerate(lines)
-    ]
-    return Table([Column(), Column()], rows)
-
-
 def _listed(changes: Sequence[Row], metric: str) -> Iterator[str]:
     """Yield one of `TIMES` for each change, or else their median and maximum. Yield nothing without any."""
     times = [observed for row in changes if (observed := observed_in(row, metric))]
@@ -95,7 +78,8 @@ def _listed(changes: Sequence[Row], metric: str) -> Iterator[str]:
         yield ", ".join(map(_SECONDS.format, times))
 
 
-def _elections(run: Row, changes: Sequence[Row], runs: Runs) -> Iterator[str]:
+def _elections(runs: Runs) -> Iterator[str]:
+    (run,), changes = runs.rows("runs"), runs.rows("leader_changes")
     elected = [row for row in changes if row["new_leader"] is not None]
     reasons = {row["reason"] for row in runs.rows("outages")}
     yield from _listed([row for row in elected if not row["blocked_s"]], "election_time")
@@ -121,7 +105,8 @@ def _elections(run: Row, changes: Sequence[Row], runs: Runs) -> Iterator[str]:
         yield "no change of leader"
 
 
-def _split_brain(run: Row) -> str:
+def _split_brain(runs: Runs) -> str:
+    (run,) = runs.rows("runs")
     if run["split_brain_time"]:
         duration = _SECONDS.format(Observed(run["split_brain_time"], bool(run["detail.at_end.split_brain"])))
         if run["fencing"] == "fenced":
@@ -137,7 +122,8 @@ def _split_brain(run: Row) -> str:
     return f"none; an old leader was stale for {duration}, but could not commit"
 
 
-def _downtime(run: Row, runs: Runs) -> Iterator[str]:
+def _downtime(runs: Runs) -> Iterator[str]:
+    (run,) = runs.rows("runs")
     if run["availability"] is None:
         yield "not measured"
         return
@@ -178,7 +164,8 @@ def _shares(runs: Runs) -> list[str]:
     return [format_percent(fmean(runs.values(metric).values())) for metric in metrics]
 
 
-def _writes(run: Row) -> Iterator[str]:
+def _writes(runs: Runs) -> Iterator[str]:
+    (run,) = runs.rows("runs")
     stale, lost = run["stale_writes"], run["lost_writes"]
     if stale == 0 and not lost and run["same_term"]:
         yield "stale ones cannot be told apart, since two leaders had the same token"
@@ -206,8 +193,9 @@ def _writes(run: Row) -> Iterator[str]:
         yield f"{label}: median {p50}, p99 {p99}"
 
 
-def _anomalies(run: Row) -> Iterator[str]:
+def _anomalies(runs: Runs) -> Iterator[str]:
     """Yield what the workload checks in addition to writes. That it found nothing is a result too."""
+    (run,) = runs.rows("runs")
     for metric in ANOMALY_CODES:
         if metric.startswith(DETAIL) and run[metric] is not None:
             title = anomaly_title(metric)
@@ -218,53 +206,6 @@ def _anomalies(run: Row) -> Iterator[str]:
 
 _Line = tuple[str, Distribution | str]
 """The label of a row, and its distribution or else the text of its first cell."""
-
-
-def _of_many_runs(runs: Runs) -> list[Block]:
-    lines = [*_election_lines(runs), *_split_brain_lines(runs), *_downtime_lines(runs)]
-    if has_slow_failover(runs):
-        lines += _by_cause(runs.times("failover_time"))
-    if max(runs.values("leader_changes").values()) > 1:
-        lines.append(("changes of leader in a run", runs.distribution("leader_changes")))
-    lines += _by_cause([row for row in runs.by_fault if not row.metric])
-    lines += [(row.label, row) for row in runs.client_distributions]
-    if runs.runs_with("stale_writes") == 0:
-        lines.append(("stale writes", ("unknown" if runs.runs_with("same_term") else "none")))
-    if runs.runs_with("lost_writes") == 0:
-        lines.append(("lost writes", "none"))
-
-    counts = [row.runs for _, row in lines if isinstance(row, Distribution)]
-    shown = [name for name, (_, needed) in PERCENTILES.items() if max(counts, default=0) >= needed]
-    rows = []
-    for label, row in lines:
-        if isinstance(row, Distribution):
-            rows.append(
-                [label, f"{row.runs:,}", *(row.format(row.percentile(p)) for p in shown), row.histogram]
-            )
-        else:
-            rows.append([label, row, *("" for _ in shown), ""])
-    columns = [Column(), *(Column(title, "number") for title in ("runs", *shown)), Column(kind="bars")]
-    legend = " ".join(_legend(runs, counts))
-    return [Table(columns, rows), Paragraph(legend, minor=True)] if legend else [Table(columns, rows)]
-
-
-def _legend(runs: Runs, counts: Sequence[int]) -> Iterator[str]:
-    if runs.runs_with("downtime"):
-        yield f"The mean downtime is {format_seconds(fmean(runs.values('downtime').values()))}."
-    if has_partial_outages(runs):
-        yield "Downtime is that of the average client; some were not served for longer."
-    if any(count < runs.runs for count in counts):
-        yield f"Each row covers only those of the {runs.runs:,} runs in which it occurred."
-    if any(row["blocked_s"] for row in runs.rows("leader_changes")):
-        yield '"Blocked" marks the changes that include time in which no election was possible.'
-    if any(observed.censored for row in runs.distributions for observed in row.observations):
-        yield '">" marks a time that had not ended when its run did.'
-    if runs.runs_with("split_brain_time") and runs.setting("fencing") != "fenced":
-        yield "Split brain by itself does not count as downtime."
-    if not runs.checks_writes:
-        yield "Stale and lost writes were not checked, since no workload writes."
-    if runs.runs < PERCENTILES["p99"][1]:
-        yield f"From {PERCENTILES['p99'][1]} runs on, the table also shows p99."
 
 
 def _by_cause(distributions: Sequence[Distribution]) -> Iterator[_Line]:
@@ -318,3 +259,155 @@ def _downtime_lines(runs: Runs) -> Iterator[_Line]:
         yield f"  no leader {none}", ""
         yield f"  one leader {one}", ""
         yield f"  several leaders {several}", ""
+
+
+def _change_lines(runs: Runs) -> Iterator[_Line]:
+    if has_slow_failover(runs):
+        yield from _by_cause(runs.times("failover_time"))
+    if max(runs.values("leader_changes").values()) > 1:
+        yield "changes of leader in a run", runs.distribution("leader_changes")
+    yield from _by_cause([row for row in runs.by_fault if not row.metric])
+
+
+def _write_lines(runs: Runs) -> Iterator[_Line]:
+    yield from ((row.label, row) for row in runs.client_distributions)
+    if runs.runs_with("stale_writes") == 0:
+        yield "stale writes", "unknown" if runs.runs_with("same_term") else "none"
+    if runs.runs_with("lost_writes") == 0:
+        yield "lost writes", "none"
+
+
+# A comparison ---------------------------------------------------------------------------------------
+
+
+class Compared(NamedTuple):
+    """A column of a comparison: its title, its cell for a configuration, and the goal that it shows."""
+
+    title: str
+    cell: Callable[[Runs], str]
+    goal: Goal | None = None
+
+
+def _mean(title: str, metric: str) -> Compared:
+    return Compared(title, Goal(metric).text, Goal(metric))
+
+
+def _percentile(title: str, metric: str, name: str) -> Compared:
+    return Compared(f"{title} {name}", partial(_time, metric, name), Goal(metric, name))
+
+
+def _election_columns(compared: Sequence[Runs]) -> list[Compared]:
+    tail = "p99" if min(runs.runs for runs in compared) >= PERCENTILES["p99"][1] else "max"
+    return [_percentile("election\ntime", "election_time", name) for name in ("p50", tail)]
+
+
+def _downtime_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
+    yield _mean("downtime", "downtime")
+    yield Compared(availability_title(compared), Goal("availability").text)
+    if any(runs.runs_with("split_brain_time") for runs in compared):
+        yield _mean("exactly\none leader", "one_leader_share")
+
+
+def _change_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
+    if any(map(has_slow_failover, compared)):
+        yield _percentile("failover\ntime", "failover_time", "p50")
+    if any(runs.times("handover_time") for runs in compared):
+        yield _percentile("handover\ntime", "handover_time", "p50")
+    yield Compared("longest\noutage", partial(_time, "longest_outage", "max"))
+
+
+def _write_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
+    if any(runs.values("failed_writes") for runs in compared):
+        yield _mean("failed\nrequests", "failed_writes")
+    if any(runs.values("detail.latency.p50") for runs in compared):
+        yield Compared("write\nlatency p50", _latency)
+
+
+def availability_title(compared: Sequence[Runs]) -> str:
+    """Return the title of the column of availability. Without a workload, only leadership was measured."""
+    has_workload = any(runs.setting("has_workload") for runs in compared)
+    return "availability" if has_workload else "time with\na leader"
+
+
+def harm_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
+    """Yield a column for each harm that any run had."""
+    titles = {"not_recovered": "no recovery"} | {metric: anomaly_title(metric) for metric in ANOMALY_CODES}
+    for metric, title in titles.items():
+        if any(runs.runs_with(metric) for runs in compared):
+            yield Compared(f"runs with\n{title}", partial(_runs_with, metric))
+
+
+def _time(metric: str, percentile: str, runs: Runs) -> str:
+    return Distribution("", "seconds").format(runs.percentile(metric, percentile))
+
+
+def _runs_with(metric: str, runs: Runs) -> str:
+    count = runs.runs_with(metric)
+    if count is None:
+        return "-"
+    return f"{format_share(count / runs.runs)}" if count else "none"
+
+
+def _split_brain_cell(runs: Runs) -> str:
+    count = runs.runs_with("split_brain_time")
+    if not count:
+        return _runs_with("split_brain_time", runs)
+    share = format_share(count / runs.runs)
+    return f"{share}, fenced" if runs.setting("fencing") == "fenced" else f"{share}, unfenced"
+
+
+def _latency(runs: Runs) -> str:
+    medians = runs.values("detail.latency.p50").values()
+    return format_seconds(median(medians)) if medians else "-"
+
+
+# The table ------------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, slots=True)
+class Figure:
+    """One result: its lines beside `label` for one run, its rows for many, and its columns if compared."""
+
+    label: str
+    one_run: Callable[[Runs], Iterable[str]]
+    many_runs: Callable[[Runs], Iterable[_Line]] = lambda _: ()
+    compared: Callable[[Sequence[Runs]], Iterable[Compared]] = lambda _: ()
+
+
+def _of_metric(name: str) -> Figure:
+    """Return the figure of a labelled metric: its value, its percentiles or its mean, if it was measured."""
+    label = METRICS[name].label
+
+    def one_run(runs: Runs) -> Iterable[str]:
+        values = runs.distribution(name)
+        return map(values.format, values.observations)
+
+    def is_measured(runs: Runs) -> bool:
+        return runs.distribution(name).runs > 0
+
+    return Figure(
+        label,
+        one_run,
+        lambda runs: [(label, runs.distribution(name))] if is_measured(runs) else [],
+        lambda compared: [_mean(label, name)] if any(map(is_measured, compared)) else [],
+    )
+
+
+def _failovers(runs: Runs) -> Iterable[str]:
+    return _listed(runs.rows("leader_changes"), "failover_time") if has_slow_failover(runs) else []
+
+
+FIGURES = (
+    Figure("election time", _elections, _election_lines, _election_columns),
+    Figure(
+        "split brain",
+        lambda runs: [_split_brain(runs)],
+        _split_brain_lines,
+        lambda _: [Compared("runs with\nsplit brain", _split_brain_cell)],
+    ),
+    Figure("downtime", _downtime, _downtime_lines, _downtime_columns),
+    Figure("failover time", _failovers, _change_lines, _change_columns),
+    Figure("writes", _writes, _write_lines, _write_columns),
+    Figure("workload", _anomalies),  # for many runs, anomalies are among the writes and the `harm_columns`
+    *map(_of_metric, labelled()),
+)

@@ -25,7 +25,7 @@ from analysis.confidence import Estimate
 from analysis.formatting import format_seconds
 from analysis.measures.columns import expectation_row
 from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import headlines
+from analysis.measures.metrics import headlines, labelled
 from analysis.measures.verdict import (
     ACCEPTED,
     ConditionOutcome,
@@ -35,14 +35,15 @@ from analysis.measures.verdict import (
     outcome_of_percentile,
 )
 from analysis.summary.details import of_many_runs
-from analysis.summary.figures import figures
 from analysis.summary.findings import LATEST_START, disqualification, findings, missed_in_every_run
+from analysis.summary.layout import figures
 from analysis.summary.runs import ANOMALY_CODES, Runs
 from sim.trace.expectation import Condition
 
 SUMMARY_METRICS = tuple(
     dict.fromkeys((
-        *headlines(), *ANOMALY_CODES, "detail.anomalies", "detail.early_faults", "detail.missed_faults",
+        *headlines(), *labelled(), *ANOMALY_CODES,
+        "detail.anomalies", "detail.early_faults", "detail.missed_faults",
         "detail.writes.refused", "detail.latency.p50", "detail.latency.p99", "detail.leaderships",
         "detail.at_end.paused_leaders", "detail.at_end.pending_writes", "detail.at_end.split_brain",
         "detail.operations.interval", "detail.writes.accepted",

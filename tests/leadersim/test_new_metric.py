@@ -18,13 +18,21 @@ SCENARIO = "duration: 2s\nprotocol: raft\nexpect: {%s: 2s}\n"
 PROGRAM = '''
 from analysis.measures.metrics import metric
 
-@metric("detail.run_duration", unit="seconds")
+@metric("detail.run_duration", unit="seconds", label="length")
 def run_duration(facts):
     """Simulated duration of the run."""
     return facts.duration_ns / 1e9
 
 import leadersim
 from leadersim._cli import status
+
+def table(summary):
+    return summary.as_dict()["text"]["figures"][0]
+
+assert table(leadersim.run("own.yaml").summary)["rows"][-1] == ["length", "2.0 s"]
+assert table(leadersim.sweep("own.yaml", seeds=2, jobs=1).summary)["rows"][-1][:3] == ["length", "2", "2.0 s"]
+compared = table(leadersim.compare("own.yaml", ["raft", "bully"], seeds=2, jobs=1).summary)
+assert [row[compared["columns"].index("length")] for row in compared["rows"]] == ["2.0 s", "2.0 s"]
 
 assert status(["show", "metrics"]) == 0
 assert status(["run", "own.yaml", "--verbose"]) == 0
@@ -37,7 +45,7 @@ assert leadersim.runs(leadersim.run("own.yaml"), details=True)["detail.run_durat
 
 @pytest.mark.slow
 def test_one_function_is_listed_checked_and_tabulated(tmp_path: Path) -> None:
-    """The metric is in `show metrics`, `run --verbose`, `expect:`, sweeps and tables."""
+    """The metric is in the three main tables, `show metrics`, `run --verbose`, `expect:`, sweeps and tables."""
     (tmp_path / "own.yaml").write_text(SCENARIO % "detail.run_duration", encoding="utf-8")
     program = f"import os, sys; sys.path.insert(0, os.getcwd()); os.chdir({str(tmp_path)!r})\n{PROGRAM}"
     root = Path(__file__).parents[2]

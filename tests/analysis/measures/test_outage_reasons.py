@@ -7,7 +7,6 @@ from typing import Any
 import pytest
 
 import leadersim
-from analysis.answers import say
 from analysis.measures.timeline import OutageReason
 from protocols.api import SECOND
 from tests.support.answers import figures_of
@@ -29,18 +28,43 @@ def run(
 
 
 @pytest.mark.parametrize(
-    ("protocol", "workload", "fault", "reason",),
+    (
+        "protocol",
+        "workload",
+        "fault",
+        "reason",
+    ),
     [
-        (RAFT, None, {"crash": "followers", "restart_after": "6s"}, OutageReason.NO_QUORUM,),
+        (
+            RAFT,
+            None,
+            {"crash": "followers", "restart_after": "6s"},
+            OutageReason.NO_QUORUM,
+        ),
         (
             RAFT,
             None,
             {"partition": [["n1"], ["n2"], ["n3"]], "for": "6s"},
-            OutageReason.NO_QUORUM,,
+            OutageReason.NO_QUORUM,
         ),
-        (LOCK, None, {"crash": "contenders", "restart_after": "6s"}, OutageReason.NO_ELECTION,),
-        (RAFT, CLIENTS, {"isolate": "clients", "for": "6s"}, OutageReason.UNREACHABLE,),
-        (LOCK, STORE, {"isolate": "r1", "for": "6s"}, OutageReason.NO_STORE,),
+        (
+            LOCK,
+            None,
+            {"crash": "contenders", "restart_after": "6s"},
+            OutageReason.NO_ELECTION,
+        ),
+        (
+            RAFT,
+            CLIENTS,
+            {"isolate": "clients", "for": "6s"},
+            OutageReason.UNREACHABLE,
+        ),
+        (
+            LOCK,
+            STORE,
+            {"isolate": "r1", "for": "6s"},
+            OutageReason.NO_STORE,
+        ),
     ],
 )
 def test_a_reason_lasts_as_long_as_its_fault(

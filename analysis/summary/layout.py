@@ -1,0 +1,121 @@
+"""Lay out `FIGURES` as the table of one run, of many runs, or of a comparison."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from statistics import fmean
+from textwrap import wrap
+from typing import TYPE_CHECKING
+
+from analysis.answers import LABELS, Block, Column, Paragraph, Table
+from analysis.formatting import format_seconds
+from analysis.measures.distribution import Distribution
+from analysis.summary.figures import FIGURES, Compared, harm_columns, has_partial_outages
+from analysis.summary.goal import Goal
+from analysis.summary.runs import Runs
+from sim.trace.expectation import PERCENTILES
+
+if TYPE_CHECKING:
+    from analysis.summary.summary import Summary
+
+_TITLE_WIDTH = 12
+
+
+def figures(runs: Runs) -> list[Block]:
+    """Return the main results of one run or of many. There are none if no run has finished."""
+    if not runs.values("period_s"):
+        return []
+    return [_of_one_run(runs)] if runs.runs == 1 else _of_many_runs(runs)
+
+
+def _of_one_run(runs: Runs) -> Table:
+    rows = [
+        ["" if number else figure.label, line]
+        for figure in FIGURES
+        for number, line in enumerate(figure.one_run(runs))
+    ]
+    return Table([Column(), Column()], rows)
+
+
+def _of_many_runs(runs: Runs) -> list[Block]:
+    lines = [line for figure in FIGURES for line in figure.many_runs(runs)]
+    counts = [row.runs for _, row in lines if isinstance(row, Distribution)]
+    shown = [name for name, (_, needed) in PERCENTILES.items() if max(counts, default=0) >= needed]
+    rows = []
+    for label, row in lines:
+        if isinstance(row, Distribution):
+            rows.append(
+                [label, f"{row.runs:,}", *(row.format(row.percentile(p)) for p in shown), row.histogram]
+            )
+        else:
+            rows.append([label, row, *("" for _ in shown), ""])
+    columns = [Column(), *(Column(title, "number") for title in ("runs", *shown)), Column(kind="bars")]
+    legend = " ".join(_legend(runs, counts))
+    return [Table(columns, rows), Paragraph(legend, minor=True)] if legend else [Table(columns, rows)]
+
+
+def _legend(runs: Runs, counts: Sequence[int]) -> Iterator[str]:
+    if runs.runs_with("downtime"):
+        yield f"The mean downtime is {format_seconds(fmean(runs.values('downtime').values()))}."
+    if has_partial_outages(runs):
+        yield "Downtime is that of the average client; some were not served for longer."
+    if any(count < runs.runs for count in counts):
+        yield f"Each row covers only those of the {runs.runs:,} runs in which it occurred."
+    if any(row["blocked_s"] for row in runs.rows("leader_changes")):
+        yield '"Blocked" marks the changes that include time in which no election was possible.'
+    if any(observed.censored for row in runs.distributions for observed in row.observations):
+        yield '">" marks a time that had not ended when its run did.'
+    if runs.runs_with("split_brain_time") and runs.setting("fencing") != "fenced":
+        yield "Split brain by itself does not count as downtime."
+    if not runs.checks_writes:
+        yield "Stale and lost writes were not checked, since no workload writes."
+    if runs.runs < PERCENTILES["p99"][1]:
+        yield f"From {PERCENTILES['p99'][1]} runs on, the table also shows p99."
+
+
+def comparison_table(
+    names: Mapping[Summary, str], goals: Sequence[Goal], marks: Mapping[Summary, str]
+) -> list[Block]:
+    """Return a row for each configuration, and the legend.
+
+    Args:
+        names: The configurations.
+        goals: Figures that must be shown, because the ranking uses them.
+        marks: The result of the ranking for each configuration that has one, such as "best".
+    """
+    summaries = list(names)
+    shown = [column for figure in FIGURES for column in figure.compared(summaries)]
+    for goal in goals:
+        if all(column.goal != goal for column in shown):
+            shown.append(
+                Compared("\n".join(wrap(goal.label, _TITLE_WIDTH, break_long_words=False)), goal.text)
+            )
+    cells = {column.title: column.cell for column in (*shown, *harm_columns(summaries))}
+    columns = [Column(), *(Column(title, "number") for title in cells), Column("verdict")]
+    rows = [
+        [name, *(cell(summary) for cell in cells.values()), _verdict(summary, marks.get(summary, ""))]
+        for summary, name in names.items()
+    ]
+    return [Table(columns, rows), Paragraph(" ".join(_comparison_legend(summaries)), minor=True)]
+
+
+def _comparison_legend(summaries: Sequence[Summary]) -> Iterator[str]:
+    periods = [period for summary in summaries for period in summary.values("period_s").values()]
+    if periods:
+        period = format_seconds(max(periods))
+        yield f"Downtime and availability are means over runs of up to {period}, from their first leader on."
+        yield "Downtime adds up all outages of a run."
+    if any(map(has_partial_outages, summaries)):
+        yield "Downtime is that of the average client; some were not served for longer."
+    if any(len(summary.times("election_time")) > 1 for summary in summaries):
+        yield "Several faults caused elections; the times are those of the slowest."
+    if any(row["blocked_s"] for summary in summaries for row in summary.rows("leader_changes")):
+        yield "Some election times include time in which no election was possible."
+    if any(s.runs_with("split_brain_time") and s.setting("fencing") != "fenced" for s in summaries):
+        yield "Split brain by itself does not count as downtime."
+    if not any(summary.checks_writes for summary in summaries):
+        yield "Stale and lost writes were not checked, since no workload writes."
+
+
+def _verdict(summary: Summary, mark: str) -> str:
+    return ", ".join(filter(None, (LABELS[summary.status], mark)))
