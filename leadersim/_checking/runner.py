@@ -9,8 +9,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Iterable, Iterator
-from concurrent.futures import BrokenExecutor, as_completed
+from collections.abc import Iterable
 from contextlib import suppress
 from functools import cache
 from hashlib import blake2b
@@ -23,9 +22,8 @@ from platformdirs import user_cache_path
 from pydantic import TypeAdapter
 
 from leadersim._checking.battery import Experiment, Limit, Outcome, Search, Trials
-from leadersim._sweeps.pools import LocalPool, cores
+from leadersim._sweeps.pools import Pool, pool_for
 from leadersim._sweeps.worker import CODE
-from leadersim.errors import SweepLost
 from sim.errors import UserError
 from sim.files import read_file, write_text
 
@@ -79,32 +77,23 @@ class Runner:
     def __init__(self, jobs: int | None = None) -> None:
         self.asked = 0
         self.results: dict[Experiment, Any] = {}
-        self._workers = jobs or cores()
-        self._pool: LocalPool | None = None
+        self._jobs = jobs
+        self._pool = Pool()
 
     def close(self) -> None:
         """End the worker processes."""
-        if self._pool is not None:
-            self._pool.close()
+        self._pool.close()
 
     def run(self, experiments: Iterable[Experiment]) -> list[Any]:
-        """Return the results in the same order. Raise SweepLost if a worker process dies."""
+        """Return the results in the same order. Raise SweepLost if worker processes keep dying."""
         wanted = list(experiments)
         cached = {each: _load(each) for each in wanted if each not in self.results}
         self.asked += len(cached)
         self.results |= {each: result for each, result in cached.items() if result is not None}
-        for experiment, result in self._computed([each for each in cached if each not in self.results]):
+        missing = [each for each in cached if each not in self.results]
+        if len(missing) > 1 and type(self._pool) is Pool:  # a check that is cached starts no process
+            self._pool = pool_for(None, self._jobs)
+        for experiment, result in zip(missing, self._pool.map(methodcaller("run"), missing), strict=True):
             self.results[experiment] = result
             _store(experiment, result)
         return [self.results[each] for each in wanted]
-
-    def _computed(self, experiments: list[Experiment]) -> Iterator[tuple[Experiment, Any]]:
-        if min(self._workers, len(experiments)) < 2:
-            yield from ((each, each.run()) for each in experiments)
-            return
-        self._pool = self._pool or LocalPool(self._workers)
-        try:
-            futures = {self._pool.call(methodcaller("run"), each): each for each in experiments}
-            yield from ((futures[future], future.result()) for future in as_completed(futures))
-        except BrokenExecutor as error:
-            raise SweepLost("a worker process died; try again with fewer --jobs") from error

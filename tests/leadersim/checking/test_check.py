@@ -42,7 +42,7 @@ def deployment(name: str, lease: str = "15s", deadline: str = "10s", replicas: i
 def run(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Run:
     """Return the command, with `a.yaml` in its directory. Its limits take few runs, and tests share them."""
     monkeypatch.setenv("LEADERSIM_CACHE_DIR", str(ROOT / ".cache" / "check-with-few-runs"))
-    monkeypatch.setattr(runner, "cores", lambda: 1)
+    monkeypatch.setattr("leadersim._sweeps.pools.cores", lambda: 1)
     monkeypatch.setattr(coordination, "LIMIT_RUNS", 10)
     monkeypatch.chdir(tmp_path)
     Path("a.yaml").write_text(deployment("shop"))
