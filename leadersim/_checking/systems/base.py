@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import json
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields, replace
 from functools import cached_property
-from string import Template
 from typing import Any, ClassVar, Literal, NamedTuple, Self
 
 from leadersim._checking.election import Setting
@@ -36,23 +34,26 @@ ROUND_TIMEOUTS_NS = [step * scale for scale in _SCALES_NS for step in (10, 12, *
 FINE_TIMEOUTS_NS = [step * scale for scale in _SCALES_NS for step in range(10, 100)]
 
 
-class Fault(NamedTuple):
-    """A standard fault. In its texts, `$x` is its size and `$server` the coordinator.
+class FaultRow(NamedTuple):
+    """A row of the battery: an ordinary fault of a scenario file, and what the screen calls it.
 
     Attributes:
-        label: Its row in a table.
-        entry: An entry of `faults:`, without a time. `$hold` outlasts any timeout.
-        noun: Its name in a sentence, if the largest size that a leader survives is measured.
+        label: The text of the row, with the slots `{leader}`, `{server}` (the coordinator) and `{size}`.
+        entry: The entry of `faults:`, without its time and size.
+        size_key: The key of the entry that takes the size as a duration, if there is one.
+        noun: The name of the fault in a sentence, if the largest size that a leader survives is measured.
     """
 
     label: str
     entry: Mapping[str, Any]
+    size_key: str = ""
     noun: str = ""
 
-    def written(self, **durations_ns: int) -> dict[str, Any]:
-        """Return the entry with these durations in place of its variables."""
-        texts = {name: written_duration(value) for name, value in durations_ns.items()}
-        return dict(json.loads(Template(json.dumps(self.entry)).substitute(texts)))
+    def sized(self, size_ns: int) -> dict[str, Any]:
+        """Return the entry for a fault of this size."""
+        if self.size_key:
+            return {**self.entry, self.size_key: written_duration(size_ns)}
+        return dict(self.entry)
 
 
 class Case(NamedTuple):
@@ -179,7 +180,7 @@ class System(ABC):
 
     @property
     @abstractmethod
-    def faults(self) -> Mapping[str, Fault]:
+    def faults(self) -> Mapping[str, FaultRow]:
         """The faults that apply to it, by their names in requirements and files."""
 
     @abstractmethod
@@ -223,12 +224,12 @@ class System(ABC):
 
     def label(self, case: Case) -> str:
         """Return a case as the row of a table."""
-        words = {"leader": self.leader_noun, "server": self.coordinator, "x": case.size_text}
-        return Template(self.faults[case.fault].label).substitute(words)
+        label = self.faults[case.fault].label
+        return label.format(leader=self.leader_noun, server=self.coordinator, size=case.size_text)
 
     def noun(self, fault: str) -> str:
         """Return the name of a fault in a sentence."""
-        return Template(self.faults[fault].noun).substitute(server=self.coordinator)
+        return self.faults[fault].noun.format(server=self.coordinator)
 
     # Figures ------------------------------------------------------------------------------------------
 

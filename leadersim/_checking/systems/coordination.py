@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from analysis.answers import say
-from leadersim._checking.systems.base import Case, Fault, LimitKind, System
+from leadersim._checking.systems.base import Case, FaultRow, LimitKind, System
 from protocols.api import SECOND
 from sim.schema.quantities import written_duration
 from sim.trace.expectation import PERCENTILES
@@ -18,42 +18,42 @@ _CUT_OFF = {"partition": [["leader"], ["others"]]}
 # A stalled disk matters only once a write waits for it.
 _DURING_A_WRITE = {"event": "saving", "node": "leader", "nth": 4}
 FAULTS = {
-    "machine_dead": Fault("leader's machine dead", {"power_off": "leader"}),
-    "process_killed": Fault("leader killed", {"crash": "leader"}),
-    "graceful_stop": Fault("leader stopped (SIGTERM)", {"stop": "leader"}),
-    "server_dead": Fault("$server's own leader: machine dead", {"power_off": "leader"}),
-    "server_killed": Fault("$server's own leader: killed", {"crash": "leader"}),
-    "pause": Fault("leader paused (GC)", {"pause": "leader", "for": "$x"}, "pause"),
-    "partition": Fault("leader partitioned", {**_CUT_OFF, "for": "$x"}, "partition"),
-    "zone_partition": Fault(
-        "partitioned with a $server minority",
-        {"partition": [["leader", "minority"], ["others"]], "for": "$x"},
+    "machine_dead": FaultRow("leader's machine dead", {"power_off": "leader"}),
+    "process_killed": FaultRow("leader killed", {"crash": "leader"}),
+    "graceful_stop": FaultRow("leader stopped (SIGTERM)", {"stop": "leader"}),
+    "server_dead": FaultRow("{server}'s own leader: machine dead", {"power_off": "leader"}),
+    "server_killed": FaultRow("{server}'s own leader: killed", {"crash": "leader"}),
+    "pause": FaultRow("leader paused (GC)", {"pause": "leader"}, "for", "pause"),
+    "partition": FaultRow("leader partitioned", _CUT_OFF, "for", "partition"),
+    "zone_partition": FaultRow(
+        "partitioned with a {server} minority",
+        {"partition": [["leader", "minority"], ["others"]]},
+        "for",
         "zone partition",
     ),
-    "coordinator_failover": Fault(
-        "$server's own leader down",
-        {"crash": "service leader", "restart_after": "$x"},
-        "outage of $server's leader",
+    "coordinator_failover": FaultRow(
+        "{server}'s own leader down",
+        {"crash": "service leader"},
+        "restart_after",
+        "outage of {server}'s leader",
     ),
-    "coordinator_outage": Fault(
-        "$server down", {"crash": "servers", "restart_after": "$x"}, "$server outage"
+    "coordinator_outage": FaultRow("{server} down", {"crash": "servers"}, "restart_after", "{server} outage"),
+    "coordinator_hang": FaultRow("{server} hangs", {"pause": "servers"}, "for", "{server} hang"),
+    "coordinator_latency": FaultRow(
+        "{server} slow (per reply)",
+        {"degrade": {"from": "servers", "to": "contenders"}},
+        noun="{server} latency",
     ),
-    "coordinator_hang": Fault("$server hangs", {"pause": "servers", "for": "$x"}, "$server hang"),
-    "coordinator_latency": Fault(
-        "$server slow (per reply)",
-        {"degrade": {"from": "servers", "to": "contenders", "latency": "$x"}, "for": "$hold"},
-        "$server latency",
-    ),
-    "peer_latency": Fault(
-        "network slow (one way)", {"degrade": {"latency": "$x"}, "for": "$hold"}, "one-way latency"
-    ),
-    "disk_stall": Fault(
+    "peer_latency": FaultRow("network slow (one way)", {"degrade": {}}, noun="one-way latency"),
+    "disk_stall": FaultRow(
         "leader's disk stalled (fsync)",
-        {"when": _DURING_A_WRITE, "disk": {"of": "leader", "stall": True}, "for": "$x"},
+        {"when": _DURING_A_WRITE, "disk": {"of": "leader", "stall": True}},
+        "for",
         "disk stall",
     ),
-    "clock_drift": Fault("partitioned with a slow clock", {**_CUT_OFF, "for": "$hold"}, "clock drift"),
+    "clock_drift": FaultRow("partitioned with a slow clock", _CUT_OFF, noun="clock drift"),
 }
+"""Where the size is a latency or the rate of a clock, `scenario` adds it, and a duration."""
 OF_LEADER = ("machine_dead", "process_killed", "graceful_stop", "pause", "partition")
 OF_COORDINATOR = ("coordinator_outage", "coordinator_hang", "coordinator_latency")
 OF_ENSEMBLE = ("zone_partition", "coordinator_failover")
@@ -67,7 +67,7 @@ class Coordination(System):
         """Whether another process can take over. Otherwise the leader is restarted."""
         return self.members > 1
 
-    def faults_named(self, *names: str) -> dict[str, Fault]:
+    def faults_named(self, *names: str) -> dict[str, FaultRow]:
         """Return some of `FAULTS`. Without a standby, the death of a machine leads to no failover."""
         return {name: FAULTS[name] for name in names if self.has_standby or name != "machine_dead"}
 
@@ -89,7 +89,11 @@ class Coordination(System):
         hold_ns = (4 if is_drift else 2) * self.timeout_ns
         slow_ns = self.fsync if isinstance(self.fsync, int) else 0
         first_ns, last_ns = (at_ns + 10 * self.rtt_ns + 4 * slow_ns for at_ns in self.window_ns)
-        fault, values = FAULTS[case.fault].written(x=case.size, hold=hold_ns), self.environment()
+        fault, values = FAULTS[case.fault].sized(case.size), self.environment()
+        if "degrade" in fault:
+            fault["degrade"] = fault["degrade"] | {"latency": written_duration(case.size)}
+        if "degrade" in fault or is_drift:
+            fault["for"] = written_duration(hold_ns)
         if "when" in fault:
             rate = f"{4 * SECOND / self.timeout_ns:.3f}/s"
             values["workload"] = {"name": "database-primary", "rate": rate, "clients": 1}
@@ -112,7 +116,7 @@ class Coordination(System):
         successor = {"event": "leader_serves", "nth": 2, "lasting": "1ms"}
         if not fault.noun:
             return {"stop_when": successor}
-        lasts_ns = self.timeout_ns if fault.entry.get("for") == "$hold" else case.size
+        lasts_ns = case.size if fault.size_key else self.timeout_ns
         return {
             # A paused leader learns of its loss long after its successor was elected.
             "stop_when": successor if case.fault == "pause" else {"event": "leader_lost"},
@@ -124,7 +128,7 @@ class Consensus(Coordination):
     """Servers that elect one of themselves by Raft. A stale leader cannot commit, so none is sought."""
 
     @property
-    def faults(self) -> Mapping[str, Fault]:
+    def faults(self) -> Mapping[str, FaultRow]:
         """Those of the leader, its network and its disk."""
         return self.faults_named(*OF_LEADER, "peer_latency", "disk_stall")
 

@@ -10,21 +10,22 @@ from abc import abstractmethod
 from dataclasses import dataclass
 from typing import Any
 
-from leadersim._checking.systems.base import Case, Fault, System
+from leadersim._checking.systems.base import Case, FaultRow, System
 from protocols.api import MS, SECOND
 from sim.schema.quantities import written_duration
 from sim.workloads.replicated_database import MISSED_CHECKS
 
 CLIENTS, WRITES_PER_SECOND = 2, 10
 FAULTS = {
-    "machine_dead": Fault("$leader's machine dead", {"power_off": "leader"}),
-    "replication_lag": Fault("machine dead, replicas $x behind", {"power_off": "leader"}),
-    "shared_machine_dead": Fault("machine dead, with one $server", {"power_off": ["leader", "s1"]}),
-    "graceful_stop": Fault("$leader stopped (SIGTERM)", {"stop": "leader"}),
-    "replicas_down": Fault("all replicas down for $x", {"power_off": "followers", "restart_after": "$x"}),
-    "partition": Fault(
-        "$leader partitioned for $x",
-        {"partition": [["leader", "c1"], ["others", "c2"]], "for": "$x"},
+    "machine_dead": FaultRow("{leader}'s machine dead", {"power_off": "leader"}),
+    "replication_lag": FaultRow("machine dead, replicas {size} behind", {"power_off": "leader"}),
+    "shared_machine_dead": FaultRow("machine dead, with one {server}", {"power_off": ["leader", "s1"]}),
+    "graceful_stop": FaultRow("{leader} stopped (SIGTERM)", {"stop": "leader"}),
+    "replicas_down": FaultRow("all replicas down for {size}", {"power_off": "followers"}, "restart_after"),
+    "partition": FaultRow(
+        "{leader} partitioned for {size}",
+        {"partition": [["leader", "c1"], ["others", "c2"]]},
+        "for",
         "partition",
     ),
 }
@@ -93,7 +94,7 @@ class Database(System):
         """Return a scenario whose fault strikes at the instant with this number."""
         first_ns, last_ns = (at_ns + 50 * self.rtt_ns for at_ns in self.window_ns)
         at_ns = round(first_ns + (last_ns - first_ns) * (2 * number + 1) // (2 * self.runs(case)), -6)
-        faults = [{"at": written_duration(at_ns), **self.faults[case.fault].written(x=case.size)}]
+        faults = [{"at": written_duration(at_ns), **self.faults[case.fault].sized(case.size)}]
         if case == LAGGING:
             cut = {"cut": {"from": "leader", "to": "followers"}, "for": written_duration(case.size)}
             faults.insert(0, {"at": written_duration(at_ns - case.size), **cut})

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from analysis.answers import say
-from leadersim._checking.systems.base import Fault, Values
+from leadersim._checking.systems.base import FaultRow, Values
 from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_ENSEMBLE, OF_LEADER, Consensus, Lease
 from protocols.api import SECOND
 from protocols.lease.consul import TTL_MIN, TTL_MULTIPLIER
@@ -74,7 +74,7 @@ class VaultOnConsul(Lease):
     concerns = ("survives.pause", "survives.partition")
 
     @property
-    def faults(self) -> Mapping[str, Fault]:
+    def faults(self) -> Mapping[str, FaultRow]:
         """The killed process comes first, because a dead machine fails its health check sooner.
 
         The holder has no deadline that a clock could stretch, and Consul's own election has its own file.

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from analysis.answers import say
-from leadersim._checking.systems.base import FINE_TIMEOUTS_NS, ROUND_TIMEOUTS_NS, Fault, System, Values
+from leadersim._checking.systems.base import FINE_TIMEOUTS_NS, ROUND_TIMEOUTS_NS, FaultRow, System, Values
 from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_LEADER, Lease
 from protocols.api import SECOND
 from protocols.lease.kubernetes import READ_IDLE_TIMEOUT, KubernetesParameters
@@ -24,7 +24,7 @@ class Kubernetes(Lease):
     concerns = ("survives.coordinator_hang", "survives.coordinator_outage", "survives.coordinator_latency")
 
     @property
-    def faults(self) -> Mapping[str, Fault]:
+    def faults(self) -> Mapping[str, FaultRow]:
         """Those of the leader, its clock and the API server."""
         return self.faults_named(*OF_LEADER, *OF_COORDINATOR, "clock_drift")
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from typing import Any
 
 from analysis.answers import say
-from leadersim._checking.systems.base import Alternative, Case, Fault, Values
+from leadersim._checking.systems.base import Alternative, Case, FaultRow, Values
 from leadersim._checking.systems.database import FAULTS, LAGGING, Database
 from protocols.api import SECOND
 from sim.errors import UserError, install_command
@@ -24,13 +24,15 @@ _OTHER_STORES = {
     "raft": "its own Raft",
 }
 ALL_FAULTS = FAULTS | {
-    "shared_machine_dead": Fault(
-        "machine dead, with $server's leader", {"power_off": ["leader", "service leader"]}
+    "shared_machine_dead": FaultRow(
+        "machine dead, with {server}'s leader", {"power_off": ["leader", "service leader"]}
     ),
-    "process_killed": Fault("PostgreSQL killed", {"crash": "leader", "process": "postgres"}),
-    "coordinator_outage": Fault("$server hangs for $x", {"pause": "servers", "for": "$x"}, "$server outage"),
-    "patroni_paused": Fault("Patroni hangs for $x", {"pause": "leader", "process": "patroni", "for": "$x"}),
-    "machine_frozen": Fault("primary's VM frozen for $x", {"freeze": "leader", "for": "$x"}),
+    "process_killed": FaultRow("PostgreSQL killed", {"crash": "leader", "process": "postgres"}),
+    "coordinator_outage": FaultRow(
+        "{server} hangs for {size}", {"pause": "servers"}, "for", "{server} outage"
+    ),
+    "patroni_paused": FaultRow("Patroni hangs for {size}", {"pause": "leader", "process": "patroni"}, "for"),
+    "machine_frozen": FaultRow("primary's VM frozen for {size}", {"freeze": "leader"}, "for"),
 }
 
 
@@ -38,6 +40,7 @@ class Patroni(Database):
     """A Patroni cluster. The members are the database machines, and the variant is the section of the DCS."""
 
     title, protocol, leader_noun = "Patroni", "patroni", "primary"
+    faults = ALL_FAULTS
     timers = ("ttl", "loop_wait", "retry_timeout")
     concerns = (
         "lost_writes.replication_lag",
@@ -45,11 +48,6 @@ class Patroni(Database):
         "lost_writes.partition",
         "lost_writes.patroni_paused",
     )
-
-    @property
-    def faults(self) -> Mapping[str, Fault]:
-        """Those of any database, of each of the primary's processes, and of the DCS."""
-        return ALL_FAULTS
 
     @property
     def can_fail_over(self) -> bool:

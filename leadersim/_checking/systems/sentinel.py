@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
 from analysis.answers import say
-from leadersim._checking.systems.base import Alternative, Case, Fault, Values
+from leadersim._checking.systems.base import Alternative, Case, FaultRow, Values
 from leadersim._checking.systems.database import FAULTS, LAGGING, Database
 from protocols.api import MS, SECOND
 from protocols.sentinel.parameters import PERSISTENCE
@@ -17,9 +17,9 @@ _IDLE = Case("idle_machine_dead")
 """The failover time does not depend on the clients, and they would double the cost of its many runs."""
 _RESTART = Case("process_killed", SECOND)
 ALL_FAULTS = FAULTS | {
-    _IDLE.fault: Fault("machine dead, no clients", {"power_off": "leader"}),
-    "process_killed": Fault("master killed, back after $x", {"crash": "leader", "restart_after": "$x"}),
-    "pause": Fault("master blocked for $x", {"pause": "leader", "for": "$x"}, "being blocked"),
+    _IDLE.fault: FaultRow("machine dead, no clients", {"power_off": "leader"}),
+    "process_killed": FaultRow("master killed, back after {size}", {"crash": "leader"}, "restart_after"),
+    "pause": FaultRow("master blocked for {size}", {"pause": "leader"}, "for", "being blocked"),
 }
 
 
@@ -28,6 +28,7 @@ class Sentinel(Database):
 
     title, protocol, coordinator = "Redis Sentinel", "redis-sentinel", "sentinel"
     member_noun, leader_noun = "sentinel", "master"
+    faults = ALL_FAULTS
     timers = ("down_after_milliseconds", "failover_timeout")
     concerns = (
         "lost_writes.replication_lag",
@@ -35,11 +36,6 @@ class Sentinel(Database):
         "lost_writes.partition",
         "lost_writes.process_killed",
     )
-
-    @property
-    def faults(self) -> Mapping[str, Fault]:
-        """Those of any database, a restart, and a command that blocks."""
-        return ALL_FAULTS
 
     @property
     def quorum(self) -> int:

@@ -7,7 +7,7 @@ from typing import Any, ClassVar
 
 from analysis.answers import say
 from leadersim._checking.election import Setting
-from leadersim._checking.systems.base import Case, Fault, Values
+from leadersim._checking.systems.base import Case, FaultRow, Values
 from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_ENSEMBLE, OF_LEADER, Lease
 from protocols.api import SECOND
 from protocols.zookeeper.parameters import CURATOR
@@ -40,7 +40,7 @@ class ZooKeeper(Lease):
         return self.members // 2 + 1
 
     @property
-    def faults(self) -> Mapping[str, Fault]:
+    def faults(self) -> Mapping[str, FaultRow]:
         """Those of the elected client and of the service, and of single servers if it tolerates them."""
         partial = (*_OF_SERVERS, *OF_ENSEMBLE) if self.members > self.quorum else ()
         return self.faults_named(*OF_LEADER, *partial, *OF_COORDINATOR, "clock_drift")
