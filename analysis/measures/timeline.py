@@ -38,8 +38,11 @@ from sim.trace.records import (
     Followed,
     Led,
     NodeAssessed,
+    Paused,
     Record,
+    Resumed,
     Stalled,
+    Started,
 )
 
 Interval = tuple[int, int]
@@ -102,6 +105,17 @@ class Spans(list[Interval]):
 
 
 @dataclass(slots=True)
+class Interruption:
+    """A crash or a pause that a custom fault made. `to_ns` is None if it lasted until the run ended."""
+
+    node: str
+    is_crash: bool
+    fault: FaultStarted
+    from_ns: int
+    to_ns: int | None = None
+
+
+@dataclass(slots=True)
 class Timeline:
     """The state of one run over time.
 
@@ -111,6 +125,7 @@ class Timeline:
         releases: The times that a lock was released on purpose.
         impairments: When each contender was impaired.
         harmful_faults: The faults that directly left more clients unserved, each with its time.
+        interruptions: The crashes and pauses that custom faults made.
         gaps: There was no effective leader, including before the first one and while a lock was idle.
         unclaimed: No running node considered itself leader.
         electable: Some running contender reached the majority that it needs to become leader.
@@ -129,6 +144,7 @@ class Timeline:
     releases: list[Release] = field(default_factory=list)
     impairments: Impairments = field(default_factory=Impairments)
     harmful_faults: list[tuple[int, FaultStarted]] = field(default_factory=list)
+    interruptions: list[Interruption] = field(default_factory=list)
     gaps: Spans = field(default_factory=Spans)
     unclaimed: Spans = field(default_factory=Spans)
     electable: Spans = field(default_factory=Spans)
@@ -235,6 +251,7 @@ class _Scan:
         self._succession = Succession(cluster)
         self._overdue: Counter[tuple[str, int] | str] = Counter()  # by (node, term), or by client
         self._stale: set[str] = set()
+        self._interrupted: dict[str, Interruption] = {}
         self._faults: list[FaultStarted] = []  # those that have hit a node so far
         self._acting: tuple[int, FaultStarted | None] = -1, None  # when a fault last acted, and which
         self._cause: FaultStarted | None = None  # of the latest disturbance, whose assessments follow it
@@ -265,7 +282,18 @@ class _Scan:
         if kind in DISTURBANCES or (kind is Followed and record.reason == "crashed"):
             self._attribute_to(self._cause_of(record), record.at_ns)
             self._exited = record.node if _is_own_exit(record) else ""
+        if kind in (Crashed, Paused, Started, Resumed):
+            self._note_interruption(record)
         return self._cluster.apply(record)
+
+    def _note_interruption(self, record: Crashed | Paused | Started | Resumed) -> None:
+        """End the node's interruption, and begin one if a custom fault has crashed or paused it."""
+        if ended := self._interrupted.pop(record.node, None):
+            ended.to_ns = record.at_ns
+        if isinstance(record, Crashed | Paused) and self._cause and self._cause.custom:
+            interruption = Interruption(record.node, isinstance(record, Crashed), self._cause, record.at_ns)
+            self._interrupted[record.node] = interruption
+            self._line.interruptions.append(interruption)
 
     def _elected(self, led: Led) -> None:
         terms = self._cluster.leader_terms

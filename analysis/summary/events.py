@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import inf, isclose
 
 from analysis.answers import Block, Column, Paragraph, Table
@@ -19,7 +19,7 @@ from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.outages import Outage
 from analysis.measures.state_history import FaultSpan
-from analysis.measures.timeline import OutageReason
+from analysis.measures.timeline import Interruption, OutageReason
 from analysis.measures.verdict import violation_code
 from protocols.api import SECOND
 from sim.trace.records import AnomalyDetected, Exited, Led, Logged, Violated, WriteJudged
@@ -74,6 +74,7 @@ def events(facts: Facts) -> list[Event]:
     """Return the events of a run. What a fault led to at once is an effect of that fault."""
     outages = [outage for outage in facts.outages if not outage.leader_change]
     by_fault: dict[int, list[Event]] = {id(span.start): [] for span in facts.faults}
+    interruptions = {(each.node, each.from_ns): each for each in facts.timeline.interruptions}
     found = []
     previous_end_ns = 0
     for change in facts.leader_changes:
@@ -82,7 +83,9 @@ def events(facts: Facts) -> list[Event]:
         event, previous_end_ns = _leader_change(change, facts, is_shared), change.to_ns
         # The times count from the onset, which may be a last contact well before the fault.
         margin_ns = _NEGLIGIBLE * change.election.value * SECOND
-        if change.fault and 0 <= change.fault.at_ns - change.onset_ns <= margin_ns:
+        if interruption := interruptions.pop((change.old.node, change.onset_ns), None):
+            found.append(replace(event, what=_interruption(interruption).what))
+        elif change.fault and 0 <= change.fault.at_ns - change.onset_ns <= margin_ns:
             by_fault[id(change.fault)].append(event)
         else:
             found.append(event)
@@ -93,18 +96,28 @@ def events(facts: Facts) -> list[Event]:
         else:
             found.append(_outage(outage))
     faults = [_fault(span, by_fault[id(span.start)], facts) for span in facts.faults]
+    found += map(_interruption, interruptions.values())
     return sorted([*faults, *found, *_programs(facts), *_harms(facts)], key=lambda event: event.at_ns)
+
+
+def _interruption(interruption: Interruption) -> Event:
+    node, from_ns, to_ns = interruption.node, interruption.from_ns, interruption.to_ns
+    if to_ns is None:
+        return Event(from_ns, f"{node} crashed" if interruption.is_crash else f"{node} was paused")
+    duration = format_duration(to_ns - from_ns)
+    if interruption.is_crash:
+        return Event(from_ns, f"{node} crashed, down for {duration}")
+    return Event(from_ns, f"{node} was paused for {duration}")
 
 
 def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
     fault, what = span.start, span.start.event
     if not (fault.at_once or fault.missed) and fault.at_ns < span.to_ns < facts.duration_ns:
         duration = format_duration(span.to_ns - fault.at_ns)
-        what = (
-            f"{what}, down for {duration}"
-            if fault.category in ("crash", "stop")
-            else f"{what} for {duration}"
-        )
+        if fault.category == "crash" and not fault.custom:
+            what = f"{what}, down for {duration}"
+        else:
+            what = f"{what} for {duration}"
     if fault.description:
         what = f"{fault.description}: {what}"
     effects = tuple(effect for event in caused for effect in event.effects)

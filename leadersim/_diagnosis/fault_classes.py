@@ -11,6 +11,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
+from inspect import isgeneratorfunction
 from typing import Any
 
 from analysis.answers import say
@@ -47,6 +48,8 @@ def _isolate_instead(category: str, mode: str, case: Case) -> Case:
     for index, fault in enumerate(case.get("faults", ())):
         kind = fault_type(fault)
         lasts = fault.get("for", fault.get("restart_after"))
+        if isgeneratorfunction(kind.begin):  # it acts in steps, which one isolation does not imitate
+            continue
         if kind.category == category and kind.main_key() in fault and lasts and "process" not in fault:
             timing = {key: value for key, value in fault.items() if key in common} | {"mode": mode}
             case = put(case, ("faults", index), {**timing, "isolate": fault[kind.main_key()], "for": lasts})

@@ -100,7 +100,8 @@ class Fault(Model):
             `RollingRestart` gives "rolling_restart", and `DiskFault` gives "disk".
         noun: How a sentence names the fault, such as "isolation". Default: the words of the class name.
         category: The kind of effect. `explain` tries isolation in place of the categories "crash" and
-            "pause", and disables "clock". Default: that of the parent class, or else `name`.
+            "pause", unless `begin` is a generator, and disables "clock".
+            Default: that of the parent class, or else `name`.
         planned: Whether it asks a leader to step down, so that the failover counts as planned.
         acts_on: What it changes, such as "process". A scenario is rejected if two faults with the same
             value certainly overlap on the same node or link. Default: it conflicts with nothing.
@@ -276,7 +277,8 @@ class Fault(Model):
             description: The user's name for the fault.
         """
         traits = cls.noun, event, cls.category, cls.planned, cls.at_once
-        return FaultStarted(at_ns, index, cls.name, targets, description, *traits)
+        is_custom = not cls._is_built_in()
+        return FaultStarted(at_ns, index, cls.name, targets, description, *traits, custom=is_custom)
 
     def record(self, on: ActiveFault) -> FaultStarted:
         """Return the trace event for this occurrence. Override it if its traits depend on the targets.

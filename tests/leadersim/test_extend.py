@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from analysis.measures.facts import Facts
+from analysis.summary.events import events
 from leadersim import run
 from sim.errors import ScenarioError, UserError
 from sim.trace.records import Crashed, FaultEnded, FaultStarted, Started
@@ -43,6 +45,34 @@ def test_the_page_does_what_it_says(scenario: str) -> None:
     assert (begun, ended) == ([(5, "rolling_restart")], [(20, "rolling_restart")])
     assert (result.metrics["detail.operations.ok"] or 0) > 1000
     assert run(scenario).digest == result.digest
+
+
+def test_the_events_tell_what_a_custom_fault_did(scenario: str) -> None:
+    """Its category says nothing about which nodes were down, and for how long."""
+    Path(scenario).with_name("stepwise_faults.py").write_text(
+        "from leadersim.faults import Fault, Targets\n\n"
+        "class OneAtATime(Fault):\n"
+        "    category = 'crash'\n"
+        "    nodes: Targets\n\n"
+        "    def begin(self, on):\n"
+        "        first, second, third = on.nodes\n"
+        "        first.crash()\n"
+        "        yield on.env.timeout(2 * 10**9)\n"
+        "        first.start()\n"
+        "        second.pause()\n"
+        "        yield on.env.timeout(10**9)\n"
+        "        second.resume()\n"
+        "        third.crash()\n"
+    )
+    fault = {"at": "1s", "name": "stepwise_faults:OneAtATime", "nodes": "all"}
+    result = run({"duration": "5s", "protocol": {"name": "raft", "nodes": 3}, "faults": [fault]})
+
+    assert [(event.at_ns // S, event.what) for event in events(Facts(result)) if event.at_ns % S == 0] == [
+        (1, 'n1, n2 and n3 were hit by the fault "one at a time" for 3.0 s'),
+        (1, "n1 crashed, down for 2.0 s"),
+        (3, "n2 was paused for 1.0 s"),
+        (4, "n3 crashed"),
+    ]
 
 
 @pytest.mark.slow
