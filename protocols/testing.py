@@ -72,10 +72,10 @@ class LedNow:
     """The effect of `Host.lead`: the process considers itself the leader.
 
     Attributes:
-        term: The term of its leadership, or None if the protocol has no terms.
+        term: The term of its leadership, or 0 if the protocol has no terms.
     """
 
-    term: int | None
+    term: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -307,7 +307,7 @@ class RecordingHost:
         Args:
             term: The term of the leadership, if the protocol has terms.
         """
-        self.effects.append(LedNow(term))
+        self.effects.append(LedNow(term or 0))
 
     def follow(self, reason: str) -> None:
         """Record a `FollowedNow`.

@@ -181,7 +181,7 @@ class CaseGenerator:
         cluster = self._cluster(rng, config, self._context(config, failover, 0), time_scale, within, False)
         cluster["faults"] = churn(rng, context) + ([bad_network(rng, context)] if recovers else [])
         if rng.chance(0.3):  # without clients all logs stay equal, so any server can be elected
-            del cluster["workload"]
+            cluster.pop("workload", None)
         elif self._log and rng.chance(0.3):
             cluster["faults"].append(lost_replies(rng, context))
             workload = cluster["workload"]

@@ -23,6 +23,7 @@ from leadersim.protocol import (
     SECOND,
     Assumptions,
     Group,
+    Handler,
     Host,
     Image,
     NodeId,
@@ -93,7 +94,7 @@ class Server:
         self.ttl = parameters.ttl
         self.lease = disk.last(Lease) or Lease(holder=None, token=0)
         self.expires_at = host.now()
-        self.handlers = {Acquire: self.on_acquire}
+        self.handlers: dict[type, Handler] = {Acquire: self.on_acquire}
 
     def start(self) -> None:
         """Assume that the lease was renewed just before a crash, since renewals are not saved."""
@@ -126,7 +127,8 @@ class Contender:
 
         self.request_timer = host.timer("request", self.ask)
         self.expiry_timer = host.timer("expiry", self.on_expiry)
-        self.handlers = {Granted: self.on_granted}  # after `Denied`, it only has to wait for its timer
+        # `Denied` needs no handler: the request timer asks again.
+        self.handlers: dict[type, Handler] = {Granted: self.on_granted}
 
     def start(self) -> None:
         """Wait for a moment, so that the contenders do not all ask at the same times."""

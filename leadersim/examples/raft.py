@@ -18,7 +18,18 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal
 
-from leadersim.protocol import MS, Group, Host, NodeId, ProtocolSpec, Role, message, parameter, record
+from leadersim.protocol import (
+    MS,
+    Group,
+    Handler,
+    Host,
+    NodeId,
+    ProtocolSpec,
+    Role,
+    message,
+    parameter,
+    record,
+)
 
 
 @dataclass(frozen=True)
@@ -113,7 +124,7 @@ class Server:
 
         self.election_timer = host.timer("election", self.start_election)
         self.heartbeat_timer = host.timer("heartbeat", self.send_heartbeats)
-        self.handlers = {
+        self.handlers: dict[type, Handler] = {
             RequestVote: self.on_request_vote,
             Vote: self.on_vote,
             Heartbeat: self.on_heartbeat,
@@ -218,5 +229,4 @@ SPEC = ProtocolSpec(
     parameters=Parameters,
     roles=(Role("contender", "n", count=lambda parameters: parameters.nodes, create=Server, storage=Disk),),
     check=check,
-    guarantees=("majority_vote",),
 )

@@ -25,6 +25,7 @@ from leadersim.protocol import (
     SECOND,
     Assumptions,
     Group,
+    Handler,
     Host,
     Image,
     NodeId,
@@ -114,7 +115,7 @@ class Server:
         self.heard_at = dict.fromkeys(self.database.sessions, host.now())
         self.watchers: set[NodeId] = set()
         self.tick_timer = host.timer("tick", self.expire_sessions)
-        self.handlers = {Request: self.on_request}
+        self.handlers: dict[type, Handler] = {Request: self.on_request}
 
     def start(self) -> None:
         """Begin to look for expired sessions."""
@@ -181,7 +182,7 @@ class Client:
         self.retry_timer = host.timer("retry", self.send_request)
         self.ping_timer = host.timer("ping", self.keep_alive)
         self.silence_timer = host.timer("silence", lambda: self.step_down("the server is silent"))
-        self.handlers = {Reply: self.on_reply, Deleted: self.on_deleted}
+        self.handlers: dict[type, Handler] = {Reply: self.on_reply, Deleted: self.on_deleted}
 
     # The recipe ---------------------------------------------------------------------------------
 

@@ -10,6 +10,7 @@ import pytest
 
 from protocols.api import MS, Entry
 from sim.cluster.leader_events import LeaderEvents
+from sim.engine.node import Terms
 from sim.trace.records import Answered, Campaigned, LeaderKnown, Served, Stalled
 from tests.support.invariant_replay import ListLog
 from tests.support.world import S, World
@@ -195,7 +196,7 @@ def stalls_ms(*steps: tuple[Any, ...]) -> list[tuple[int, int]]:
     """
     world = World(3)
     group = replace(world.cluster.group, resources=("r1",))
-    watch = LeaderEvents(world.cluster.trace, world.cluster.nodes, BOUND, group, None)
+    watch = LeaderEvents(world.cluster.trace, world.cluster.nodes, BOUND, group, Terms(ordered=True))
     for ms, method, *values in ((0, "led", 1), *steps):
         world.at(ms * MS, partial(getattr(watch, method), "n1", *values))
     world.run(S)

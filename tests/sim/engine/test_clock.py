@@ -96,6 +96,15 @@ def test_a_rate_error_moves_timers(rate_ppb: int, true_ns: int) -> None:
     assert [(true_ns, "t")] == bench.run()
 
 
+@pytest.mark.parametrize(("after_ns", "fires_ns"), [(1000 / 3, 334), (-5, 0)])
+def test_a_timer_rounds_a_float_up_and_never_fires_in_the_past(after_ns: float, fires_ns: int) -> None:
+    """A user's protocol may divide with `/`, or set a deadline that has passed."""
+    bench = Bench()
+    bench.at(S, bench.timer().set, after_ns)
+
+    assert bench.run() == [(S + fires_ns, "t")]
+
+
 def test_a_step_moves_no_timer() -> None:
     """Timers run on the monotonic clock."""
     bench = Bench()

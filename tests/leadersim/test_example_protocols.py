@@ -1,0 +1,165 @@
+"""The three short protocols of `leadersim.examples`, and what a user's own protocol may leave out."""
+
+from __future__ import annotations
+
+import ast
+import sys
+from dataclasses import replace
+from math import sqrt
+from pathlib import Path
+from statistics import mean, variance
+from types import ModuleType
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim.errors import UserError
+from leadersim.examples import lease, raft, zookeeper
+from leadersim.protocol import MS, NodeId, ProtocolSpec
+from sim.trace.records import Led
+
+SEEDS = 100
+
+
+def name_of(module: ModuleType) -> str:
+    """Return the name by which a scenario selects an example."""
+    return f"{module.__name__}:SPEC"
+
+
+@pytest.mark.parametrize("module", [raft, lease, zookeeper])
+def test_an_example_imports_only_the_public_api(module: ModuleType) -> None:
+    """A user can copy the file, and it does not depend on internals."""
+    tree = ast.parse(Path(str(module.__file__)).read_text("utf-8"))
+    imported = {str(node.module) for node in ast.walk(tree) if isinstance(node, ast.ImportFrom)}
+    imported |= {name.name for node in ast.walk(tree) if isinstance(node, ast.Import) for name in node.names}
+
+    assert imported - sys.stdlib_module_names == {"leadersim.protocol"}
+
+
+@pytest.mark.parametrize(
+    ("scenario", "module"),
+    [
+        ("02-zookeeper", zookeeper),
+        ("03-raft", raft),
+        ("04-lease", lease),
+        ("06-crashes", raft),
+        ("10-fencing", lease),
+    ],
+)
+def test_an_example_meets_the_expectations_of_the_course(scenario: str, module: ModuleType) -> None:
+    """The files were written for the full models."""
+    assert leadersim.run(scenario, protocol=name_of(module)).verdict.status == "pass"
+
+
+def election_times(protocol: dict[str, Any]) -> list[float]:
+    """Return the election times in seconds after the leader's machine fails at a random time."""
+    scenario = {
+        "duration": "16s",
+        "protocol": protocol,
+        "network": {"latency": {"uniform": ["1ms", "5ms"]}},
+        "faults": [{"at": "5s..9s", "power_off": "leader"}],
+    }
+    times = (leadersim.run(scenario, seed=seed).metrics["election_time"] for seed in range(SEEDS))
+    return [float(time or 0) for time in times]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("module", "model", "settings"),
+    [
+        (
+            raft,
+            {"name": "raft"},
+            {"nodes": 5, "election_timeout": ["1s", "2s"], "heartbeat_interval": "300ms"},
+        ),
+        (lease, {"name": "lock-server"}, {"ttl": "3s", "poll_interval": "200ms"}),
+        # With a long tick, the mean depends on the phase between pings and ticks, which the two do not share.
+        (
+            zookeeper,
+            {"name": "zk-create-watch", "servers": 1},
+            {"session_timeout": "4s", "tick_time": "200ms"},
+        ),
+    ],
+    ids=["raft", "lease", "zookeeper"],
+)
+def test_an_example_elects_as_fast_as_the_full_model(
+    module: ModuleType, model: dict[str, Any], settings: dict[str, Any]
+) -> None:
+    """The means differ by less than three standard errors, and the variances by less than a factor of two."""
+    short, full = election_times({"name": name_of(module)} | settings), election_times(model | settings)
+
+    assert abs(mean(short) - mean(full)) < 3 * sqrt((variance(short) + variance(full)) / SEEDS)
+    assert 1 / 2 < variance(short) / variance(full) < 2
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("module", [raft, lease, zookeeper])
+def test_the_fuzzer_finds_nothing_in_an_example(module: ModuleType) -> None:
+    """A short search passes. The soak searches for longer."""
+    assert leadersim.fuzz(name_of(module), cases=100).status == "pass"
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("module", [raft, lease, zookeeper])
+def test_a_long_search_finds_nothing_in_an_example(module: ModuleType) -> None:
+    """Other test cases than those of the short search pass too."""
+    assert leadersim.fuzz(name_of(module), cases=500, first=100).status == "pass"
+
+
+# A lease without terms ------------------------------------------------------------------------------
+
+
+class WithoutTerms(lease.Contender):
+    """Reports every renewal with `lead()`, as a lease without fencing tokens would."""
+
+    def deadline(self) -> int:
+        """Return when the lease ends."""
+        return self.asked_at + self.parameters.ttl * 9 // 10
+
+    def on_granted(self, server: NodeId, reply: lease.Granted) -> None:
+        """Lead until the deadline."""
+        if reply.request_id == self.request_id and self.host.now() < self.deadline():
+            self.token = reply.token
+            self.expiry_timer.set(self.deadline() - self.host.now())
+            self.request_timer.set(self.parameters.ttl / 3)
+            self.host.lead()
+
+
+class TimedFromTheReply(WithoutTerms):
+    """Has the classic bug of leases: the time for which the reply travelled is not subtracted."""
+
+    def deadline(self) -> int:
+        """Return a time after the lease has ended at the server."""
+        return self.host.now() + self.parameters.ttl
+
+
+def with_contender(contender: type[lease.Contender]) -> ProtocolSpec:
+    """Return the example of a lease with another class of contender."""
+    role, server = lease.SPEC.roles
+    return replace(lease.SPEC, name="no-terms", roles=(replace(role, create=contender), server))
+
+
+WITHOUT_TERMS, TIMED_FROM_THE_REPLY = with_contender(WithoutTerms), with_contender(TimedFromTheReply)
+
+
+def test_leaderships_without_a_term_are_numbered() -> None:
+    """A renewal does not begin a leadership, and the successor gets the next number."""
+    result = leadersim.run("04-lease", protocol=f"{__name__}:WITHOUT_TERMS")
+    first, second = (record for record in result.records if type(record) is Led)
+
+    assert (first.term, second.term) == (1, 2)
+    assert first.at_ns < 3500 * MS < second.at_ns  # the scenario's crash
+
+
+def test_the_numbers_of_leaderships_are_no_fencing_tokens() -> None:
+    """The real protocol would not have them, so a store that checked them would be safer than it is."""
+    with pytest.raises(UserError, match="fenc"):
+        leadersim.run("10-fencing", protocol=f"{__name__}:WITHOUT_TERMS")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "status"), [("WITHOUT_TERMS", "pass"), ("TIMED_FROM_THE_REPLY", "fail")])
+def test_a_lease_without_terms_is_fuzzed(name: str, status: str) -> None:
+    """The fuzzer leaves out the fenced store, and finds the bug in the variant that has it."""
+    assert leadersim.fuzz(f"{__name__}:{name}", cases=100).status == status
