@@ -7,6 +7,7 @@ new leader's first heartbeat", which is `announced` here.
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 from typing import NamedTuple
@@ -76,14 +77,15 @@ class Campaigns:
 def _announcements(records: Sequence[Record]) -> Iterator[LeaderKnown]:
     """Yield each event with which a majority of the contenders came to know a leader."""
     contenders = started(records).contenders
-    informed: dict[tuple[str, int], set[str]] = {}
+    informed: defaultdict[tuple[str, int], set[str]] = defaultdict(set)
+    needed = majority(len(contenders))
     for record in records:
         if type(record) in (Led, LeaderKnown) and record.node in contenders:
             leader = record.node if type(record) is Led else record.leader
-            nodes = informed.setdefault((leader, record.term), set())
+            nodes = informed[leader, record.term]
             before = len(nodes)
             nodes.add(record.node)
-            if before < len(nodes) == majority(len(contenders)):
+            if before < len(nodes) == needed:
                 yield record
 
 

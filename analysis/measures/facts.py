@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from functools import cached_property
 
 from analysis import linearizability
 from analysis.measures.leader_changes import LeaderChange, leader_changes
+from analysis.measures.leaderships import Leadership, leaderships
 from analysis.measures.outages import Outage, outages
-from analysis.measures.split_brain import Leadership, SplitBrain, leaderships, split_brain
+from analysis.measures.split_brain import SplitBrain, is_split, split_brain
 from analysis.measures.state_history import FaultSpan, fault_spans, started
-from analysis.measures.timeline import Interval, Timeline, timeline, total_ns
+from analysis.measures.timeline import Interval, Timeline, timeline
 from sim.trace.records import Record, RunEnded, WriteJudged
 from sim.trace.run_data import Run
-
-_VISIBLE = ("crash", "daemon", "pause", "partition", "clock", "admin", "heal", "restart")
-"""The categories of faults that harm clients only through processes, links and leaders that a run records."""
 
 
 class Facts:
@@ -23,22 +22,14 @@ class Facts:
     def __init__(self, run: Run) -> None:
         self.run = run
         self.start = started(run.records)
+        self.duration_ns: int = run.records[-1].at_ns  # including any extension of the run
+        self._by_kind: defaultdict[type, list[Record]] = defaultdict(list)
+        for record in run.records:
+            self._by_kind[type(record)].append(record)
 
     def of(self, kind: type) -> list[Record]:
         """Return the trace events of one record class, in time order."""
-        return self._by_kind.get(kind, [])
-
-    @cached_property
-    def _by_kind(self) -> dict[type, list[Record]]:
-        by_kind: dict[type, list[Record]] = {}
-        for record in self.run.records:
-            by_kind.setdefault(type(record), []).append(record)
-        return by_kind
-
-    @property
-    def duration_ns(self) -> int:
-        """The simulated duration of the run, including any extension."""
-        return int(self.run.records[-1].at_ns)
+        return self._by_kind[kind]
 
     @cached_property
     def end(self) -> RunEnded:
@@ -61,7 +52,7 @@ class Facts:
         """When the first leader became effective, or None if none ever did."""
         return next((moment.at_ns for moment in self.timeline.moments if moment.effective), None)
 
-    @property
+    @cached_property
     def period(self) -> Interval:
         """The period of `availability`: from the first effective leader to the scenario's `duration`.
 
@@ -73,7 +64,23 @@ class Facts:
     @property
     def period_ns(self) -> int:
         """The length of `period`."""
-        return total_ns([self.period])
+        return self.period[1] - self.period[0]
+
+    @cached_property
+    def downtime_ns(self) -> int:
+        """For how long in `period` the average client was not served."""
+        return self.timeline.downtime_ns(*self.period)
+
+    @cached_property
+    def time_by_leaders_ns(self) -> Counter[str]:
+        """The time in `period` with "none", "one" and "several" leaders. A released lock counts as one."""
+        times: Counter[str] = Counter()
+        for moment, duration_ns in self.timeline.between(*self.period):
+            if is_split(self.start, moment):
+                times["several"] += duration_ns
+            else:
+                times["one" if moment.reached else "none"] += duration_ns
+        return times
 
     @property
     def has_workload(self) -> bool:
@@ -83,7 +90,7 @@ class Facts:
     @property
     def may_miss_outages(self) -> bool:
         """Whether requests and writes were too rare to show the harm of a fault such as loss or latency."""
-        unseen = [span for span in self.faults if not (span.start.missed or span.start.category in _VISIBLE)]
+        unseen = [span for span in self.faults if not (span.start.missed or span.is_visible_without_requests)]
         lengths_ns = [span.to_ns - span.from_ns for span in unseen]
         if self.start.background_faults:
             lengths_ns.append(self.period[1])

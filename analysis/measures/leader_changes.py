@@ -36,8 +36,6 @@ TIMES = {
     "handover_time": Times("failover", planned=True),
 }
 """The metrics of leader changes. In a run each is the longest; its percentiles are over single changes."""
-_IMPAIRING = ("crash", "pause", "partition", "daemon")
-"""The categories of faults that can impair a leader for as long as they last."""
 
 
 class Onset(NamedTuple):
@@ -196,7 +194,7 @@ def _without_short_prelude(
     if elected_ns - first.to_ns <= first.to_ns - onset.at_ns:
         return onset
     overlapping = [span for span in faults if onset.at_ns <= span.from_ns <= first.to_ns < span.to_ns]
-    candidates = [span for span in overlapping if span.start.category in _IMPAIRING]
+    candidates = [span for span in overlapping if span.can_impair]
     if not candidates:  # the leader stayed down by itself, as after a full disk
         return onset
     if len(candidates) > 1:

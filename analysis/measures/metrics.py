@@ -23,7 +23,7 @@ from analysis.formatting import format_value
 from analysis.measures.distribution import Observed
 from analysis.measures.facts import Facts
 from analysis.measures.outages import recovery_timeouts
-from analysis.measures.timeline import Interval, overlaps_ns, total_ns
+from analysis.measures.timeline import Interval, total_ns
 from protocols.api import SECOND
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, MetricInfo, MetricUnit
 from sim.trace.records import (
@@ -146,8 +146,8 @@ class Metrics(Mapping[str, Value]):
         self._measurements: dict[str, Measurement] = {}
 
     def __getitem__(self, name: str) -> Value:
-        measurement = self._measure(name)
-        return None if isinstance(measurement, AtLeast) else measurement
+        measurement = self._measurements[name] if name in self._measurements else self._measure(name)
+        return None if type(measurement) is AtLeast else measurement
 
     def __iter__(self) -> Iterator[str]:
         yield from METRICS
@@ -280,7 +280,7 @@ def downtime(facts: Facts) -> Value:
     """
     if facts.first_leader_ns is None and facts.was_stopped:
         return None
-    return facts.timeline.downtime_ns(*facts.period) / SECOND
+    return facts.downtime_ns / SECOND
 
 
 @metric("availability", unit="fraction")
@@ -293,9 +293,7 @@ def availability(facts: Facts) -> Value:
 def _leader_share(leaders: str, facts: Facts) -> Value:
     if availability(facts) is None:
         return None
-    moments = facts.timeline.between(*facts.period)
-    time_ns = sum(until - since for moment, since, until in moments if moment.leaders == leaders)
-    return time_ns / facts.period_ns
+    return facts.time_by_leaders_ns[leaders] / facts.period_ns
 
 
 for _name, _leaders, _doc in (
@@ -340,13 +338,13 @@ def leader_changes(facts: Facts) -> Value:
 @metric("split_brain_time", unit="seconds")
 def split_brain_time(facts: Facts) -> Value:
     """Time in which two running nodes were leader, and the older could act without anyone's consent."""
-    return total_ns(facts.timeline.split_brain) / SECOND
+    return sum(incident.duration_ns for incident in facts.split_brain) / SECOND
 
 
 @metric("split_brain_incidents", unit="count")
 def split_brain_incidents(facts: Facts) -> Value:
     """Intervals that make up split_brain_time."""
-    return len(facts.timeline.split_brain)
+    return len(facts.split_brain)
 
 
 @metric("stale_leader_time", unit="seconds")
@@ -430,7 +428,7 @@ def pending_writes(facts: Facts) -> Value:
 @metric("detail.at_end.split_brain", unit="count")
 def ends_in_split_brain(facts: Facts) -> Value:
     """1 if the run ended during split brain, so that split_brain_time is only a lower bound."""
-    return int(facts.timeline.ends_split)
+    return sum(not incident.recovered for incident in facts.split_brain)
 
 
 @metric("detail.early_faults", unit="count")
@@ -552,14 +550,14 @@ _interval_metrics(
 @metric("detail.gaps.with_majority", unit="seconds")
 def gaps_with_majority(facts: Facts) -> Value:
     """Time without an effective leader in which one could be elected."""
-    return sum(overlaps_ns(facts.timeline.gaps, facts.timeline.electable)) / SECOND
+    return sum(facts.timeline.electable_ns(*gap) for gap in facts.timeline.gaps) / SECOND
 
 
 @metric("detail.gaps.no_majority", unit="seconds")
 def gaps_without_majority(facts: Facts) -> Value:
     """Time without an effective leader in which none could be elected."""
     gaps = facts.timeline.gaps
-    return (total_ns(gaps) - sum(overlaps_ns(gaps, facts.timeline.electable))) / SECOND
+    return (total_ns(gaps) - sum(facts.timeline.electable_ns(*gap) for gap in gaps)) / SECOND
 
 
 # Clients -----------------------------------------------------------------------------------------

@@ -136,13 +136,9 @@ def _listed(line: Timeline, timeout_ns: int) -> Iterator[tuple[int, int | None]]
             yield period.from_ns, period.to_ns
 
 
-_IN_TIMELINE = ("crash", "pause", "partition")
-"""The categories of faults whose whole effect the timeline sees. Any other fault may prevent a leader."""
-
-
 def recovery_timeouts(start: RunStarted, line: Timeline, faults: Sequence[FaultSpan]) -> Iterator[Interval]:
     """Yield each period without an effective leader or an obstacle that lasted for the recovery bound."""
-    obstacles = [span for span in faults if span.start.category not in _IN_TIMELINE and not span.start.missed]
+    obstacles = [span for span in faults if not span.is_in_timeline and not span.start.missed]
     for since, to in line.unobstructed:
         if to - since < start.recovery_bound_ns:
             continue

@@ -175,6 +175,21 @@ class FaultSpan:
         return self.start.at_ns
 
     @property
+    def is_in_timeline(self) -> bool:
+        """Whether the timeline sees its whole effect. Any other fault may prevent a leader unnoticed."""
+        return self.start.category in ("crash", "pause", "partition")
+
+    @property
+    def can_impair(self) -> bool:
+        """Whether it can impair a leader for as long as it lasts."""
+        return self.is_in_timeline or self.start.category == "daemon"
+
+    @property
+    def is_visible_without_requests(self) -> bool:
+        """Whether it harms clients only through processes, links and leaders, which every run records."""
+        return self.can_impair or self.start.category in ("clock", "admin", "heal", "restart")
+
+    @property
     def description(self) -> str:
         """The user's name for the fault, or else what happened."""
         return self.start.description or self.start.event

@@ -1,11 +1,11 @@
-"""Replay a trace to find which clients were served, and when there was a stale leader or split brain.
+"""Replay a trace to find which clients were served, and which nodes considered themselves leader.
 
 `sim.trace.cluster_state` defines an *effective* and an *impaired* leader. A client is *served* while it
 reaches an effective leader, or a lock that was released on purpose is not overdue, and it is not *failing*.
 It is failing from sending a request that does not succeed in time until its next timely success.
 
-*Split brain* is two running leaders, of which the older can act without anyone's consent. A *stale leader* is
-any node, paused or running, that still considers itself leader after a successor was elected.
+A *stale leader* is any node, paused or running, that still considers itself leader after a successor was
+elected. `split_brain` finds the intervals of split brain in the moments of a timeline.
 
 A state holds from one instant to the next, so a state that begins and ends within an instant has no duration.
 """
@@ -14,11 +14,13 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
+from functools import cached_property
+from itertools import pairwise
 from operator import attrgetter, itemgetter
-from typing import Literal, NamedTuple
+from typing import NamedTuple
 
 from analysis.measures.state_history import instants, started
 from analysis.measures.succession import (
@@ -67,7 +69,9 @@ class Moment(NamedTuple):
         effective: The effective leaders.
         reached: The fraction of the clients that reach one of them. Without clients it is 0 or 1.
         served: The part of `reached` that is not failing.
-        is_split: Whether there is split brain.
+        leaders: The term and name of each running node that considers itself leader.
+        has_stale_leader: Whether there is a stale leader.
+        is_unobstructed: Whether no leader is effective, although no crash, pause or partition prevents one.
         can_elect: Whether any contender could be elected.
         reason: Why some clients are not served, if it is not merely for want of an election.
     """
@@ -76,32 +80,11 @@ class Moment(NamedTuple):
     effective: tuple[Leader, ...]
     reached: float
     served: float
-    is_split: bool
+    leaders: tuple[tuple[int, str], ...]
+    has_stale_leader: bool
+    is_unobstructed: bool
     can_elect: bool
     reason: OutageReason | None = None
-
-    @property
-    def leaders(self) -> Literal["none", "one", "several"]:
-        """How many leaders there are. A lock that was released on purpose, and is not overdue, is one."""
-        if self.is_split:
-            return "several"
-        return "one" if self.reached else "none"
-
-
-class Spans(list[Interval]):
-    """The maximal, half-open intervals in which a condition holds, in time order."""
-
-    since: int | None = None
-
-    def update(self, at_ns: int, holds: bool) -> None:
-        """Record whether the condition holds from `at_ns` on."""
-        if holds:
-            if self.since is None:
-                self.since = at_ns
-        elif self.since is not None:
-            if at_ns > self.since:
-                self.append((self.since, at_ns))
-            self.since = None
 
 
 @dataclass(slots=True)
@@ -115,7 +98,7 @@ class Interruption:
     to_ns: int | None = None
 
 
-@dataclass(slots=True)
+@dataclass
 class Timeline:
     """The state of one run over time.
 
@@ -126,15 +109,7 @@ class Timeline:
         impairments: When each contender was impaired.
         harmful_faults: The faults that directly left more clients unserved, each with its time.
         interruptions: The crashes and pauses that custom faults made.
-        gaps: There was no effective leader, including before the first one and while a lock was idle.
-        unclaimed: No running node considered itself leader.
-        electable: Some running contender reached the majority that it needs to become leader.
-        unobstructed: The parts of `gaps` in which no crash, pause or partition prevented a leader.
-        stale_leader: There was a stale leader.
-        split_brain: There was split brain.
-        rivals: The leaders that took part in each interval of `split_brain`, by its start.
         paused_leaders: The leaders that are paused at the end, if they can act alone when they resume.
-        ends_split: Whether there is split brain at the end.
         obstacle: Why nobody can be elected at the end, if a setting is responsible.
     """
 
@@ -145,26 +120,50 @@ class Timeline:
     impairments: Impairments = field(default_factory=Impairments)
     harmful_faults: list[tuple[int, FaultStarted]] = field(default_factory=list)
     interruptions: list[Interruption] = field(default_factory=list)
-    gaps: Spans = field(default_factory=Spans)
-    unclaimed: Spans = field(default_factory=Spans)
-    electable: Spans = field(default_factory=Spans)
-    unobstructed: Spans = field(default_factory=Spans)
-    stale_leader: Spans = field(default_factory=Spans)
-    split_brain: Spans = field(default_factory=Spans)
-    rivals: dict[int, dict[tuple[int, str], None]] = field(default_factory=dict)
     paused_leaders: tuple[str, ...] = ()
-    ends_split: bool = False
     obstacle: str = ""
 
-    def between(self, from_ns: int, to_ns: int) -> Iterator[tuple[Moment, int, int]]:
-        """Yield the moments between two times, each with its start and its end within them."""
-        moments = self.moments
-        for index in range(self.index_at(from_ns), len(moments)):
-            since_ns = max(moments[index].at_ns, from_ns)
-            if since_ns >= to_ns:
-                return
-            next_ns = moments[index + 1].at_ns if index + 1 < len(moments) else self.to_ns
-            yield moments[index], since_ns, min(next_ns, to_ns)
+    def intervals(self, holds: Callable[[Moment], object]) -> list[Interval]:
+        """Return the maximal, half-open intervals in which a condition holds, in time order."""
+        found, since_ns = [], None
+        for moment in self.moments:
+            if holds(moment):
+                if since_ns is None:
+                    since_ns = moment.at_ns
+            elif since_ns is not None:
+                found.append((since_ns, moment.at_ns))
+                since_ns = None
+        if since_ns is not None and since_ns < self.to_ns:
+            found.append((since_ns, self.to_ns))
+        return found
+
+    @cached_property
+    def gaps(self) -> list[Interval]:
+        """When there was no effective leader, including before the first one and while a lock was idle."""
+        return self.intervals(lambda moment: not moment.effective)
+
+    @cached_property
+    def unclaimed(self) -> list[Interval]:
+        """When no running node considered itself leader."""
+        return self.intervals(lambda moment: not moment.leaders)
+
+    @cached_property
+    def unobstructed(self) -> list[Interval]:
+        """The parts of `gaps` in which no crash, pause or partition prevented a leader."""
+        return self.intervals(attrgetter("is_unobstructed"))
+
+    @cached_property
+    def stale_leader(self) -> list[Interval]:
+        """When there was a stale leader."""
+        return self.intervals(attrgetter("has_stale_leader"))
+
+    def between(self, from_ns: int, to_ns: int) -> list[tuple[Moment, int]]:
+        """Return the moments between two times, each with its duration within them."""
+        if from_ns >= to_ns:
+            return []
+        moments = self.moments[self.index_at(from_ns) : bisect_left(self.moments, to_ns, key=_AT)]
+        limits = [from_ns, *map(_AT, moments[1:]), min(to_ns, self.to_ns)]
+        return [(moment, to - since) for moment, (since, to) in zip(moments, pairwise(limits), strict=True)]
 
     def index_at(self, at_ns: int) -> int:
         """Return the position in `moments` of the one that holds at a time."""
@@ -180,19 +179,19 @@ class Timeline:
     def downtime_ns(self, from_ns: int, to_ns: int) -> int:
         """Return for how long the average client was not served between two times."""
         parts = self.between(from_ns, to_ns)
-        return sum(round((1 - moment.served) * (until - since)) for moment, since, until in parts)
+        return sum(round((1 - moment.served) * duration_ns) for moment, duration_ns in parts)
 
     def reasons_ns(self, from_ns: int, to_ns: int) -> Counter[OutageReason]:
         """Return the part of `downtime_ns` that each reason accounts for."""
         times: Counter[OutageReason] = Counter()
-        for moment, since, until in self.between(from_ns, to_ns):
+        for moment, duration_ns in self.between(from_ns, to_ns):
             if moment.reason:
-                times[moment.reason] += round((1 - moment.served) * (until - since))
+                times[moment.reason] += round((1 - moment.served) * duration_ns)
         return times
 
     def electable_ns(self, from_ns: int, to_ns: int) -> int:
         """Return for how long a leader could be elected between two times."""
-        return sum(until - since for moment, since, until in self.between(from_ns, to_ns) if moment.can_elect)
+        return sum(duration_ns for moment, duration_ns in self.between(from_ns, to_ns) if moment.can_elect)
 
 
 def timeline(records: Sequence[Record]) -> Timeline:
@@ -350,18 +349,15 @@ class _Scan:
         reached = self._reached(at_ns, effective)
         served = self._served(reached, effective)
         reason = self._reason(reached, stalled) if served < 1 else None
-        leaders = [(term, node) for node, term in cluster.leader_terms.items() if node in cluster.running]
-        line.gaps.update(at_ns, not effective)
-        line.unclaimed.update(at_ns, not leaders)
-        line.electable.update(at_ns, can_elect)
-        line.unobstructed.update(at_ns, not effective and can_elect and not self._is_obstructed(leaders))
-        line.stale_leader.update(at_ns, bool(self._stale))
-        # Two leaders in one term can both commit, even where a leader needs a quorum.
-        is_split = len(leaders) > 1 and (cluster.start.leaders_act_alone or len(dict(leaders)) < len(leaders))
-        line.moments.append(Moment(at_ns, named, reached, served, is_split, can_elect, reason))
-        line.split_brain.update(at_ns, is_split)
-        if line.split_brain.since is not None:
-            line.rivals.setdefault(line.split_brain.since, {}).update(dict.fromkeys(leaders))
+        leaders = tuple(
+            (term, node) for node, term in cluster.leader_terms.items() if node in cluster.running
+        )
+        is_unobstructed = not effective and can_elect and not self._is_obstructed(leaders)
+        line.moments.append(
+            Moment(
+                at_ns, named, reached, served, leaders, bool(self._stale), is_unobstructed, can_elect, reason
+            )
+        )
 
     def _served(self, reached: float, effective: Collection[str]) -> float:
         clients = self._cluster.running_clients
@@ -418,11 +414,6 @@ class _Scan:
     def finish(self) -> Timeline:
         """Close what is open at the end of the run, and return the timeline."""
         cluster, line = self._cluster, self._line
-        line.ends_split = line.split_brain.since is not None and line.split_brain.since < line.to_ns
-        for spans in (
-            line.gaps, line.unclaimed, line.electable, line.unobstructed, line.stale_leader, line.split_brain
-        ):  # fmt: skip
-            spans.update(line.to_ns, False)
         self._succession.finish(line.to_ns, line.moments[-1].effective)
         line.replacements, line.releases = self._succession.replacements, self._succession.releases
         line.obstacle = cluster.election.explanation

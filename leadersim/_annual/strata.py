@@ -219,7 +219,7 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
         run = simulate(from_dict(values), number, digest=False)
         metrics = Metrics(run)
         timeline = metrics.facts.timeline
-        is_split = timeline.ends_split
+        is_split = bool(metrics["detail.at_end.split_brain"])
         # `not_recovered` says that no client is served. An outage may also go on for only some of them.
         is_down = timeline.moments[-1].served < 1
         if not (is_split or is_down or metrics["detail.at_end.pending_writes"]):

@@ -84,17 +84,9 @@ def unlisted_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep
 
 def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
     """Yield a step for each period between two times in which nobody could be elected."""
-    for since_ns, until_ns in _unelectable(facts):
+    for since_ns, until_ns in facts.timeline.intervals(lambda moment: not moment.can_elect):
         if since_ns < to_ns and until_ns > from_ns:
             yield _obstacle(facts, since_ns, until_ns)
-
-
-def _unelectable(facts: Facts) -> Iterator[tuple[int, int]]:
-    since_ns = 0
-    for begins_ns, ends_ns in [*facts.timeline.electable, (facts.timeline.to_ns, facts.timeline.to_ns)]:
-        if begins_ns > since_ns:
-            yield since_ns, begins_ns
-        since_ns = ends_ns
 
 
 def _obstacle(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:

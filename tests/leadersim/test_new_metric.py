@@ -45,7 +45,7 @@ assert leadersim.runs(leadersim.run("own.yaml"), details=True)["detail.run_durat
 
 @pytest.mark.slow
 def test_one_function_is_listed_checked_and_tabulated(tmp_path: Path) -> None:
-    """The metric is in the three main tables, `show metrics`, `run --verbose`, `expect:`, sweeps and tables."""
+    """The metric is in the three main tables, `show metrics`, `run --verbose`, `expect:` and sweeps."""
     (tmp_path / "own.yaml").write_text(SCENARIO % "detail.run_duration", encoding="utf-8")
     program = f"import os, sys; sys.path.insert(0, os.getcwd()); os.chdir({str(tmp_path)!r})\n{PROGRAM}"
     root = Path(__file__).parents[2]

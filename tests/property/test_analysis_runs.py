@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 
 from analysis.measures.distribution import Observed
 from analysis.measures.facts import Facts
-from analysis.measures.split_brain import leaderships
+from analysis.measures.leaderships import leaderships
 from analysis.measures.timeline import timeline
 from sim.trace.records import (
     Campaigned,
@@ -182,8 +182,9 @@ def test_timeline_is_the_predicate_asked_at_every_moment(records: list[Record]) 
 
     assert list(line.gaps) == intervals(records, lambda truth: not truth.system())
     assert list(line.unclaimed) == intervals(records, lambda truth: not truth.leadership())
-    assert list(line.electable) == intervals(records, Truth.quorum)
-    assert list(line.split_brain) == intervals(records, Truth.split_brain)
+    assert line.intervals(lambda moment: moment.can_elect) == intervals(records, Truth.quorum)
+    split = [(each.from_ns, each.to_ns) for each in Facts(run(records)).split_brain]
+    assert split == intervals(records, Truth.split_brain)
 
 
 @pytest.mark.slow

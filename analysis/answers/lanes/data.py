@@ -15,8 +15,8 @@ from typing import Any, Literal
 from analysis.answers.finding import CODE_OF_ANOMALY, Finding
 from analysis.formatting import format_duration
 from analysis.measures.facts import Facts
+from analysis.measures.leaderships import Leadership, leaderships
 from analysis.measures.metrics import Metrics
-from analysis.measures.split_brain import Leadership, leaderships
 from analysis.measures.state_history import end_ns, fault_spans, nodes_of, started, state_spans
 from analysis.measures.timeline import OutageReason
 from sim.trace.records import (

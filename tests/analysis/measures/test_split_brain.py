@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from analysis.measures.split_brain import Leadership, SplitBrain, leaderships
+from analysis.measures.leaderships import Leadership, leaderships
+from analysis.measures.split_brain import SplitBrain
 from sim.trace.records import (
     FaultEnded,
     Followed,

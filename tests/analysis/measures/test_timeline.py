@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from analysis.measures.facts import Facts
 from analysis.measures.timeline import overlaps_ns, timeline, total_ns
 from protocols.quorum_rules import IndependentServers, QuorumRules
 from sim.trace.records import (
@@ -19,9 +20,13 @@ from sim.trace.records import (
     Stalled,
     Started,
 )
-from tests.support.handmade_runs import END, TO_ELECT, crash, isolation, recorded
+from tests.support.handmade_runs import END, TO_ELECT, crash, isolation, recorded, run
 
 SERVICE: list[Record] = [Led(5, "a", 1), Served(8, "a", 1)]
+
+
+def split(records: list[Record]) -> list[tuple[int, int]]:
+    return [(each.from_ns, each.to_ns) for each in Facts(run(records)).split_brain]
 
 
 def gaps(*events: Record) -> list[tuple[int, int]]:
@@ -35,7 +40,11 @@ def test_service_begins_with_the_first_commit_and_leadership_with_belief() -> No
     """And what is up at the end has no outage there."""
     line = timeline(recorded(*SERVICE))
 
-    assert (line.gaps, line.unclaimed, line.electable) == ([(0, 8)], [(0, 5)], [(0, END)])
+    assert (line.gaps, line.unclaimed, line.intervals(lambda moment: moment.can_elect)) == (
+        [(0, 8)],
+        [(0, 5)],
+        [(0, END)],
+    )
 
 
 def test_a_run_without_a_leader_is_one_outage() -> None:
@@ -73,7 +82,7 @@ def test_a_leader_without_a_majority_of_running_servers_does_not_serve() -> None
 
     assert line.gaps == [(0, 8), (21, 30)]
     assert line.unclaimed == [(0, 5)]
-    assert line.electable == [(0, 21), (30, END)]
+    assert line.intervals(lambda moment: moment.can_elect) == [(0, 21), (30, END)]
 
 
 def test_a_stall_counts_from_when_the_command_was_issued() -> None:
@@ -143,7 +152,9 @@ def test_a_contender_could_lead_while_it_reaches_a_service_with_a_quorum() -> No
     events = [LinksCut(20, isolation("x", "bc")), *crash(30, "b"), *crash(40, "c"), Paused(50, "x")]
 
     def quorum(rules: QuorumRules) -> list[tuple[int, int]]:
-        return timeline(recorded(*events, contenders=("x",), rules=rules)).electable
+        return timeline(recorded(*events, contenders=("x",), rules=rules)).intervals(
+            lambda moment: moment.can_elect
+        )
 
     assert quorum(TO_ELECT) == [(0, 40)]
     assert quorum(IndependentServers(needed=2)) == [(0, 20)]
@@ -169,14 +180,14 @@ def test_split_brain_needs_two_running_leaders_that_act_alone() -> None:
     """A leader that needs a quorum is only stale, unless the workload writes to a store."""
     consensus = timeline(recorded(*SERVICE, *OVERLAP))
 
-    assert (consensus.split_brain, consensus.stale_leader) == ([], [(25, 60)])
-    assert timeline(recorded(*SERVICE, *OVERLAP, resources=["r"])).split_brain == [(40, 60)]
-    assert timeline(recorded(*SERVICE, *OVERLAP, rules=TO_ELECT)).split_brain == [(40, 60)]
+    assert (split(recorded(*SERVICE, *OVERLAP)), consensus.stale_leader) == ([], [(25, 60)])
+    assert split(recorded(*SERVICE, *OVERLAP, resources=["r"])) == [(40, 60)]
+    assert split(recorded(*SERVICE, *OVERLAP, rules=TO_ELECT)) == [(40, 60)]
 
 
 def test_two_leaders_in_one_term_are_split_brain_in_any_protocol() -> None:
     """Both can commit."""
-    assert timeline(recorded(*SERVICE, Led(20, "b", 1))).split_brain == [(20, END)]
+    assert split(recorded(*SERVICE, Led(20, "b", 1))) == [(20, END)]
 
 
 def test_a_leader_stays_stale_when_its_successor_fails() -> None:

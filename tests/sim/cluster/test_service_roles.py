@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from analysis.measures.split_brain import leaderships
+from analysis.measures.leaderships import leaderships
 from leadersim import run
 from leadersim._loading import from_dict
 from protocols.api import MS, EmptyStorage, Group, Handler, Host, ProtocolSpec, Role
