@@ -16,14 +16,16 @@ from typing import TYPE_CHECKING, Any
 
 from analysis.answers import Answer, Block, Displayed, Finding, Lanes, Step, html
 from analysis.answers.lanes.element import Excerpt, close_up
-from analysis.measures.columns import frame, rows_of, with_columns
+from analysis.measures.assumptions import bounds
+from analysis.measures.columns import frame, with_columns
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import started
-from analysis.measures.verdict import Verdict, bounds, judge
 from analysis.summary.details import of_one_run
 from analysis.summary.events import events_table
+from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
+from analysis.verdict import Verdict, judge
 from sim.errors import TraceError
 from sim.file_kinds import FileKind, mismatch
 from sim.files import open_file, write_text
@@ -265,7 +267,7 @@ class Result(Run, Displayed):
         blocks: list[Block] = [Lanes(self.metrics, with_faults=verbose)]
         blocks += events_table(self.metrics.facts, None if verbose else EVENTS_MAX)
         if verbose:
-            blocks += of_one_run(self.metrics, self.summary)
+            blocks += of_one_run(self.metrics, self.verdict)
         steps = list(answer.steps)
         if self.metrics["stale_writes"] and not started(self.records).fenced:
             is_service = self.scenario is not None and self.scenario.protocol.spec.is_service
@@ -285,7 +287,7 @@ class Result(Run, Displayed):
         blocks = [
             Lanes(self.metrics, self.close_up),
             *events_table(self.metrics.facts, EVENTS_MAX),
-            *of_one_run(self.metrics, self.summary),
+            *of_one_run(self.metrics, self.verdict),
         ]
         return html.card(replace(self.summary._answer(), blocks=blocks, steps=()))
 

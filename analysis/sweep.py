@@ -13,12 +13,13 @@ from typing import TYPE_CHECKING, Any, get_args
 
 from analysis import sweep_files
 from analysis.answers import Answer, Conclusion, Displayed, Finding
-from analysis.measures.columns import KEY, TABLES, rows_of, series, shown, with_columns
+from analysis.measures.columns import KEY, TABLES, series, shown, with_columns
 from analysis.measures.metrics import METRICS
-from analysis.measures.verdict import judge
 from analysis.result import Result, read_run
 from analysis.summary.comparison import Comparison, Purpose
+from analysis.summary.rows import rows_of
 from analysis.summary.summary import Summary
+from analysis.verdict import judge
 from sim.errors import TraceError, UserError
 from sim.file_kinds import run_folders
 from sim.trace.expectation import PERCENTILES, Condition, split_percentile

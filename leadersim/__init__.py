@@ -33,7 +33,6 @@ if TYPE_CHECKING:
     from analysis.answers.finding import Finding as Finding
     from analysis.measures.distribution import Distribution as Distribution
     from analysis.measures.metrics import Metrics as Metrics
-    from analysis.measures.verdict import Verdict as Verdict
     from analysis.result import Result as Result
     from analysis.summary.comparison import Comparison as Comparison
     from analysis.summary.summary import Summary as Summary
@@ -54,6 +53,7 @@ if TYPE_CHECKING:
     from analysis.tables import phases as phases
     from analysis.tables import runs as runs
     from analysis.tables import split_brain as split_brain
+    from analysis.verdict import Verdict as Verdict
     from leadersim import config as config
     from leadersim import errors as errors
     from leadersim import examples as examples
@@ -115,7 +115,7 @@ _EXPORTS = {
     "leadersim._sim.scenario": ("find",),
     "leadersim._analysis.result": ("Result",),
     "leadersim._sim.trace.records": ("Violated",),
-    "leadersim._analysis.measures.verdict": ("Verdict",),
+    "leadersim._analysis.verdict": ("Verdict",),
     "leadersim._analysis.measures.metrics": ("Metrics",),
     "leadersim._analysis.tables": (
         "availability",

@@ -22,6 +22,8 @@
 #   one       its sentences for one run
 #   many      its sentences for many runs, of which {runs} out of {total} have it; without them, `one` serves
 #   about     a paragraph for `leadersim show CODE` and the reference
+#
+# A summary lists the findings of one severity in the order of this file.
 findings:
 
   # Unsafe: the run fails, unless the scenario expects this ----------------------------------------------
@@ -106,6 +108,14 @@ findings:
     about: >-
       The code of a protocol, a fault or a workload raised an exception, or looped without end. Replay the run
       to see the traceback. If none of that code is your own, this is a bug in leadersim.
+  liveness-violated:
+    severity: error
+    title: violated liveness
+    one: "The liveness property {property} did not hold: {evidence}."
+    many: "The liveness property {property} did not hold in {runs:,} of {total:,} runs. For example: {evidence}."
+    about: >-
+      The scenario's `liveness:` demands progress after all faults have ended, and the cluster did not make it
+      in time. The deadline may also be shorter than the protocol's timers allow.
   uncaught-exception:
     severity: error
     title: uncaught exceptions
@@ -122,14 +132,6 @@ findings:
     about: >-
       The first election did not succeed in time. Either the duration is shorter than that election, the
       faults prevent it from the start, or the timeouts are too short for the network.
-  not-recovered:
-    severity: error
-    title: no recovery
-    one: The cluster did not recover. No leader was serving when the run ended.
-    many: The cluster did not recover in {runs:,} of {total:,} runs. No leader was serving when they ended.
-    about: >-
-      The run ended during an outage, although it was extended to give the cluster time. The length of that
-      outage is only a lower bound. If that is the point of the scenario, expect `not_recovered`.
   recovery-overdue:
     severity: error
     title: overdue recovery
@@ -139,14 +141,14 @@ findings:
     about: >-
       A majority was running and connected, and still no leader became effective within the recovery bound.
       That bound is ten times the protocol's longest timer, or the deadline of `liveness:`.
-  liveness-violated:
+  not-recovered:
     severity: error
-    title: violated liveness
-    one: "The liveness property {property} did not hold: {evidence}."
-    many: "The liveness property {property} did not hold in {runs:,} of {total:,} runs. For example: {evidence}."
+    title: no recovery
+    one: The cluster did not recover. No leader was serving when the run ended.
+    many: The cluster did not recover in {runs:,} of {total:,} runs. No leader was serving when they ended.
     about: >-
-      The scenario's `liveness:` demands progress after all faults have ended, and the cluster did not make it
-      in time. The deadline may also be shorter than the protocol's timers allow.
+      The run ended during an outage, although it was extended to give the cluster time. The length of that
+      outage is only a lower bound. If that is the point of the scenario, expect `not_recovered`.
   expectation-failed:
     severity: error
     title: failed expectations
@@ -219,6 +221,14 @@ findings:
     one: The expectations of this run are unknown, because its trace was read without its result.json.
     about: >-
       A trace does not contain the scenario's `expect:`. Read the whole directory that `--out` wrote.
+  liveness-not-checked:
+    severity: inconclusive
+    title: unchecked liveness
+    one: "The scenario has `liveness`, but the run did not check {properties}."
+    many: "The scenario has `liveness`, but {runs:,} of {total:,} runs did not check {properties}."
+    about: >-
+      Convergence is checked at the end of `within`, if the run lasts that long and a quorum is available. Stability is
+      checked for `steady` after that, if there is then exactly one leader.
   fault-missed:
     severity: inconclusive
     title: a fault that hit no node
@@ -233,14 +243,6 @@ findings:
     title: unchecked invariants
     one: No invariant was checked, because the trace level is off.
     about: Split brain and stale writes are still measured. Use any other trace level to check the invariants.
-  liveness-not-checked:
-    severity: inconclusive
-    title: unchecked liveness
-    one: "The scenario has `liveness`, but the run did not check {properties}."
-    many: "The scenario has `liveness`, but {runs:,} of {total:,} runs did not check {properties}."
-    about: >-
-      Convergence is checked at the end of `within`, if the run lasts that long and a quorum is available. Stability is
-      checked for `steady` after that, if there is then exactly one leader.
   scenario-skipped:
     severity: inconclusive
     title: skipped scenarios
@@ -291,32 +293,6 @@ findings:
 
   # Warnings: harm that does not decide the verdict ------------------------------------------------------
 
-  fenced-split-brain:
-    severity: warning
-    title: fenced split brain
-    one: >-
-      More than one node acted as leader for {duration:seconds}. The store checks fencing tokens, and rejected
-      {rejected:write|writes}.
-    many: >-
-      More than one node acted as leader in {runs:,} of {total:,} runs, for up to {duration:seconds} in a run. The
-      store checks fencing tokens, and rejected {rejected:write|writes} in all.
-    about: >-
-      An old leader went on acting after it had been replaced, and the store rejected its writes once it had
-      seen the successor's token. Anything else that the old leader does, such as sending mail, is not fenced.
-  job-overlap:
-    severity: warning
-    title: overlapping jobs
-    one: The job ran on several nodes at once.
-    many: The job ran on several nodes at once in {runs:,} of {total:,} runs.
-    about: >-
-      With ShedLock the leader is the node that runs the job, so split brain means that the job overlapped with
-      itself. That happens when it outlasts `lock_at_most_for`, or when clocks differ.
-  split-brain-at-end:
-    severity: warning
-    title: lasting split brain
-    one: The split brain was still going on when the run ended.
-    many: The split brain was still going on at the end in {runs:,} of {total:,} runs.
-    about: Its duration is only a lower bound. It may last until someone restarts a node.
   overwritten-update:
     severity: warning
     title: overwritten updates
@@ -372,22 +348,38 @@ findings:
     one: The workload counted {count:anomaly|anomalies}.
     many: The workload counted anomalies in {runs:,} of {total:,} runs, at most {count:,} in a run.
     about: A workload of your own counted anomalies of its own kinds. `Result.anomalies` lists them.
+  fenced-split-brain:
+    severity: warning
+    title: fenced split brain
+    one: >-
+      More than one node acted as leader for {duration:seconds}. The store checks fencing tokens, and rejected
+      {rejected:write|writes}.
+    many: >-
+      More than one node acted as leader in {runs:,} of {total:,} runs, for up to {duration:seconds} in a run. The
+      store checks fencing tokens, and rejected {rejected:write|writes} in all.
+    about: >-
+      An old leader went on acting after it had been replaced, and the store rejected its writes once it had
+      seen the successor's token. Anything else that the old leader does, such as sending mail, is not fenced.
+  job-overlap:
+    severity: warning
+    title: overlapping jobs
+    one: The job ran on several nodes at once.
+    many: The job ran on several nodes at once in {runs:,} of {total:,} runs.
+    about: >-
+      With ShedLock the leader is the node that runs the job, so split brain means that the job overlapped with
+      itself. That happens when it outlasts `lock_at_most_for`, or when clocks differ.
+  split-brain-at-end:
+    severity: warning
+    title: lasting split brain
+    one: The split brain was still going on when the run ended.
+    many: The split brain was still going on at the end in {runs:,} of {total:,} runs.
+    about: Its duration is only a lower bound. It may last until someone restarts a node.
   subscriber-outdated:
     severity: warning
     title: outdated subscribers
     one: A subscriber received a new configuration {duration:seconds} late.
     many: A subscriber received a new configuration late in {runs:,} of {total:,} runs, by up to {duration:seconds}.
     about: A subscriber kept an old configuration for notably longer than the outages explain.
-  safety-not-guaranteed:
-    severity: warning
-    title: safety not guaranteed
-    one: >-
-      Without fencing, a {bound} can make {protocol} unsafe. The largest here was {measured} ({where}). It
-      led to nothing unsafe, but a larger one or other timing may.
-    about: >-
-      Nothing unsafe happened, but the faults exceeded a limit on which the protocol's safety rests, and no
-      store checks fencing tokens. Whether that does harm depends on when they strike. Run more seeds, let the
-      faults strike within a range of times, or use fencing.
   no-fault-struck:
     severity: warning
     title: no fault struck
@@ -415,13 +407,6 @@ findings:
       the duration.
     about: >-
       A paused leader does its harm when it resumes. A run that ends before then says nothing about its safety.
-  nothing-written:
-    severity: warning
-    title: no writes to check
-    one: No write reached the store, so nothing was checked for being stale.
-    about: >-
-      Without writes, the absence of stale ones says nothing. For a service, check that `writes` lists the
-      function or the server that the leader really uses, and that the run is long enough for it to be used.
   stale-writes-pending:
     severity: warning
     title: stale writes on their way
@@ -436,6 +421,23 @@ findings:
       given up or its process has ended. It can arrive as long after the partition as that had lasted. A run
       that ends before then does not show that the store is safe, so its settings are never recommended. A store
       that checks fencing tokens rejects the write.
+  nothing-written:
+    severity: warning
+    title: no writes to check
+    one: No write reached the store, so nothing was checked for being stale.
+    about: >-
+      Without writes, the absence of stale ones says nothing. For a service, check that `writes` lists the
+      function or the server that the leader really uses, and that the run is long enough for it to be used.
+  safety-not-guaranteed:
+    severity: warning
+    title: safety not guaranteed
+    one: >-
+      Without fencing, a {bound} can make {protocol} unsafe. The largest here was {measured} ({where}). It
+      led to nothing unsafe, but a larger one or other timing may.
+    about: >-
+      Nothing unsafe happened, but the faults exceeded a limit on which the protocol's safety rests, and no
+      store checks fencing tokens. Whether that does harm depends on when they strike. Run more seeds, let the
+      faults strike within a range of times, or use fencing.
   unsafe-settings:
     severity: warning
     title: unsafe settings
@@ -465,35 +467,6 @@ findings:
 
   # Notes: what a reader needs in order to use the figures -----------------------------------------------
 
-  quorum-lost:
-    severity: note
-    title: a lost quorum
-    one: No leader could be elected, because there was no quorum.
-    many: In {runs:,} of {total:,} runs no leader could be elected, because there was no quorum.
-    about: >-
-      No contender reached a working majority of the servers. A correct protocol stops then, rather than risk
-      split brain.
-  failover-impossible:
-    severity: note
-    title: an impossible failover
-    one: "{obstacle}"
-    many: "In {runs:,} of {total:,} runs: {obstacle}"
-    about: >-
-      Too few sentinels were left to agree on a failover, or no remaining node was allowed or fit to take over.
-  leader-never-served:
-    severity: note
-    title: leaders that never served
-    one: A leader was elected, but it never completed a write in time.
-    many: In {runs:,} of {total:,} runs a leader was elected, but it never completed a write in time.
-    about: The leader did not reach its clients, its store or a quorum, or it was deposed before it could serve.
-  program-exited:
-    severity: note
-    title: programs that exited
-    one: "The program on {node} ended with {count:exception|exceptions}: {message}"
-    many: "The program ended with an exception in {runs:,} of {total:,} runs: {message}"
-    about: >-
-      A hosted program exited, or did not catch an exception that its environment caused, such as a timeout.
-      That does not fail the run, since many programs rely on being restarted.
   lock-left-free:
     severity: note
     title: overlong waits for the lock
@@ -532,29 +505,40 @@ findings:
     about: >-
       Whether a failover loses writes depends on how far the replica lags at that moment. Try a higher rate of
       writes, a slower network, or a partition that leaves the old primary some clients.
-  health-check:
+  program-exited:
     severity: note
-    title: health checks
-    one: Clients follow a health check every {interval:seconds} (workload.health_check).
-    about: How clients find the primary decides for how long they write to an old one.
-  no-health-check:
+    title: programs that exited
+    one: "The program on {node} ended with {count:exception|exceptions}: {message}"
+    many: "The program ended with an exception in {runs:,} of {total:,} runs: {message}"
+    about: >-
+      A hosted program exited, or did not catch an exception that its environment caused, such as a timeout.
+      That does not fail the run, since many programs rely on being restarted.
+  leader-never-served:
     severity: note
-    title: no health check
-    one: Clients stay with a primary as long as it confirms their writes (workload.health_check).
-    about: Without a health check, clients go on writing to an old primary that they can still reach.
+    title: leaders that never served
+    one: A leader was elected, but it never completed a write in time.
+    many: In {runs:,} of {total:,} runs a leader was elected, but it never completed a write in time.
+    about: The leader did not reach its clients, its store or a quorum, or it was deposed before it could serve.
+  failover-impossible:
+    severity: note
+    title: an impossible failover
+    one: "{obstacle}"
+    many: "In {runs:,} of {total:,} runs: {obstacle}"
+    about: >-
+      Too few sentinels were left to agree on a failover, or no remaining node was allowed or fit to take over.
+  quorum-lost:
+    severity: note
+    title: a lost quorum
+    one: No leader could be elected, because there was no quorum.
+    many: In {runs:,} of {total:,} runs no leader could be elected, because there was no quorum.
+    about: >-
+      No contender reached a working majority of the servers. A correct protocol stops then, rather than risk
+      split brain.
   no-workload:
     severity: detail
     title: no writes
     one: Only leadership was measured. Nothing in this scenario checks for stale or lost writes.
     about: Add a `workload:` that writes to a store or to the replicated log, such as `database-primary`.
-  same-leader-again:
-    severity: note
-    title: the same leader again
-    one: The node that had lost its role was elected again.
-    many: In {runs:,} of {total:,} runs, the node that had lost its role was elected again.
-    about: >-
-      A leader that is suspended or restarted, and then regains its role, counts as a change of leader. Its
-      clients were not served in between.
   only-leadership-measured:
     severity: note
     title: only leadership was measured
@@ -590,6 +574,24 @@ findings:
     title: a paused leader at the end
     one: In {runs:,} of {total:,} runs an old leader was still paused at the end, so split brain may follow.
     about: With random faults some runs end like this, however long they are.
+  health-check:
+    severity: note
+    title: health checks
+    one: Clients follow a health check every {interval:seconds} (workload.health_check).
+    about: How clients find the primary decides for how long they write to an old one.
+  no-health-check:
+    severity: note
+    title: no health check
+    one: Clients stay with a primary as long as it confirms their writes (workload.health_check).
+    about: Without a health check, clients go on writing to an old primary that they can still reach.
+  same-leader-again:
+    severity: note
+    title: the same leader again
+    one: The node that had lost its role was elected again.
+    many: In {runs:,} of {total:,} runs, the node that had lost its role was elected again.
+    about: >-
+      A leader that is suspended or restarted, and then regains its role, counts as a change of leader. Its
+      clients were not served in between.
   assumption-exceeded:
     severity: note
     title: an exceeded assumption
@@ -624,16 +626,16 @@ findings:
 
   # Details: shown with --verbose ------------------------------------------------------------------------
 
-  safety-margin:
-    severity: detail
-    title: safety margins
-    one: The largest {bound} was {measured}, and {protocol} tolerates {assumed}.
-    about: This shows how close the run came to a limit on which the protocol's safety rests.
   client-timeout:
     severity: detail
     title: the client timeout
     one: A request or a write counts as failed after {timeout:seconds} (client_timeout).
     about: A leader that does not answer in time is of no use to its clients. Set `client_timeout` to theirs.
+  safety-margin:
+    severity: detail
+    title: safety margins
+    one: The largest {bound} was {measured}, and {protocol} tolerates {assumed}.
+    about: This shows how close the run came to a limit on which the protocol's safety rests.
 
   # Reading configuration files -------------------------------------------------------------------------
 

@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from analysis.answers.catalogue import Severity, catalogue, fill
+from analysis.measures.metrics import LIVENESS
+from sim.trace.records import Violated
 
 CODE_OF_ANOMALY = {
     "updates_lost": "lost-write",
@@ -23,6 +25,12 @@ CODE_OF_ANOMALY = {
     "refused_below_limit": "refused-below-the-limit",
 }
 """The anomalies of workloads, the most severe first, each with the code of its finding."""
+_CODE_OF_PROPERTY = {
+    "stale_write": "stale-write",
+    "uncaught_exception": "uncaught-exception",
+    "exception": "simulation-failed",  # `explain` adds this violation to a run that an exception ended
+    **dict.fromkeys(sorted(LIVENESS), "liveness-violated"),
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,3 +125,15 @@ class Finding:
 def by_severity(findings: Iterable[Finding]) -> list[Finding]:
     """Return findings with the most severe first, and otherwise in their order."""
     return sorted(findings, key=lambda finding: finding.severity.rank)
+
+
+def violation_code(violation: Violated) -> str:
+    """Return the code of the finding that reports a violation, or "" if none does.
+
+    A protocol promises nothing beyond its assumptions. What matters then is the harm, and two nodes that
+    consider themselves leader, or a late write, are judged as split brain and as stale writes.
+    """
+    name, is_beyond_assumptions = violation.property, violation.broken_assumption
+    if is_beyond_assumptions and name in ("exclusive_leadership", "stale_write", *LIVENESS):
+        return ""
+    return _CODE_OF_PROPERTY.get(name, "assumption-broken" if is_beyond_assumptions else "invariant-violated")

@@ -10,9 +10,9 @@ from analysis.measures.leader_changes import LeaderChange, leader_changes
 from analysis.measures.leaderships import Leadership, leaderships
 from analysis.measures.outages import Outage, outages
 from analysis.measures.split_brain import SplitBrain, is_split, split_brain
-from analysis.measures.state_history import FaultSpan, fault_spans, started
+from analysis.measures.state_history import FaultSpan, ListedFault, fault_spans, listed_faults, started
 from analysis.measures.timeline import Interval, Timeline, timeline
-from sim.trace.records import Record, RunEnded, WriteJudged
+from sim.trace.records import FaultStarted, Record, RunEnded, WriteJudged
 from sim.trace.run_data import Run
 
 
@@ -44,7 +44,7 @@ class Facts:
 
     @cached_property
     def timeline(self) -> Timeline:
-        """When there was an effective leader, a stale leader or split brain."""
+        """Which clients were served, and which nodes were leader, at each time."""
         return timeline(self.run.records)
 
     @cached_property
@@ -110,6 +110,11 @@ class Facts:
     def faults(self) -> list[FaultSpan]:
         """The occurrences of faults."""
         return fault_spans(self.run.records)
+
+    @cached_property
+    def listed_faults(self) -> list[ListedFault]:
+        """The entries of `faults:`, each with how often it struck."""
+        return list(listed_faults(self.start, self.of(FaultStarted)))
 
     @cached_property
     def leader_changes(self) -> list[LeaderChange]:

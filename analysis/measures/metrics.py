@@ -147,7 +147,7 @@ class Metrics(Mapping[str, Value]):
 
     def __getitem__(self, name: str) -> Value:
         measurement = self._measurements[name] if name in self._measurements else self._measure(name)
-        return None if type(measurement) is AtLeast else measurement
+        return None if isinstance(measurement, AtLeast) else measurement
 
     def __iter__(self) -> Iterator[str]:
         yield from METRICS
@@ -407,10 +407,7 @@ def missed_faults(facts: Facts) -> Value:
 
     Random faults do not count: a run in which one does not strike, or finds no target, is a valid sample.
     """
-    struck = facts.of(FaultStarted)
-    listed = {*range(len(facts.start.faults)), *(fault.fault for fault in struck)}
-    tested = {*facts.start.random_faults, *(each.fault for each in struck if each.random or not each.missed)}
-    return len(listed - tested)
+    return sum(fault.is_missed for fault in facts.listed_faults)
 
 
 @metric("detail.at_end.paused_leaders", unit="count")

@@ -137,12 +137,12 @@ def _listed(line: Timeline, timeout_ns: int) -> Iterator[tuple[int, int | None]]
 
 
 def recovery_timeouts(start: RunStarted, line: Timeline, faults: Sequence[FaultSpan]) -> Iterator[Interval]:
-    """Yield each period without an effective leader or an obstacle that lasted for the recovery bound."""
-    obstacles = [span for span in faults if not span.is_in_timeline and not span.start.missed]
+    """Yield each period of at least the recovery bound with no effective leader, and no fault to blame."""
+    others = [span for span in faults if not span.is_in_timeline and not span.start.missed]
     for since, to in line.unobstructed:
         if to - since < start.recovery_bound_ns:
             continue
-        for span in obstacles:
+        for span in others:
             if span.to_ns > max(since, span.from_ns) and span.from_ns < to:
                 if span.from_ns - since >= start.recovery_bound_ns:
                     yield since, span.from_ns

@@ -214,6 +214,41 @@ def fault_spans(records: Sequence[Record]) -> list[FaultSpan]:
     return sorted(occurrences, key=lambda span: (span.from_ns, span.start.fault))
 
 
+@dataclass(frozen=True, slots=True)
+class ListedFault:
+    """What an entry of `faults:` did in a run. `analysis.measures.columns` describes the attributes."""
+
+    fault: int
+    name: str
+    action: str
+    random: bool
+    occurrences: int
+    hits: int
+    last_ns: int | None
+
+    @property
+    def is_missed(self) -> bool:
+        """Whether it should have hit a node, but never did. A random fault need not do so in every run."""
+        return not self.hits and not self.random
+
+
+def listed_faults(start: RunStarted, occurrences: Sequence[FaultStarted]) -> Iterator[ListedFault]:
+    """Yield each entry of the scenario's `faults:`, and then any other fault that occurred."""
+    struck: dict[int, list[FaultStarted]] = {index: [] for index in range(len(start.faults))}
+    for record in occurrences:
+        struck.setdefault(record.fault, []).append(record)
+    for index, records in struck.items():
+        yield ListedFault(
+            index,
+            name=start.faults[index] if index < len(start.faults) else records[0].noun,
+            action=records[0].action if records else "",
+            random=index in start.random_faults or any(record.random for record in records),
+            occurrences=len(records),
+            hits=sum(not record.missed for record in records),
+            last_ns=records[-1].at_ns if records else None,
+        )
+
+
 class FaultHistory:
     """The occurrences of faults that hit a node, for looking them up by time."""
 

@@ -110,7 +110,7 @@ class Timeline:
         harmful_faults: The faults that directly left more clients unserved, each with its time.
         interruptions: The crashes and pauses that custom faults made.
         paused_leaders: The leaders that are paused at the end, if they can act alone when they resume.
-        obstacle: Why nobody can be elected at the end, if a setting is responsible.
+        blocked_reason: Why nobody can be elected at the end, if a setting is responsible.
     """
 
     to_ns: int
@@ -121,7 +121,7 @@ class Timeline:
     harmful_faults: list[tuple[int, FaultStarted]] = field(default_factory=list)
     interruptions: list[Interruption] = field(default_factory=list)
     paused_leaders: tuple[str, ...] = ()
-    obstacle: str = ""
+    blocked_reason: str = ""
 
     def intervals(self, holds: Callable[[Moment], object]) -> list[Interval]:
         """Return the maximal, half-open intervals in which a condition holds, in time order."""
@@ -416,7 +416,7 @@ class _Scan:
         cluster, line = self._cluster, self._line
         self._succession.finish(line.to_ns, line.moments[-1].effective)
         line.replacements, line.releases = self._succession.replacements, self._succession.releases
-        line.obstacle = cluster.election.explanation
+        line.blocked_reason = cluster.election.explanation
         if cluster.start.leaders_act_alone:
             line.paused_leaders = tuple(node for node in cluster.leader_terms if node not in cluster.running)
         return line

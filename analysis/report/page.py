@@ -183,7 +183,7 @@ def _run(run: Result, settings: Sequence[Block] = ()) -> list[Block]:
         details.append(_folded(_plot("Phases of each failover", plots.failover_phases(run))))
     if any(type(record) is Message for record in run.details):
         details.append(_folded(_plot("Messages by type", plots.message_cost(run))))
-    details += of_one_run(run.metrics, run.summary, with_definitions=True)
+    details += of_one_run(run.metrics, run.verdict, with_definitions=True)
     return [*blocks, Section("Details", [*details, *settings])]
 
 

@@ -10,10 +10,10 @@ from analysis.formatting import (
     format_instant,
     format_value,
 )
+from analysis.measures.assumptions import bounds
 from analysis.measures.metrics import METRICS, Metrics, format_metric, is_unfinished
-from analysis.measures.verdict import bounds
-from analysis.summary.findings import measured_value
 from analysis.summary.runs import Runs
+from analysis.verdict import Verdict
 from protocols.api import SECOND
 from sim.trace.expectation import DETAIL
 from sim.trace.records import Violated
@@ -22,13 +22,13 @@ _VIOLATIONS_MAX = 40
 _NUMBER = Column(kind="number")
 
 
-def of_one_run(metrics: Metrics, runs: Runs, with_definitions: bool = False) -> list[Block]:
+def of_one_run(metrics: Metrics, verdict: Verdict, with_definitions: bool = False) -> list[Block]:
     """Return the violations, expectations, assumptions, metrics and random draws of a run."""
     run = metrics.facts.run
     measured = dict(_metrics(metrics))
     tables = {
         "Violated properties": _violations(metrics),
-        "Expectations": _expectations(runs),
+        "Expectations": _expectations(verdict),
         "Assumptions of the protocol": _assumptions(metrics),
         "Metrics": _metrics_table(measured, False, with_definitions),
         "Detailed metrics": _metrics_table(measured, True, with_definitions),
@@ -52,16 +52,12 @@ def _violations(metrics: Metrics) -> Table:
     return Table([_NUMBER, Column(), Column()], rows)
 
 
-def _expectations(runs: Runs) -> Table:
+def _expectations(verdict: Verdict) -> Table:
     columns = [Column(), Column("expected"), Column("measured", "number"), Column()]
     rows = [
-        [
-            f"{row['section']}: {row['name']}",
-            row["expected"],
-            measured_value(row) or "not measured",
-            row["outcome"],
-        ]
-        for row in runs.rows("expectations")
+        [f"{section}: {each.condition.name}", each.condition.text, each.text or "not measured", each.word]
+        for section, outcomes in (("preconditions", verdict.preconditions), ("expect", verdict.expectations))
+        for each in outcomes
     ]
     return Table(columns, rows)
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from math import inf, isclose
 
 from analysis.answers import Block, Column, Paragraph, Table
+from analysis.answers.finding import violation_code
 from analysis.answers.lanes import first_anomalies
 from analysis.formatting import (
     counted,
@@ -20,7 +21,6 @@ from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.outages import Outage
 from analysis.measures.state_history import FaultSpan
 from analysis.measures.timeline import Interruption, OutageReason
-from analysis.measures.verdict import violation_code
 from protocols.api import SECOND
 from sim.trace.records import AnomalyDetected, Exited, Led, Logged, Violated, WriteJudged
 
@@ -209,8 +209,7 @@ def _harms(facts: Facts) -> Iterator[Event]:
                 lost.since_ns, f"{lost.node} confirmed the first write that was later lost", (effect,), inf
             )
     for violation in {each.property: each for each in reversed(facts.of(Violated))}.values():
-        code = violation_code(violation.property, bool(violation.broken_assumption))
-        if code in ("invariant-violated", "assumption-broken", "liveness-violated"):
+        if violation_code(violation) in ("invariant-violated", "assumption-broken", "liveness-violated"):
             yield Event(violation.at_ns, f"{violation.property} was violated", (), inf)
     for mark in first_anomalies(facts.run.records):
         if mark.code not in ("", "lost-write"):  # those have their events above

@@ -13,13 +13,14 @@ from functools import partial
 from statistics import fmean, median
 from typing import NamedTuple
 
+from analysis.findings import ANOMALY_CODES
 from analysis.formatting import counted, format_percent, format_seconds, format_share
 from analysis.measures.columns import Row, observed_in
 from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.metrics import METRICS, labelled
 from analysis.measures.timeline import OutageReason
 from analysis.summary.goal import Goal
-from analysis.summary.runs import ANOMALY_CODES, Runs, anomaly_title
+from analysis.summary.runs import Runs, anomaly_title
 from sim.trace.expectation import DETAIL, PERCENTILES
 
 _LISTED_MAX = 4

@@ -9,17 +9,15 @@ from itertools import product
 from typing import Any, Self
 
 from analysis.answers.catalogue import catalogue
-from analysis.answers.finding import CODE_OF_ANOMALY
 from analysis.confidence import Estimate, difference, mean
+from analysis.findings import ANOMALY_CODES
 from analysis.measures.columns import AT_LEAST, Row, Rows, observed_in
 from analysis.measures.distribution import Distribution, Observed, largest
 from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import METRICS, UNFINISHED, anomaly_metric
+from analysis.measures.metrics import METRICS, UNFINISHED
 
 TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions", "expectations")
 """The tables that a summary needs in addition to `runs`."""
-ANOMALY_CODES = {anomaly_metric(anomaly): code for anomaly, code in CODE_OF_ANOMALY.items()}
-"""The metrics that count anomalies, the most severe first, each with the code of its finding."""
 _REPAIRS = ("heal", "restart")
 _OUTAGES = {"": "outage", "none": "outage_without_fault", "unknown": "outage_of_unknown_cause"}
 
@@ -57,7 +55,7 @@ class Runs:
         for table in rows.keys() - {"runs"}:
             self._rows.setdefault(table, []).extend(rows[table])
         self._values.clear()
-        for cached in ("findings", "by_fault", "_measured"):
+        for cached in ("findings", "_overall", "by_fault", "_measured"):
             vars(self).pop(cached, None)
         return self
 

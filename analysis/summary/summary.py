@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from copy import copy
+from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
@@ -21,9 +22,10 @@ from analysis.answers import (
     by_severity,
     rank_of,
 )
+from analysis.answers.catalogue import catalogue
 from analysis.confidence import Estimate
+from analysis.findings import ANOMALY_CODES, unmet
 from analysis.formatting import format_seconds
-from analysis.measures.columns import expectation_row
 from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import headlines, labelled
 from analysis.measures.verdict import (
@@ -35,9 +37,16 @@ from analysis.measures.verdict import (
     outcome_of_percentile,
 )
 from analysis.summary.details import of_many_runs
-from analysis.summary.findings import LATEST_START, disqualification, findings, missed_in_every_run
+from analysis.summary.findings import (
+    disqualification,
+    of_all_runs,
+    of_single_runs,
+    on_assumptions,
+    subject_of,
+)
 from analysis.summary.layout import figures
-from analysis.summary.runs import ANOMALY_CODES, Runs
+from analysis.summary.rows import findings_in
+from analysis.summary.runs import Runs
 from sim.trace.expectation import Condition
 
 SUMMARY_METRICS = tuple(
@@ -47,17 +56,10 @@ SUMMARY_METRICS = tuple(
         "detail.writes.refused", "detail.latency.p50", "detail.latency.p99", "detail.leaderships",
         "detail.at_end.paused_leaders", "detail.at_end.pending_writes", "detail.at_end.split_brain",
         "detail.operations.interval", "detail.writes.accepted",
-        "detail.anomalies.staleness.max", LATEST_START,
+        "detail.anomalies.staleness.max", "detail.anomalies.late_start.max",
     ))
 )  # fmt: skip
 """The metrics that a summary needs of each run."""
-_UNDECIDED = (
-    "expectation-undecided",
-    "too-few-runs",
-    "nothing-to-time",
-    "needs-workload",
-    "history-undecided",
-)
 
 
 class Summary(Runs, Displayed):
@@ -108,8 +110,23 @@ class Summary(Runs, Displayed):
     @cached_property
     def findings(self) -> list[Finding]:
         """What was found in the runs, the most severe first. It may be empty."""
-        found = findings(self, self.protocol, [expectation_row("expect", each) for each in self.expectations])
+        found = [*of_single_runs(self), *self._overall]
+        found += on_assumptions(self, self.protocol, any(each.severity is Severity.UNSAFE for each in found))
+        codes = list(catalogue().findings)
+        found.sort(key=lambda finding: codes.index(finding.code))
         return by_severity([*found, *self._notices])
+
+    @cached_property
+    def _overall(self) -> list[Finding]:
+        """The findings that no single run has, and that are therefore not part of any run's verdict."""
+        found = list(of_all_runs(self))
+        for outcome in self.expectations if self.values("period_s") else ():
+            metric = outcome.condition.metric
+            if outcome.ok is None and metric in TIMES and not self.times(metric):  # more runs would not help
+                found.append(replace(unmet(outcome), code="nothing-to-time"))
+            elif not outcome.ok:
+                found.append(unmet(outcome))
+        return found
 
     @property
     def verdicts(self) -> Counter[str]:
@@ -145,10 +162,8 @@ class Summary(Runs, Displayed):
         "pass". Several runs are also inconclusive if a random fault hit no node in any of them,
         or if some that were asked for are missing.
         """
-        parts = [decide(self.verdicts), *(outcome.ok for outcome in self.expectations)]
-        if missed_in_every_run(self):
-            parts.append(None)
-        return decide([*parts, *(notice.verdict for notice in self._notices)])
+        overall = (finding.verdict for finding in (*self._notices, *self._overall))
+        return decide([*self.verdicts, *overall])
 
     @property
     def ok(self) -> bool:
@@ -162,20 +177,17 @@ class Summary(Runs, Displayed):
     @property
     def deciding(self) -> Finding | None:
         """The finding that decides `status`. For runs that pass, it is their most severe warning, if any."""
+        status = self.status
         serious = [finding for finding in self.findings if finding.is_serious]
-        if self.ok:
+        if status in ACCEPTED:
             return next(iter(serious), None)
-        worst = next((run for run in self._runs if run["verdict"] == self.status), None)
-        if worst is not None:
-            reason = "simulation-failed" if worst["error"] else worst["reason"]
-        elif notice := next((each for each in self._notices if each.verdict == self.status), None):
-            return notice
-        elif self.status == "fail":
-            reason = "expectation-failed"
-        else:
-            reason = "fault-missed" if missed_in_every_run(self) else "expectation-undecided"
-        codes = _UNDECIDED if reason in _UNDECIDED else (reason,)
-        return next((finding for finding in serious if finding.code in codes), next(iter(serious), None))
+        worst = next((run for run in self._runs if run["verdict"] == status), None)
+        if worst is None:
+            return next(each for each in (*self._notices, *self._overall) if each.verdict == status)
+        reasons = [*map(subject_of, findings_in(worst)[:1])]
+        return next(
+            (finding for finding in serious if subject_of(finding) in reasons), next(iter(serious), None)
+        )
 
     @property
     def not_passed(self) -> list[dict[str, Any]]:

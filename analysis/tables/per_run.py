@@ -9,9 +9,10 @@ from typing import Any
 
 import pandas as pd
 
-from analysis.measures.columns import KEY, TABLES, frame, rows_of, series, shown, with_columns
+from analysis.measures.columns import KEY, TABLES, frame, series, shown, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.result import Result, read_run
+from analysis.summary.rows import rows_of
 from analysis.sweep import STORED, Sweep, Variants, gather, is_sweep, read, read_sweep
 from sim.errors import UserError
 from sim.file_kinds import run_folders

@@ -11,12 +11,14 @@ from functools import partial
 from typing import Any
 
 from analysis.answers import Severity
-from analysis.measures.columns import AT_LEAST, rows_of
+from analysis.findings import ANOMALY_CODES
+from analysis.measures.columns import AT_LEAST
 from analysis.measures.metrics import HEADLINE_ANOMALIES, METRICS, Metrics, anomaly_metric
-from analysis.measures.verdict import judge
 from analysis.summary.findings import UNTESTED
-from analysis.summary.runs import ANOMALY_CODES, TABLES
+from analysis.summary.rows import rows_of
+from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
+from analysis.verdict import judge
 from leadersim._annual.arrivals import QUIET, SEVERAL, YEAR_S, Arrivals, Band, Strike, causes_of
 from leadersim._annual.slow_fsyncs import with_slow_fsyncs
 from leadersim._loading import from_dict

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from analysis.answers import Block, Column, Paragraph, Table, say
+from analysis.findings import ANOMALY_CODES
 from analysis.formatting import format_estimate
 from analysis.measures.metrics import HEADLINE_ANOMALIES
-from analysis.summary.runs import ANOMALY_CODES, anomaly_title
+from analysis.summary.runs import anomaly_title
 from leadersim._annual.arrivals import YEAR_S
 from leadersim._annual.estimator import Yearly
 from leadersim._annual.strata import AFTER_ANOMALIES, metric_of

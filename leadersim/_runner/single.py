@@ -8,7 +8,6 @@ from itertools import zip_longest
 from typing import Any
 
 from analysis import linearizability
-from analysis.answers import Finding
 from analysis.result import Result
 from leadersim import _replay_command as replay_command
 from leadersim._arguments import Overrides, Source, checked
@@ -58,9 +57,6 @@ def run(
     resolved = load(scenario, overrides, protocol)
     run_seed = resolved.seed if seed is None else seed
     source, flags = replay_command.origin(resolved)
-    notices = notices_of(resolved)
-    if trace == "off":
-        notices += (Finding("invariants-not-checked"),)
     return Result(
         **vars(simulate(resolved, run_seed, trace, progress=progress)),
         preconditions=resolved.preconditions,
@@ -68,7 +64,7 @@ def run(
         replay=replay_command.command(source, run_seed, flags),
         scenario=resolved,
         excerpt=partial(simulation.excerpt, resolved, run_seed),
-        notices=notices,
+        notices=notices_of(resolved),
     )
 
 

@@ -17,10 +17,10 @@ from typing import Any
 import analysis
 import protocols
 import sim
-from analysis.measures.columns import rows_of
 from analysis.measures.metrics import METRICS, Metrics
-from analysis.measures.verdict import judge
 from analysis.summary import runs
+from analysis.summary.rows import rows_of
+from analysis.verdict import judge
 from leadersim._runner.single import simulate
 from leadersim._runner.user_traceback import user_traceback
 from leadersim._sweeps.store import TABLES, Rows, crashed

@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Any
 
-from analysis.measures.columns import rows_of
-from analysis.measures.verdict import judge
+from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
+from analysis.verdict import judge
 from leadersim import Result
 from sim.trace.records import (
     Record,

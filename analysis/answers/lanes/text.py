@@ -6,10 +6,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
 
+from analysis.answers.finding import violation_code
 from analysis.answers.lanes import NOBODY, Segment, parts, roles
 from analysis.formatting import format_duration, format_time_of_day, round_steps
 from analysis.measures.state_history import end_ns, nodes_of, started
-from analysis.measures.verdict import violation_code
 from sim.trace.records import FaultEnded, FaultStarted, LinksCut, Record, Violated
 
 
@@ -104,7 +104,7 @@ def _rank(part: Segment) -> int:
 def violations(records: Sequence[Record], scale: Scale) -> list[int]:
     """Return the distinct columns in which an invariant was violated, in order."""
     violated = (record for record in records if isinstance(record, Violated))
-    reported = (each for each in violated if violation_code(each.property, bool(each.broken_assumption)))
+    reported = (each for each in violated if violation_code(each))
     return list(dict.fromkeys(scale.column(each.at_ns) for each in reported))
 
 

@@ -234,7 +234,7 @@ def test_runs_have_the_main_metrics_unless_details_are_asked_for() -> None:
     assert list(main) == list(sweep.runs) == list(tables.runs(three_elections()))
     assert {name for name in main if name in METRICS} == {n for n in METRICS if not n.startswith("detail.")}
     assert set(detailed) >= METRICS.keys()
-    assert {"waiting", "acts_alone", "health_check_s", "obstacle", "timeout_s"}.isdisjoint(detailed)
+    assert {"findings", "acts_alone", "health_check_s", "timeout_s"}.isdisjoint(detailed)
 
 
 def test_detailed_metrics_can_be_compared() -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import pickle
 from dataclasses import replace
 from pathlib import Path
@@ -9,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from analysis.confidence import Estimate
-from analysis.measures.columns import rows_of
 from analysis.measures.metrics import METRICS
+from analysis.summary.rows import rows_of
 from analysis.summary.summary import Summary
 from leadersim._loading import from_dict
 from leadersim._sweeps.baseline import VERSION, Check, Recorded, change, read, write
@@ -33,6 +34,11 @@ def rows(values: list[float], verdict: str = "pass", digest: str = "d") -> list[
         USUAL | {COST: value, "seed": seed, "verdict": verdict, "digest": f"{digest}{seed}"}
         for seed, value in enumerate(values)
     ]
+
+
+def with_finding(code: str, **fields: float) -> Row:
+    """Return the column `findings` of a run that has one finding."""
+    return {"findings": json.dumps([[code, fields, "", ""]])}
 
 
 def summary(found: list[Row], *expect: Condition) -> Summary:
@@ -95,7 +101,7 @@ def test_runs_that_fail_fail_the_check(before: str) -> None:
     assert check(kept(rows(values, before)), rows(values, "fail")).status == "fail"
 
 
-@pytest.mark.parametrize("late", [{"verdict": "fail"}, {"detail.anomalies.jobs_missed": 1}])
+@pytest.mark.parametrize("late", [{"verdict": "fail"}, with_finding("missed-job", count=1)])
 def test_the_first_seeds_do_not_hide_what_the_baseline_found_later(late: Row) -> None:
     """The first 50 runs are identical and pass, but seed 70 did not, or had a warning."""
     found = rows([100.0] * 100)
@@ -116,11 +122,9 @@ def test_an_expected_percentile_needs_all_seeds() -> None:
 @pytest.mark.parametrize(
     "harm",
     [
-        {"split_brain_incidents": 1, "split_brain_time": 2.0},
-        {"split_brain_incidents": 1, "split_brain_time": 2.0, "fencing": "fenced"},
-        {"stale_writes": 1},
-        {"lost_writes": 1},
-        {"not_recovered": 1},
+        with_finding("split-brain", duration=2, incidents=1),
+        with_finding("fenced-split-brain", duration=2, incidents=1, rejected=0),
+        with_finding("not-recovered"),
     ],
 )
 def test_new_harm_is_a_regression_although_the_runs_pass(harm: Row) -> None:

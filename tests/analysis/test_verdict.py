@@ -7,7 +7,8 @@ from typing import Any
 
 import pytest
 
-from analysis.measures.verdict import ConditionOutcome, Verdict, judge
+from analysis.measures.verdict import ConditionOutcome
+from analysis.verdict import Verdict, judge
 from leadersim._loading import from_dict
 from sim.trace.expectation import Condition
 from sim.trace.records import Followed, LastContact, Led, Record, Served, Started, Violated
@@ -44,6 +45,7 @@ def test_all_that_was_asked_for_holds() -> None:
         "pass",
         (ConditionOutcome(line("detail.highest_term == 1"), 1, True),),
         (ConditionOutcome(line("detail.leaderships >= 1"), 1, True),),
+        (),
         (),
         (),
         (),

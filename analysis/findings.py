@@ -1,0 +1,206 @@
+"""Derive the findings of one run from its facts and metrics. The catalogue puts them into words.
+
+`analysis.verdict` judges a run by these findings. `analysis.summary.findings` counts them over many runs, and
+adds those that only all runs together can show.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from analysis.answers.finding import CODE_OF_ANOMALY, Finding, violation_code
+from analysis.measures.facts import Facts
+from analysis.measures.leader_changes import TIMES
+from analysis.measures.metrics import NEEDS_WORKLOAD, Metrics, anomaly_metric
+from analysis.measures.timeline import OutageReason
+from analysis.measures.verdict import ConditionOutcome
+from protocols.api import SECOND
+from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX
+from sim.trace.records import Logged, ProcessRaised, ProcessWaiting, Violated
+
+ANOMALY_CODES = {anomaly_metric(anomaly): code for anomaly, code in CODE_OF_ANOMALY.items()}
+"""The metrics that count anomalies, the most severe first, each with the code of its finding."""
+_STUCK = ("convergence", "lasting_split")
+"""The liveness properties that a hosted program violates by waiting forever."""
+
+
+def findings_of(
+    metrics: Metrics, preconditions: Sequence[ConditionOutcome], expectations: Sequence[ConditionOutcome]
+) -> Iterator[Finding]:
+    """Yield the findings of a run. Of those with the same verdict, the first is the run's main reason."""
+    facts = metrics.facts
+    yield from _violations(metrics)
+    yield from _exceptions(facts)
+    yield from _anomalies(metrics)
+    yield from _split_brain(metrics)
+    yield from _recovery(metrics)
+    yield from _untested(metrics)
+    for outcome in preconditions:
+        if not outcome.ok:
+            yield Finding("precondition-failed", _fields_of(outcome))
+    for outcome in expectations:
+        if not outcome.ok:
+            yield unmet(outcome)
+    if any(change.new and change.new.node == change.old.node for change in facts.leader_changes):
+        yield Finding("same-leader-again")
+
+
+# Safety ---------------------------------------------------------------------------------------------
+
+
+def _violations(metrics: Metrics) -> Iterator[Finding]:
+    """Yield a finding for each violated property. Violations within the protocol's assumptions come first."""
+    first: dict[str, Violated] = {}
+    for violation in sorted(metrics.facts.of(Violated), key=lambda each: bool(each.broken_assumption)):
+        first.setdefault(violation.property, violation)
+    for name, violation in first.items():
+        code, metric = violation_code(violation), VIOLATION_PREFIX + name
+        if code == "simulation-failed":
+            yield Finding(code, {"message": violation.evidence}, metric=metric)
+        elif code == "stale-write":
+            yield Finding(code, {"count": metrics["stale_writes"] or 1}, metric="stale_writes")
+        elif code and code != "uncaught-exception":  # `_exceptions` reports that with its traceback
+            fields = {
+                "property": name,
+                "evidence": violation.evidence,
+                "assumption": violation.broken_assumption,
+            }
+            detail = _waiting(metrics.facts) if name in _STUCK else ""
+            yield Finding(code, fields, metric=metric, detail=detail)
+
+
+def _exceptions(facts: Facts) -> Iterator[Finding]:
+    """Yield a finding for each distinct exception that a hosted program did not catch."""
+    distinct: dict[tuple[str, str], list[ProcessRaised]] = {}
+    for record in facts.of(ProcessRaised):
+        distinct.setdefault((record.exception, record.traceback), []).append(record)
+    for (exception, traceback), records in distinct.items():
+        first = records[0]
+        message = ": ".join(filter(None, (exception, first.message.partition("\n")[0])))
+        fields = {"exception": exception, "node": first.node, "count": len(records), "message": message}
+        if first.fatal:
+            metric = VIOLATION_PREFIX + "uncaught_exception"
+            yield Finding("uncaught-exception", fields, metric=metric, detail=traceback)
+        else:
+            yield Finding("program-exited", fields, detail=traceback)
+
+
+def _anomalies(metrics: Metrics) -> Iterator[Finding]:
+    """Yield the harm that the terms of the leaders and the workload show."""
+    if count := metrics["same_term"]:
+        yield Finding("same-term", {"count": count}, metric="same_term")
+    counts = {metric: count for metric in ANOMALY_CODES if (count := metrics[metric])}
+    for metric, count in counts.items():
+        fields = {"count": count}
+        if ANOMALY_CODES[metric] == "late-job":
+            fields["delay"] = metrics["detail.anomalies.late_start.max"] or 0
+        yield Finding(ANOMALY_CODES[metric], fields, metric=metric)
+    if not counts and (count := metrics["detail.anomalies"]):
+        yield Finding("anomaly", {"count": count}, metric="detail.anomalies")
+    if staleness := metrics["detail.anomalies.staleness.max"]:
+        longest = metrics["longest_outage"]  # None if it is censored
+        if longest is not None and staleness > max(metrics["downtime"] or 0, longest) + 2:
+            yield Finding("subscriber-outdated", {"duration": staleness})
+
+
+def _split_brain(metrics: Metrics) -> Iterator[Finding]:
+    incidents, start = metrics.facts.split_brain, metrics.facts.start
+    if not incidents:
+        return
+    fields = {"duration": metrics["split_brain_time"], "incidents": len(incidents)}
+    if start.fenced and start.resources:
+        fields = {"rejected": metrics["detail.writes.refused"], **fields}
+        yield Finding("fenced-split-brain", fields, metric="split_brain_incidents")
+    else:
+        yield Finding("split-brain", fields, metric="split_brain_incidents")
+    if start.schedule_ns:
+        yield Finding("job-overlap")
+    if not incidents[-1].recovered:
+        yield Finding("split-brain-at-end")
+
+
+# Recovery -------------------------------------------------------------------------------------------
+
+
+def _recovery(metrics: Metrics) -> Iterator[Finding]:
+    facts, is_down = metrics.facts, metrics["not_recovered"]
+    if metrics["recovery_timeouts"]:
+        fields = {"bound": facts.start.recovery_bound_ns / SECOND}
+        yield Finding("recovery-overdue", fields, metric="recovery_timeouts", detail=_waiting(facts))
+    first_ns = facts.first_leader_ns
+    was_late = first_ns is not None and first_ns > facts.start.duration_ns
+    if was_late or (is_down and first_ns is None):
+        yield Finding("no-leader", metric="not_recovered" if is_down else "", detail=_waiting(facts))
+        if facts.leaderships and not was_late:
+            yield Finding("leader-never-served")
+    elif is_down:
+        yield Finding("not-recovered", metric="not_recovered", detail=_waiting(facts))
+        if any(not outage.recovered and outage.reason is OutageReason.NO_QUORUM for outage in facts.outages):
+            yield Finding("quorum-lost")
+    if (was_late or is_down) and (reason := facts.timeline.blocked_reason or _not_promoted(facts)):
+        yield Finding("failover-impossible", {"obstacle": reason})
+
+
+def _not_promoted(facts: Facts) -> str:
+    """Return a sentence if a run ends without a primary although a replica runs, with its reason.
+
+    Whether a replica is eligible also depends on its data, such as its lag, which the timeline does not see.
+    """
+    line = facts.timeline
+    is_vacant = all(spans and spans[-1][1] == line.to_ns for spans in (line.unclaimed, line.unobstructed))
+    if not (facts.start.replication and facts.leader_changes and is_vacant):
+        return ""
+    since_ns, old = line.unclaimed[-1][0], facts.leader_changes[-1].old.node
+    for logged in facts.of(Logged):
+        if logged.at_ns >= since_ns and logged.node != old:
+            return f'No replica was promoted; {logged.program} on {logged.node} logged "{logged.message}".'
+    return "No replica was promoted."
+
+
+def _waiting(facts: Facts) -> str:
+    """Return the lines at which the threads and tasks of hosted programs wait at the end, or ""."""
+    nodes: dict[str, list[str]] = {}
+    for record in facts.of(ProcessWaiting):
+        for place in record.places:
+            nodes.setdefault(place, []).append(record.node)
+    places = "\n".join(f"  {', '.join(sorted(names))}: {place}" for place, names in nodes.items())
+    return places and f"Where the program waits at the end of the run with seed {facts.start.seed}:\n{places}"
+
+
+# What the scenario asks for -------------------------------------------------------------------------
+
+
+def _untested(metrics: Metrics) -> Iterator[Finding]:
+    """Yield the faults and the checks that did not take place."""
+    facts = metrics.facts
+    if all(violation.property != "exception" for violation in facts.of(Violated)):  # or it got no further
+        for fault in facts.listed_faults:
+            if fault.is_missed:
+                yield Finding("fault-missed", {"fault": fault.name})
+    if facts.run.level == "off":
+        yield Finding("invariants-not-checked")
+    if facts.end.skipped:
+        yield Finding("liveness-not-checked", {"properties": ", ".join(facts.end.skipped)})
+    if count := metrics["detail.at_end.pending_writes"]:
+        yield Finding("stale-writes-pending", {"count": count})
+
+
+def unmet(outcome: ConditionOutcome) -> Finding:
+    """Return the finding for an expectation that does not hold, or that cannot be decided."""
+    condition, fields = outcome.condition, _fields_of(outcome)
+    needed = PERCENTILES[condition.percentile or "max"][1]
+    if outcome.ok is False:
+        return Finding("expectation-failed", fields)
+    if condition.metric in NEEDS_WORKLOAD and outcome.measured is not None:
+        return Finding("needs-workload", fields)
+    if outcome.reason:
+        return Finding("history-undecided", {"obstacle": outcome.reason})
+    if outcome.at_least is None and needed > 1:
+        return Finding("too-few-runs", fields | {"needed": needed})
+    if outcome.at_least is None and condition.metric in TIMES:
+        return Finding("nothing-to-time", fields)
+    return Finding("expectation-undecided", fields)
+
+
+def _fields_of(outcome: ConditionOutcome) -> dict[str, object]:
+    return {"name": outcome.condition.name, "expected": outcome.condition.text, "measured": outcome.text}

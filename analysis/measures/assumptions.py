@@ -1,0 +1,42 @@
+"""Compare the limits that a protocol assumes with the worst values of a run."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sim.trace.records import BoundMeasured, Record
+
+_SECONDS = ("s", 1_000_000_000)
+_UNITS = {"clock_rate": ("ppm", 1000), "clock_error": _SECONDS, "pause": _SECONDS, "delay": _SECONDS}
+"""For each limit: the unit shown to users, and its size in the unit of the trace (ppb or ns)."""
+
+
+@dataclass(frozen=True, slots=True)
+class BoundHeld:
+    """One limit of the fault model and its worst value in a run: a row of the `assumptions` table."""
+
+    bound: str
+    unit: str
+    assumed: float | None
+    must_tolerate: float | None
+    measured: float
+    worst_of: str
+    exceeded_by: float | None
+
+
+def bounds(records: Sequence[Record]) -> list[BoundHeld]:
+    """Return the limits that the protocol assumes or `must_tolerate:` sets, with the measured values."""
+    return [_held(record) for record in records if type(record) is BoundMeasured]
+
+
+def _held(record: BoundMeasured) -> BoundHeld:
+    unit, scale = _UNITS[record.bound]
+    assumed, must_tolerate = (
+        None if limit is None else limit / scale for limit in (record.assumed, record.must_tolerate)
+    )
+    beyond = 0 if record.assumed is None else max(0, record.measured - record.assumed)
+    measured = record.measured / scale
+    return BoundHeld(
+        record.bound, unit, assumed, must_tolerate, measured, record.worst_of, beyond / scale or None
+    )

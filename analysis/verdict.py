@@ -1,0 +1,201 @@
+"""Decide from its findings whether a run passes, fails or is inconclusive.
+
+A finding counts against a run as its severity says, unless the scenario's `expect:` allows it. Success is
+never the default: `decide` is that rule, for every command.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Literal, cast
+
+from analysis.answers import Finding, Severity
+from analysis.answers.finding import violation_code
+from analysis.findings import findings_of
+from analysis.measures.metrics import Metrics
+from analysis.measures.verdict import ACCEPTED, ConditionOutcome, decide, outcome_in
+from sim.trace.expectation import VIOLATION_PREFIX, Condition
+from sim.trace.records import LOST_STATE, Violated
+from sim.trace.run_data import Run
+
+Status = Literal["pass", "unsafe_as_expected", "fail", "inconclusive"]
+BEYOND_ASSUMPTIONS = VIOLATION_PREFIX + "assumptions_broken"
+_WITHOUT_LEADER = ("no-leader", "not-recovered")
+"""The errors that leave a run inconclusive, since the faults may have made an election impossible."""
+
+_REVEALED_BY: dict[str, tuple[str, ...]] = {
+    "exclusive_leadership": (
+        "split_brain_time", "split_brain_incidents", "stale_leader_time",
+        "detail.stale_leaders", "detail.stale_leaders.longest",
+    ),
+    "stale_write": ("stale_writes",),
+    "fencing": ("stale_writes",),
+    "election_safety": ("same_term",),
+    "convergence": ("recovery_timeouts", "not_recovered"),
+    **dict.fromkeys(sorted(LOST_STATE), ("lost_writes",)),
+}  # fmt: skip
+"""For each property, the metrics that reveal its violation, in addition to the counts of violations."""
+_NAMED_BY = {
+    "same-term": ("same_term",),
+    "lost-write": ("lost_writes",),
+    "stale-write": ("stale_writes",),
+    "split-brain": ("split_brain_incidents", "split_brain_time"),
+    "recovery-overdue": ("recovery_timeouts",),
+    "not-recovered": ("not_recovered",),
+    "no-leader": ("not_recovered",),
+    "fault-missed": ("detail.missed_faults",),
+}
+"""The metrics that measure a finding. A condition on one of them takes the place of the finding's verdict."""
+_IMPLIED_BY = {
+    "same-term": (VIOLATION_PREFIX + "election_safety",),
+    "lost-write": ("lost_write_period", *(VIOLATION_PREFIX + name for name in sorted(LOST_STATE))),
+    "stale-write": (VIOLATION_PREFIX + "stale_write", VIOLATION_PREFIX + "fencing"),
+    "split-brain": (
+        "same_term",
+        VIOLATION_PREFIX + "election_safety",
+        VIOLATION_PREFIX + "exclusive_leadership",
+    ),
+    "recovery-overdue": ("not_recovered", VIOLATION_PREFIX + "convergence"),
+    "not-recovered": ("recovery_timeouts", VIOLATION_PREFIX + "convergence"),
+    "no-leader": ("recovery_timeouts", VIOLATION_PREFIX + "convergence"),
+    "liveness-not-checked": ("not_recovered",),  # `liveness:` may be there to show that there is no recovery
+}
+"""Further metrics that allow a finding, if a condition demands that they are above zero."""
+
+
+@dataclass(frozen=True, slots=True)
+class Verdict:
+    """Whether a run passed, and why. `Result.verdict` returns it.
+
+    A run passes only if nothing unsafe happened. Unsafe are:
+
+    - a violated invariant, or two leaders in one term;
+    - a stale write or a lost write;
+    - split brain, unless the store checks fencing tokens.
+
+    Two nodes that both consider themselves leader after a fault that the protocol does not claim to
+    tolerate count only as split brain, and so not at all if they are fenced.
+
+    An unsafe run fails. If `expect:` names the metrics of all that was unsafe, it is "unsafe_as_expected".
+
+    A run also fails if an expectation does not hold, or if no leader was effective within the recovery bound,
+    although no fault prevented one (`recovery_timeouts`). The bound is ten times the protocol's longest
+    timer, or the deadline of `liveness:`. Otherwise it is inconclusive if a fault that is not random never
+    hit a node, if it ends without a leader (`not_recovered`), if the invariants or its `liveness:` were not
+    checked, if a precondition does not hold, or if an expectation depends on something that was not measured.
+
+    Attributes:
+        status: "pass", "unsafe_as_expected", "fail" or "inconclusive".
+        expectations: The outcome of each condition in `expect:`. An outcome has the `condition`, the
+            `measured` value, `ok` (None if undecided), and `at_least`, as in `Metrics.at_least`.
+        preconditions: The outcome of each condition in `preconditions:`.
+        violations: All violations of properties, including those after an assumption was broken.
+        unexpected: The violated properties that fail the run.
+        reasons: The codes of the findings for which the run failed or is inconclusive, most serious first.
+        findings: All findings of the run. Those that are among the `reasons` come first, in the same order.
+
+    Example:
+        >>> from leadersim import examples
+        >>> verdict = examples.split_brain().verdict
+        >>> verdict.status, verdict.ok, verdict.reasons
+        ('fail', False, ('stale-write', 'split-brain'))
+    """
+
+    status: Status
+    expectations: tuple[ConditionOutcome, ...]
+    preconditions: tuple[ConditionOutcome, ...]
+    violations: tuple[Violated, ...]
+    unexpected: tuple[str, ...]
+    reasons: tuple[str, ...]
+    findings: tuple[Finding, ...]
+
+    @property
+    def ok(self) -> bool:
+        """Whether the run went as its scenario expects: it passed, or was unsafe as expected."""
+        return self.status in ACCEPTED
+
+    def __bool__(self) -> bool:
+        """Return `ok`, so that an `assert` cannot pass by mistake."""
+        return self.ok
+
+
+def judge(
+    run: Run,
+    preconditions: Sequence[Condition],
+    expect: Sequence[Condition] | None,
+    measured: Metrics | None = None,
+    among_many: bool = False,
+) -> Verdict:
+    """Apply the rules described in `Verdict`. Pass the metrics as `measured` to avoid recomputing them.
+
+    A right-censored duration can still decide an expectation: "< 1s" is false for a run that ended after 20 s
+    without a leader. If `expect` is None, the expectations are unknown and the run cannot pass. If the run is
+    `among_many`, conditions on percentiles are left to their `Summary`.
+
+    Raises:
+        KeyError: A condition names an unknown metric.
+    """
+    metrics = Metrics(run) if measured is None else measured
+    stated = expect or ()
+    reached = tuple(outcome_in(metrics, condition) for condition in preconditions)
+    expected = tuple(outcome_in(metrics, each) for each in stated if not (among_many and each.percentile))
+    findings = [Finding("expectations-unknown")] if expect is None else []
+    findings += findings_of(metrics, reached, expected)
+
+    violations = tuple(metrics.facts.of(Violated))
+    unexpected = _unexpected(stated, violations)
+    verdicts = [(_verdict_on(finding, stated, unexpected), finding) for finding in findings]
+    verdicts.sort(key=lambda pair: ("fail", "inconclusive", "unsafe_as_expected", "pass").index(pair[0]))
+    status = decide(verdict for verdict, _ in verdicts) if verdicts else "pass"
+    reasons = dict.fromkeys(finding.code for verdict, finding in verdicts if verdict not in ACCEPTED)
+    ordered = tuple(finding for _, finding in verdicts)
+    return Verdict(cast(Status, status), expected, reached, violations, unexpected, tuple(reasons), ordered)
+
+
+def _verdict_on(finding: Finding, stated: Sequence[Condition], unexpected: Sequence[str]) -> str:
+    """Return the verdict on a run that has only this finding."""
+    if _is_expected(finding, stated, unexpected):
+        return "unsafe_as_expected" if finding.severity is Severity.UNSAFE else "pass"
+    return "inconclusive" if finding.code in _WITHOUT_LEADER else finding.verdict
+
+
+def _is_expected(finding: Finding, stated: Sequence[Condition], unexpected: Sequence[str]) -> bool:
+    """Return whether the conditions allow a finding. `unexpected` are the violations that they do not."""
+    if finding.metric.startswith(VIOLATION_PREFIX):
+        return finding.metric.removeprefix(VIOLATION_PREFIX) not in unexpected
+    if finding.code == "stale-write" and "stale_write" in unexpected:
+        return False
+    names = _NAMED_BY.get(finding.code, ())
+    if finding.code == "no-leader" and not finding.metric:  # the first leader came, but after the duration
+        names += ("startup_time",)
+    for condition in stated:
+        if condition.demands_presence and condition.metric in (*names, *_IMPLIED_BY.get(finding.code, ())):
+            return True
+        # An upper limit on a percentile says nothing about single runs, so it allows no harm in them.
+        if condition.metric in names and not condition.percentile:
+            return True
+    return False
+
+
+def _unexpected(stated: Sequence[Condition], violations: Sequence[Violated]) -> tuple[str, ...]:
+    """Return the violated properties that fail the run. Bugs of the protocol come first."""
+    ordered = sorted(violations, key=lambda each: bool(each.broken_assumption))
+    failing = (each.property for each in ordered if violation_code(each) and not _allows(stated, each))
+    return tuple(dict.fromkeys(failing))
+
+
+def _allows(stated: Sequence[Condition], violation: Violated) -> bool:
+    """Return whether a condition demands a violation, or allows it by its name."""
+    own = VIOLATION_PREFIX + violation.property
+    counted_by = BEYOND_ASSUMPTIONS if violation.broken_assumption else "detail.violations"
+    revealing = (own, counted_by, *_REVEALED_BY.get(violation.property, ()))
+    names = (own, "stale_writes") if violation.property == "stale_write" else (own,)
+    for condition in stated:
+        if condition.demands_presence and condition.metric in revealing:
+            return True
+        if condition.allows_any and condition.metric in names:
+            return True
+        if violation.broken_assumption and condition.metric == BEYOND_ASSUMPTIONS:
+            return True
+    return False
