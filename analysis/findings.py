@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from analysis.answers.finding import CODE_OF_ANOMALY, Finding, violation_code
+from analysis.measures.expectations import ConditionOutcome
 from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import NEEDS_WORKLOAD, Metrics, anomaly_metric
 from analysis.measures.timeline import OutageReason
-from analysis.measures.verdict import ConditionOutcome
 from protocols.api import SECOND
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX
 from sim.trace.records import Logged, ProcessRaised, ProcessWaiting, Violated

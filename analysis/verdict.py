@@ -6,20 +6,22 @@ never the default: `decide` is that rule, for every command.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Literal, cast
 
-from analysis.answers import Finding, Severity
+from analysis.answers import Finding, Severity, rank_of
 from analysis.answers.finding import violation_code
 from analysis.findings import findings_of
+from analysis.measures.expectations import ConditionOutcome, outcome_in
 from analysis.measures.metrics import Metrics
-from analysis.measures.verdict import ACCEPTED, ConditionOutcome, decide, outcome_in
 from sim.trace.expectation import VIOLATION_PREFIX, Condition
 from sim.trace.records import LOST_STATE, Violated
 from sim.trace.run_data import Run
 
 Status = Literal["pass", "unsafe_as_expected", "fail", "inconclusive"]
+ACCEPTED = ("pass", "unsafe_as_expected")
+"""The verdicts with which a command exits with 0, and a test passes."""
 BEYOND_ASSUMPTIONS = VIOLATION_PREFIX + "assumptions_broken"
 _WITHOUT_LEADER = ("no-leader", "not-recovered")
 """The errors that leave a run inconclusive, since the faults may have made an election impossible."""
@@ -62,6 +64,21 @@ _IMPLIED_BY = {
     "liveness-not-checked": ("not_recovered",),  # `liveness:` may be there to show that there is no recovery
 }
 """Further metrics that allow a finding, if a condition demands that they are above zero."""
+
+
+def decide(parts: Iterable[str | bool | None]) -> str:
+    """Return the verdict on a whole, which passes only if it has parts, and all were measured and hold.
+
+    Args:
+        parts: For everything that was asked, its verdict, or whether it holds. None means that this is
+            unknown, because the data is missing or was skipped.
+
+    >>> decide([True, "pass"]), decide([True, None]), decide([None, False]), decide([])
+    ('pass', 'inconclusive', 'fail', 'inconclusive')
+    """
+    of_outcome = {True: "pass", False: "fail", None: "inconclusive"}
+    verdicts = (part if isinstance(part, str) else of_outcome[part] for part in parts)
+    return min(verdicts, key=rank_of, default="inconclusive")
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,7 +163,7 @@ def judge(
     violations = tuple(metrics.facts.of(Violated))
     unexpected = _unexpected(stated, violations)
     verdicts = [(_verdict_on(finding, stated, unexpected), finding) for finding in findings]
-    verdicts.sort(key=lambda pair: ("fail", "inconclusive", "unsafe_as_expected", "pass").index(pair[0]))
+    verdicts.sort(key=lambda pair: rank_of(pair[0]))
     status = decide(verdict for verdict, _ in verdicts) if verdicts else "pass"
     reasons = dict.fromkeys(finding.code for verdict, finding in verdicts if verdict not in ACCEPTED)
     ordered = tuple(finding for _, finding in verdicts)

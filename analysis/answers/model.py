@@ -9,7 +9,6 @@ from typing import Any
 from analysis.answers.blocks import Block, Code, Paragraph, Section, Table
 from analysis.answers.catalogue import Severity
 from analysis.answers.finding import Finding
-from analysis.measures.verdict import VERDICTS
 
 LABELS = {
     "crashed": "CRASHED",
@@ -18,12 +17,12 @@ LABELS = {
     "unsafe_as_expected": "UNSAFE, as expected",
     "pass": "PASSED",
 }
-"""The words for each verdict, from the worst to the best."""
+"""The words for each verdict, from the worst to the best. "crashed" means a bug in leadersim."""
 
 
 def rank_of(status: str) -> int:
     """Return the position of a verdict among all, so that the worst verdict is the minimum."""
-    return VERDICTS.index(status)
+    return list(LABELS).index(status)
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,11 +30,11 @@ from analysis.formatting import (
     setting_name,
 )
 from analysis.measures.metrics import headlines
-from analysis.measures.verdict import ACCEPTED, decide
 from analysis.summary import side_by_side
 from analysis.summary.goal import Goal
 from analysis.summary.layout import comparison_table
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
+from analysis.verdict import ACCEPTED, decide
 from sim.trace.expectation import PERCENTILES
 
 Purpose = Literal["sweep", "compare", "tune"]

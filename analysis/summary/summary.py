@@ -26,16 +26,14 @@ from analysis.answers.catalogue import catalogue
 from analysis.confidence import Estimate
 from analysis.findings import ANOMALY_CODES, unmet
 from analysis.formatting import format_seconds
-from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import headlines, labelled
-from analysis.measures.verdict import (
-    ACCEPTED,
+from analysis.measures.expectations import (
     ConditionOutcome,
     allowing_for_missed_outages,
-    decide,
     outcome_of,
     outcome_of_percentile,
 )
+from analysis.measures.leader_changes import TIMES
+from analysis.measures.metrics import headlines, labelled
 from analysis.summary.details import of_many_runs
 from analysis.summary.findings import (
     disqualification,
@@ -47,6 +45,7 @@ from analysis.summary.findings import (
 from analysis.summary.layout import figures
 from analysis.summary.rows import findings_in
 from analysis.summary.runs import Runs
+from analysis.verdict import ACCEPTED, decide
 from sim.trace.expectation import Condition
 
 SUMMARY_METRICS = tuple(

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from analysis.answers import Finding
-from analysis.measures.verdict import decide
+from analysis.verdict import decide
 from leadersim._annual.arrivals import SEVERAL, Cause
 from leadersim._annual.estimator import Sample, Yearly
 from leadersim._sweeps.store import Row

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from analysis.answers import LABELS, Answer, Conclusion, Displayed, Finding, Paragraph, Step, by_severity, say
 from analysis.findings import ANOMALY_CODES
 from analysis.measures.columns import AT_LEAST
-from analysis.measures.verdict import ACCEPTED
+from analysis.verdict import ACCEPTED
 from leadersim._annual.estimator import Sample, Yearly, needed, prediction_interval, yearly
 from leadersim._annual.findings import of_estimates, of_incidents, of_missed_faults, verdict
 from leadersim._annual.runner import IncidentRunner

@@ -24,7 +24,7 @@ from analysis.answers import (
     say,
     terminal,
 )
-from analysis.measures.verdict import decide
+from analysis.verdict import decide
 from leadersim._arguments import checked
 from leadersim._checking import formats, replays, screen
 from leadersim._checking.assessment import Assessment, Detail, assess, lint, removed, unapplied

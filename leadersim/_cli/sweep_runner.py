@@ -9,11 +9,11 @@ from dataclasses import replace
 from typing import Any
 
 from analysis.answers import Answer
-from analysis.measures.verdict import ACCEPTED
 from analysis.result import year_steps
 from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
+from analysis.verdict import ACCEPTED
 from leadersim._cli.options import Request, is_several
 from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, say_answer, warn, worst
 from leadersim._cli.output.documents import check_out, write_document

@@ -9,9 +9,9 @@ from math import inf
 from operator import attrgetter
 
 from analysis import answers, linearizability
+from analysis.measures.expectations import outcome_of
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
-from analysis.measures.verdict import outcome_of
 from analysis.result import Result
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import Finding, first_finding, run_case

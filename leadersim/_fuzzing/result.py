@@ -22,7 +22,7 @@ from analysis.answers import (
     Table,
     say,
 )
-from analysis.measures.verdict import decide
+from analysis.verdict import decide
 from leadersim._fuzzing.branches import Branch, branches_of
 from leadersim._fuzzing.search import Counterexample, FuzzStats, FuzzTarget
 from leadersim._replay_command import quoted

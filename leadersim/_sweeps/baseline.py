@@ -38,9 +38,9 @@ from analysis.answers import (
 )
 from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
 from analysis.measures.metrics import METRICS, format_metric
-from analysis.measures.verdict import ACCEPTED, decide
 from analysis.summary.findings import UNTESTED
 from analysis.summary.summary import Summary
+from analysis.verdict import ACCEPTED, decide
 from leadersim._sweeps.grid import Configuration, settings
 from leadersim._sweeps.user_code import UserCode, file_digest
 from leadersim._sweeps.worker import CODE

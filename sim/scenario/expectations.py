@@ -1,6 +1,6 @@
 """Reads the `expect:` and `preconditions:` blocks: conditions on metrics, with values in the metric's unit.
 
-`read_expect` turns the block into `Condition` objects. `analysis.measures.verdict` checks them after a run.
+`read_expect` turns the block into `Condition` objects. `analysis.measures.expectations` checks them later.
 """
 
 from __future__ import annotations

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from analysis.measures.verdict import ConditionOutcome
+from analysis.measures.expectations import ConditionOutcome
 from analysis.verdict import Verdict, judge
 from leadersim._loading import from_dict
 from sim.trace.expectation import Condition

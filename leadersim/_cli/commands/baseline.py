@@ -10,7 +10,7 @@ from pathlib import Path
 
 from analysis.answers import Answer
 from analysis.confidence import FEWEST_FOR_A_MEAN
-from analysis.measures.verdict import ACCEPTED
+from analysis.verdict import ACCEPTED
 from leadersim import _replay_command as replay_command
 from leadersim._cli.options import Request
 from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, warn, worst

@@ -18,13 +18,13 @@ from analysis.answers import (
     say,
 )
 from analysis.measures.distribution import Distribution
-from analysis.measures.verdict import decide
 from analysis.result import Result, year_steps
 from analysis.summary.figures import availability_title
 from analysis.summary.goal import Goal
 from analysis.summary.side_by_side import merged
 from analysis.summary.summary import Summary
 from analysis.sweep import missing_runs, not_finished
+from analysis.verdict import decide
 from leadersim._sweeps.grid import settings
 
 

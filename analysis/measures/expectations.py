@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -12,26 +11,6 @@ from analysis.measures.distribution import Distribution, Observed, largest
 from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import NEEDS_WORKLOAD, Metrics, format_metric, is_unfinished
 from sim.trace.expectation import PERCENTILES, Condition
-
-ACCEPTED = ("pass", "unsafe_as_expected")
-"""The verdicts with which a command exits with 0, and a test passes."""
-VERDICTS = ("crashed", "fail", "inconclusive", "unsafe_as_expected", "pass")
-"""All verdicts, from the worst to the best. A run has "crashed" if a bug in leadersim ended it."""
-
-
-def decide(parts: Iterable[str | bool | None]) -> str:
-    """Return the verdict on a whole, which passes only if it has parts, and all were measured and hold.
-
-    Args:
-        parts: For everything that was asked, its verdict, or whether it holds. None means that this is
-            unknown, because the data is missing or was skipped.
-
-    >>> decide([True, "pass"]), decide([True, None]), decide([None, False]), decide([])
-    ('pass', 'inconclusive', 'fail', 'inconclusive')
-    """
-    of_outcome = {True: "pass", False: "fail", None: "inconclusive"}
-    verdicts = (part if isinstance(part, str) else of_outcome[part] for part in parts)
-    return min(verdicts, key=VERDICTS.index, default="inconclusive")
 
 
 @dataclass(frozen=True, slots=True)
