@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -21,6 +21,12 @@ class Observed(NamedTuple):
 
     value: float
     censored: bool = False
+
+
+def longest_of(observations: Iterable[Observed | None]) -> Observed | None:
+    """Return the maximum. It is censored if any observation is, since that one may have been the longest."""
+    known = [observed for observed in observations if observed is not None]
+    return Observed(max(known).value, any(observed.censored for observed in known)) if known else None
 
 
 @dataclass(slots=True)
@@ -140,4 +146,4 @@ def largest(distributions: Sequence[Distribution], percentile: str) -> Observed 
         if value is None:
             return None
         known.append(value)
-    return Observed(max(known).value, any(value.censored for value in known))
+    return longest_of(known)

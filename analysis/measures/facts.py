@@ -12,7 +12,7 @@ from analysis.measures.outages import Outage, outages
 from analysis.measures.split_brain import SplitBrain, is_split, split_brain
 from analysis.measures.state_history import FaultSpan, ListedFault, fault_spans, listed_faults, started
 from analysis.measures.timeline import Interval, Timeline, timeline
-from sim.trace.records import FaultStarted, Record, RunEnded, WriteJudged
+from sim.trace.records import AnomalyTotal, FaultStarted, Record, RunEnded, WriteJudged
 from sim.trace.run_data import Run
 
 
@@ -136,6 +136,11 @@ class Facts:
         """The split-brain incidents."""
         writes = self.of(WriteJudged)
         return list(split_brain(self.start, self.timeline, self.faults, self.leader_changes, writes))
+
+    @cached_property
+    def anomaly_totals(self) -> dict[str, int]:
+        """The total of each anomaly that the workload measures."""
+        return {total.metric: total.value for total in self.of(AnomalyTotal)}
 
     @cached_property
     def stale_writes(self) -> list[WriteJudged]:

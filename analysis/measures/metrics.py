@@ -12,7 +12,7 @@ The descriptions use the terms that `timeline`, `leader_changes` and `outages` i
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from math import inf
@@ -20,7 +20,7 @@ from typing import TypeVar
 
 from analysis import linearizability
 from analysis.formatting import format_value
-from analysis.measures.distribution import Observed
+from analysis.measures.distribution import Observed, longest_of
 from analysis.measures.facts import Facts
 from analysis.measures.outages import recovery_timeouts
 from analysis.measures.timeline import Interval, total_ns
@@ -29,7 +29,6 @@ from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, MetricInfo, MetricUn
 from sim.trace.records import (
     LOST_STATE,
     AnomalyDetected,
-    AnomalyTotal,
     Campaigned,
     FaultStarted,
     Led,
@@ -45,14 +44,8 @@ LIVENESS = frozenset({"convergence", "stability"})
 """The liveness properties. `detail.violations` does not count their violations."""
 
 
-@dataclass(frozen=True, slots=True)
-class AtLeast:
-    """A right-censored duration: the run ended before the measured interval did."""
-
-    seconds: float
-
-
-Measurement = Value | AtLeast
+Measurement = Value | Observed
+"""What a metric's function returns. A duration that the end of the run may cut short is `Observed`."""
 _Compute = TypeVar("_Compute", bound=Callable[[Facts], Measurement])
 
 
@@ -61,7 +54,7 @@ class Metric(MetricInfo):
     """The unit and description of a metric, and the function that computes it."""
 
     compute: Callable[[Facts], Measurement]
-    censored: bool = False  # whether the function may return `AtLeast`
+    censored: bool = False  # whether the function may return a censored `Observed`
     label: str = ""  # its name among the main results, or "" if it is not one
 
 
@@ -87,7 +80,7 @@ def metric(
         name: The name in `expect:` and in tables.
         unit: The unit of the value that the function returns.
         doc: The description for users. The default is the first paragraph of the function's docstring.
-        censored: Whether the function may return `AtLeast`. The runs table then has a column for it.
+        censored: Whether the function may return a censored `Observed`. The runs table has a column for it.
         label: A name under which the main table of a run, of many runs and of a comparison shows it.
 
     Raises:
@@ -143,11 +136,17 @@ class Metrics(Mapping[str, Value]):
 
     def __init__(self, run: Run) -> None:
         self.facts = Facts(run)
-        self._measurements: dict[str, Measurement] = {}
+        self._values: dict[str, Value] = {}
+        self._lower_bounds: dict[str, float] = {}
 
     def __getitem__(self, name: str) -> Value:
-        measurement = self._measurements[name] if name in self._measurements else self._measure(name)
-        return None if isinstance(measurement, AtLeast) else measurement
+        if name not in self._values:
+            value = METRICS[name].compute(self.facts) if name in METRICS else self._violations(name)
+            if isinstance(value, Observed) and value.censored:
+                self._values[name], self._lower_bounds[name] = None, value.value
+            else:
+                self._values[name] = value.value if isinstance(value, Observed) else value
+        return self._values[name]
 
     def __iter__(self) -> Iterator[str]:
         yield from METRICS
@@ -171,14 +170,10 @@ class Metrics(Mapping[str, Value]):
             >>> metrics["failover_time"], metrics.at_least("failover_time")
             (None, 5.0)
         """
-        measurement = self._measure(name) if name in METRICS else None
-        return measurement.seconds if isinstance(measurement, AtLeast) else None
+        return self._lower_bounds.get(name) if name in METRICS and self[name] is None else None
 
-    def _measure(self, name: str) -> Measurement:
-        if name in METRICS:
-            if name not in self._measurements:
-                self._measurements[name] = METRICS[name].compute(self.facts)
-            return self._measurements[name]
+    def _violations(self, name: str) -> Value:
+        """Return the value of `detail.violations.<property>`."""
         if not name.startswith(VIOLATION_PREFIX):
             raise KeyError(f"unknown metric '{name}'")
         count = sum(VIOLATION_PREFIX + violation.property == name for violation in self.facts.of(Violated))
@@ -209,34 +204,25 @@ def _is_property(name: str) -> bool:
     return name in PROPERTIES
 
 
-def _longest(observations: Iterable[Observed | None]) -> Measurement:
-    """Return the maximum. It is censored if any observation is, since that one may have been the longest."""
-    listed = [observed for observed in observations if observed is not None]
-    if not listed:
-        return None
-    seconds = max(listed).value
-    return AtLeast(seconds) if any(observed.censored for observed in listed) else seconds
-
-
 # Headline metrics --------------------------------------------------------------------------------
 
 
 @metric("election_time", unit="seconds", censored=True)
 def election_time(facts: Facts) -> Measurement:
     """Longest time from the failure of a leader until the next one was elected."""
-    return _longest(change.observed("election_time") for change in facts.leader_changes)
+    return longest_of(change.observed("election_time") for change in facts.leader_changes)
 
 
 @metric("failover_time", unit="seconds", censored=True)
 def failover_time(facts: Facts) -> Measurement:
     """Longest time from the failure of a leader until a new leader was effective."""
-    return _longest(change.observed("failover_time") for change in facts.leader_changes)
+    return longest_of(change.observed("failover_time") for change in facts.leader_changes)
 
 
 @metric("handover_time", unit="seconds", censored=True)
 def handover_time(facts: Facts) -> Measurement:
     """Longest time from a graceful stop or a leadership transfer until a new leader was effective."""
-    return _longest(change.observed("handover_time") for change in facts.leader_changes)
+    return longest_of(change.observed("handover_time") for change in facts.leader_changes)
 
 
 @metric("acquire_time", unit="seconds", censored=True)
@@ -248,14 +234,14 @@ def acquire_time(facts: Facts) -> Measurement:
             waits.append(Observed((acquired_ns - at_ns) / SECOND))
         elif due_ns < facts.duration_ns:
             waits.append(Observed((facts.duration_ns - at_ns) / SECOND, censored=True))
-    return _longest(waits)
+    return longest_of(waits)
 
 
 @metric("startup_time", unit="seconds", censored=True)
 def startup_time(facts: Facts) -> Measurement:
     """Time from the start of the run to the first effective leader."""
     first_ns = facts.first_leader_ns
-    return AtLeast(facts.duration_ns / SECOND) if first_ns is None else first_ns / SECOND
+    return Observed(facts.duration_ns / SECOND, censored=True) if first_ns is None else first_ns / SECOND
 
 
 @metric("outages", unit="count")
@@ -269,7 +255,9 @@ def longest_outage(facts: Facts) -> Measurement:
     """Duration of the longest outage, whether or not the leader changed; 0 if there was none."""
     if facts.first_leader_ns is None:
         return startup_time(facts)
-    return _longest(Observed(each.duration_ns / SECOND, not each.recovered) for each in facts.outages) or 0.0
+    return (
+        longest_of(Observed(each.duration_ns / SECOND, not each.recovered) for each in facts.outages) or 0.0
+    )
 
 
 @metric("downtime", unit="seconds")
@@ -365,9 +353,9 @@ def lost_writes(facts: Facts) -> Value:
 
     The value is None if the run had no client or workload that could have lost a write.
     """
-    totals = [total.value for total in facts.of(AnomalyTotal) if total.metric == "updates_lost"]
-    count = sum(violation.property in LOST_STATE for violation in facts.of(Violated)) + sum(totals)
-    return count if count or totals or facts.run.tally.ended else None
+    updates = facts.anomaly_totals.get("updates_lost")
+    count = sum(violation.property in LOST_STATE for violation in facts.of(Violated)) + (updates or 0)
+    return count if count or updates is not None or facts.run.tally.ended else None
 
 
 @metric("lost_write_period", unit="seconds")
@@ -499,7 +487,7 @@ def writes_refused(facts: Facts) -> Value:
 @metric("detail.anomalies", unit="count")
 def anomalies(facts: Facts) -> Value:
     """Anomalies of all kinds that the workload counted at its resource."""
-    return sum(anomaly.amount for anomaly in facts.of(AnomalyDetected)) if facts.of(AnomalyTotal) else None
+    return sum(anomaly.amount for anomaly in facts.of(AnomalyDetected)) if facts.anomaly_totals else None
 
 
 ANOMALIES: dict[str, MetricInfo] = {
@@ -522,7 +510,7 @@ def anomaly_metric(anomaly: str) -> str:
 
 
 def _anomaly_total(anomaly: str, facts: Facts) -> Value:
-    value: Value = {total.metric: total.value for total in facts.of(AnomalyTotal)}.get(anomaly)
+    value = facts.anomaly_totals.get(anomaly)
     return value / SECOND if value is not None and ANOMALIES[anomaly].unit == "seconds" else value
 
 
