@@ -23,7 +23,7 @@ from analysis.formatting import format_value
 from analysis.measures.distribution import Observed, longest_of
 from analysis.measures.facts import Facts
 from analysis.measures.outages import recovery_timeouts
-from analysis.measures.timeline import Interval, total_ns
+from analysis.measures.timeline import Interval, overlap_ns, total_ns
 from protocols.api import SECOND
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, MetricInfo, MetricUnit
 from sim.trace.records import (
@@ -541,8 +541,7 @@ def gaps_with_majority(facts: Facts) -> Value:
 @metric("detail.gaps.no_majority", unit="seconds")
 def gaps_without_majority(facts: Facts) -> Value:
     """Time without an effective leader in which none could be elected."""
-    gaps = facts.timeline.gaps
-    return (total_ns(gaps) - sum(facts.timeline.electable_ns(*gap) for gap in gaps)) / SECOND
+    return sum(overlap_ns(facts.timeline.blocked, *gap) for gap in facts.timeline.gaps) / SECOND
 
 
 # Clients -----------------------------------------------------------------------------------------

@@ -110,7 +110,7 @@ class Timeline:
         harmful_faults: The faults that directly left more clients unserved, each with its time.
         interruptions: The crashes and pauses that custom faults made.
         paused_leaders: The leaders that are paused at the end, if they can act alone when they resume.
-        blocked_reason: Why nobody can be elected at the end, if a setting is responsible.
+        blocked_reason: Why nobody can be elected at the end, if the settings are responsible, or else "".
     """
 
     to_ns: int
@@ -153,6 +153,11 @@ class Timeline:
         return self.intervals(attrgetter("is_unobstructed"))
 
     @cached_property
+    def blocked(self) -> list[Interval]:
+        """When nobody could be elected."""
+        return self.intervals(lambda moment: not moment.can_elect)
+
+    @cached_property
     def stale_leader(self) -> list[Interval]:
         """When there was a stale leader."""
         return self.intervals(attrgetter("has_stale_leader"))
@@ -191,7 +196,7 @@ class Timeline:
 
     def electable_ns(self, from_ns: int, to_ns: int) -> int:
         """Return for how long a leader could be elected between two times."""
-        return sum(duration_ns for moment, duration_ns in self.between(from_ns, to_ns) if moment.can_elect)
+        return max(0, to_ns - from_ns) - overlap_ns(self.blocked, from_ns, to_ns)
 
 
 def timeline(records: Sequence[Record]) -> Timeline:
@@ -431,15 +436,8 @@ def total_ns(intervals: Sequence[Interval]) -> int:
     return sum(to - since for since, to in intervals)
 
 
-def overlaps_ns(gaps: Sequence[Interval], others: Sequence[Interval]) -> list[int]:
-    """Return, for each gap, how much of it lies within `others`. Both must be sorted and disjoint."""
-    overlaps, first = [], 0
-    for since, to in gaps:
-        while first < len(others) and others[first][1] <= since:
-            first += 1
-        inside, i = 0, first
-        while i < len(others) and others[i][0] < to:
-            inside += min(to, others[i][1]) - max(since, others[i][0])
-            i += 1
-        overlaps.append(inside)
-    return overlaps
+def overlap_ns(intervals: Sequence[Interval], from_ns: int, to_ns: int) -> int:
+    """Return how much of some sorted and disjoint intervals lies between two times."""
+    first = bisect_right(intervals, from_ns, key=itemgetter(1))
+    within = intervals[first : bisect_left(intervals, to_ns, key=itemgetter(0))]
+    return sum(max(0, min(to, to_ns) - max(since, from_ns)) for since, to in within)

@@ -11,7 +11,7 @@ import pandas as pd
 
 from analysis.measures.columns import series, with_columns
 from analysis.measures.leader_changes import LeaderChange
-from analysis.measures.timeline import Interval, overlaps_ns
+from analysis.measures.timeline import Interval, overlap_ns
 from analysis.result import Result
 from analysis.tables.across_runs import By, by_group, group_columns
 from analysis.tables.per_run import Source, collect, require, run_columns
@@ -195,7 +195,7 @@ class DiskWaits:
         waits = [*self._writes.get(node, ())]
         for source in self._senders(node, phase[1]):
             waits += self._writes.get(source, ())
-        return sum(overlaps_ns(_union(waits), [phase])) if phase[1] > phase[0] else 0
+        return overlap_ns(_union(waits), *phase)
 
     def _senders(self, node: str, at_ns: int) -> list[str]:
         first = bisect_left(self._delivered, at_ns, key=_AT)

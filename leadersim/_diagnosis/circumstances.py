@@ -84,7 +84,7 @@ def unlisted_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep
 
 def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
     """Yield a step for each period between two times in which nobody could be elected."""
-    for since_ns, until_ns in facts.timeline.intervals(lambda moment: not moment.can_elect):
+    for since_ns, until_ns in facts.timeline.blocked:
         if since_ns < to_ns and until_ns > from_ns:
             yield _obstacle(facts, since_ns, until_ns)
 

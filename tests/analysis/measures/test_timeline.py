@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from analysis.measures.facts import Facts
-from analysis.measures.timeline import overlaps_ns, timeline, total_ns
+from analysis.measures.timeline import overlap_ns, timeline, total_ns
 from protocols.quorum_rules import IndependentServers, QuorumRules
 from sim.trace.records import (
     Followed,
@@ -162,8 +162,10 @@ def test_a_contender_could_lead_while_it_reaches_a_service_with_a_quorum() -> No
 
 def test_interval_arithmetic() -> None:
     """Overlaps of each gap with several intervals; ends that touch do not overlap."""
-    assert overlaps_ns([(0, 10), (10, 20), (30, 40)], [(2, 4), (6, 12), (15, 35), (40, 50)]) == [6, 7, 5]
-    assert overlaps_ns([(0, 10)], []) == [0]
+    intervals = [(2, 4), (6, 12), (15, 35), (40, 50)]
+
+    assert [overlap_ns(intervals, *gap) for gap in [(0, 10), (10, 20), (30, 40), (30, 20)]] == [6, 7, 5, 0]
+    assert overlap_ns([], 0, 10) == 0
     assert total_ns([(0, 3), (5, 9)]) == 7
 
 
