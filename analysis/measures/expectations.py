@@ -7,7 +7,8 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from analysis import linearizability
-from analysis.measures.distribution import Distribution, Observed, largest
+from analysis.measures.columns import by_line, table_rows, times_of
+from analysis.measures.distribution import Observed, largest
 from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import NEEDS_WORKLOAD, Metrics, format_metric, is_unfinished
 from sim.trace.expectation import PERCENTILES, Condition
@@ -51,42 +52,32 @@ class ConditionOutcome:
         return {"metric": condition.name, "expected": condition.text, **values}
 
 
-def outcome_in(values: Metrics, condition: Condition) -> ConditionOutcome:
+def outcome_in(metrics: Metrics, condition: Condition) -> ConditionOutcome:
     """Check a condition against one run."""
     if condition.percentile and PERCENTILES[condition.percentile][1] > 1:
         return ConditionOutcome(condition, None, None)
     if condition.metric in TIMES:
-        lines = _by_line(values, condition.metric)
-        return outcome_of_percentile(condition, largest(lines, condition.percentile or "max"))
-    if condition.metric == "stale_writes" and not _has_judged_all_writes(values):
-        return outcome_of(condition, None, values["stale_writes"] or None)
-    if is_unfinished(values, condition.metric):
-        return outcome_of(condition, None, values[condition.metric])
-    outcome = outcome_of(condition, values[condition.metric], values.at_least(condition.metric))
-    if values.facts.may_miss_outages:
+        lines = by_line(table_rows(metrics.facts, "leader_changes")).values()
+        times = [each for rows in lines if (each := times_of(rows, condition.metric)).runs]
+        return outcome_of_percentile(condition, largest(times, condition.percentile or "max"))
+    if condition.metric == "stale_writes" and not _has_judged_all_writes(metrics):
+        return outcome_of(condition, None, metrics["stale_writes"] or None)
+    if is_unfinished(metrics, condition.metric):
+        return outcome_of(condition, None, metrics[condition.metric])
+    outcome = outcome_of(condition, metrics[condition.metric], metrics.at_least(condition.metric))
+    if metrics.facts.may_miss_outages:
         outcome = allowing_for_missed_outages(outcome)
     if outcome.ok is None and condition.metric == linearizability.METRIC:
-        history = values.facts.client_history
+        history = metrics.facts.client_history
         if isinstance(history, linearizability.Undecided):
             return replace(outcome, reason=history.reason)
     return outcome
 
 
-def _by_line(values: Metrics, metric: str) -> list[Distribution]:
-    """Return the times of a run's leader changes, in the lines of `Runs.by_fault`."""
-    times: dict[tuple[object, ...], list[Observed]] = {}
-    for change in values.facts.leader_changes:
-        if observed := change.observed(metric):
-            cause = change.fault.fault if change.fault else change.cause
-            line = cause, change.blocked_ns > 0, change.from_last_contact
-            times.setdefault(line, []).append(observed)
-    return [Distribution(metric, "seconds", {values.facts.start.seed: each}) for each in times.values()]
-
-
-def _has_judged_all_writes(values: Metrics) -> bool:
+def _has_judged_all_writes(metrics: Metrics) -> bool:
     """Return whether any write reached a store, and none of a replaced leader is still on its way."""
-    has_writes = values["detail.writes.accepted"] or values["detail.writes.refused"]
-    return bool(has_writes) and not values["detail.at_end.pending_writes"]
+    has_writes = metrics["detail.writes.accepted"] or metrics["detail.writes.refused"]
+    return bool(has_writes) and not metrics["detail.at_end.pending_writes"]
 
 
 def allowing_for_missed_outages(outcome: ConditionOutcome) -> ConditionOutcome:

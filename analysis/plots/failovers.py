@@ -15,6 +15,7 @@ from analysis.formatting import (
     format_duration,
     format_time_of_day,
 )
+from analysis.measures.columns import by_line
 from analysis.measures.distribution import Distribution, Observed
 from analysis.plots.captions import Captions
 from analysis.plots.style import (
@@ -122,9 +123,9 @@ def _plot_times(source: Source, metric: str, by: By, ax: Axes | None, tail: bool
         if captions.label(of_run, key) not in plotted
     ]
 
-    lines = table.assign(blocked=table["blocked_s"] > 0)[["fault", "cause", "blocked", "from_last_contact"]]
-    if by is None and len(lines.drop_duplicates()) > 1:
-        titles = map(line_title, lines["cause"], lines["blocked"], lines["from_last_contact"])
+    # Faults of different scenarios can have the same index.
+    if by is None and (len(by_line(rows_of(table))) > 1 or table["cause"].nunique() > 1):
+        titles = map(line_title, table["cause"], table["blocked_s"] > 0, table["from_last_contact"])
         table = table.assign(cause=list(titles))
         keys.append("cause")
         if table.groupby("cause")["fault"].nunique().max() > 1:

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from statistics import fmean, median
 from typing import NamedTuple
 
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import counted, format_percent, format_seconds, format_share
-from analysis.measures.columns import Row, observed_in
+from analysis.measures.columns import Row, times_of
 from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.metrics import METRICS, labelled
 from analysis.measures.timeline import OutageReason
@@ -70,13 +70,13 @@ def _downtime_by_reason(runs: Runs) -> Iterator[tuple[OutageReason, Distribution
 
 def _listed(changes: Sequence[Row], metric: str) -> Iterator[str]:
     """Yield one of `TIMES` for each change, or else their median and maximum. Yield nothing without any."""
-    times = [observed for row in changes if (observed := observed_in(row, metric))]
-    if len(times) > _LISTED_MAX:
-        all_of_them = replace(_SECONDS, by_seed={0: times})
-        median, longest = (_SECONDS.format(all_of_them.percentile(name)) for name in ("p50", "max"))
-        yield f"median {median}, longest {longest} ({len(times):,} changes of leader)"
-    elif times:
-        yield ", ".join(map(_SECONDS.format, times))
+    times = times_of(changes, metric)
+    count = len(times.observations)
+    if count > _LISTED_MAX:
+        median, longest = (times.format(times.percentile(name)) for name in ("p50", "max"))
+        yield f"median {median}, longest {longest} ({count:,} changes of leader)"
+    elif count:
+        yield ", ".join(times.format(each) for of_run in times.by_seed.values() for each in of_run)
 
 
 def _elections(runs: Runs) -> Iterator[str]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import product
@@ -11,7 +11,7 @@ from typing import Any, Self
 from analysis.answers.catalogue import catalogue
 from analysis.confidence import Estimate, difference, mean
 from analysis.findings import ANOMALY_CODES
-from analysis.measures.columns import AT_LEAST, Row, Rows, observed_in
+from analysis.measures.columns import AT_LEAST, Row, Rows, by_line, cause_of, times_of
 from analysis.measures.distribution import Distribution, Observed, largest
 from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import METRICS, UNFINISHED
@@ -19,7 +19,7 @@ from analysis.measures.metrics import METRICS, UNFINISHED
 TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions", "expectations")
 """The tables that a summary needs in addition to `runs`."""
 _REPAIRS = ("heal", "restart")
-_OUTAGES = {"": "outage", "none": "outage_without_fault", "unknown": "outage_of_unknown_cause"}
+_OUTAGES: dict[int | str, str] = {"none": "outage_without_fault", "unknown": "outage_of_unknown_cause"}
 
 
 def anomaly_title(metric: str) -> str:
@@ -198,52 +198,39 @@ class Runs:
     @cached_property
     def by_fault(self) -> list[Distribution]:
         """The times of the leader changes after each fault, and the durations of the other outages."""
-        faults = {row["fault"]: row for row in self._rows["faults"] if row["hits"]}
-        distributions: list[Distribution] = []
-        for index, fault in sorted(faults.items()):
-            distributions += self._lines(index, fault["name"])
-        distributions += self._lines(None, "without a fault", "none")
-        distributions += self._lines(None, "no single known cause", "unknown")
-        return [row for row in distributions if row.runs]
+        causes: dict[int | str, str] = {index: row["name"] for index, row in self._faults_that_hit}
+        causes |= {"none": "without a fault", "unknown": "no single known cause"}
+        lines = by_line(self._rows["leader_changes"])
+        return [row for cause, name in causes.items() for row in self._lines(cause, name, lines) if row.runs]
 
-    def _lines(self, fault: int | None, name: str, cause: str = "") -> Iterator[Distribution]:
-        """Yield the times of the leader changes with one cause, and then the durations of its other outages.
-
-        The cause is the index of a `fault` or, if this is None, the `cause` "none" or "unknown".
-        """
-
-        def of_cause(table: str) -> list[Row]:
-            rows = self._rows[table]
-            return [row for row in rows if row["fault"] == fault and (not cause or row["cause"] == cause)]
-
-        changes = of_cause("leader_changes")
-        # A change that waited for a repair says little about the timers. One that is timed from the last
-        # contact may be a mere aftermath of its fault, as when a node returns, and would lower the median.
-        for blocked, indirect in product((False, True), repeat=2):
-            rows = [row for row in changes if row["from_last_contact"] == indirect]
-            rows = [row for row in rows if (row["blocked_s"] > 0) == blocked]
+    def _lines(
+        self, cause: int | str, name: str, lines: Mapping[Any, Sequence[Row]]
+    ) -> Iterator[Distribution]:
+        """Yield the times of the leader changes with one cause, and the durations of its other outages."""
+        fault = cause if isinstance(cause, int) else None
+        for blocked, indirect, metric in product((False, True), (False, True), TIMES):
+            times = times_of(lines.get((cause, blocked, indirect), ()), metric)
             title = line_title(name, blocked, indirect and fault is not None)
-            for metric in TIMES:
-                label = metric.replace("_", " ")
-                times = Distribution(label, "seconds", {}, fault, metric, title, metric, blocked, indirect)
-                for row in rows:
-                    if observed := observed_in(row, metric):
-                        times.add(row["seed"], observed)
-                yield times
-        outages = Distribution("other outages", "seconds", fault=fault, cause=name, name=_OUTAGES[cause])
-        for row in of_cause("outages"):
-            if not row["leader_change"]:
+            yield replace(times, fault=fault, cause=title, blocked=blocked, from_last_contact=indirect)
+        outages = Distribution(
+            "other outages", "seconds", fault=fault, cause=name, name=_OUTAGES.get(cause, "outage")
+        )
+        for row in self._rows["outages"]:
+            if not row["leader_change"] and cause_of(row) == cause:
                 outages.add(row["seed"], Observed(row["duration_s"], not row["recovered"]))
         yield outages
+
+    @property
+    def _faults_that_hit(self) -> list[tuple[int, Row]]:
+        return sorted({row["fault"]: row for row in self._rows["faults"] if row["hits"]}.items())
 
     @property
     def faults_without_election(self) -> list[str]:
         """The names of the faults that hit a node, but are not known to have begun any change of leader."""
         timed = {row.fault for row in self.by_fault if row.metric}
-        hit = {row["fault"]: row for row in self._rows["faults"] if row["hits"]}
         return [
             row["name"]
-            for index, row in sorted(hit.items())
+            for index, row in self._faults_that_hit
             if index not in timed and row["action"] not in _REPAIRS
         ]
 
