@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, final
 
 from analysis.confidence import Estimate, quantile, rank
 from analysis.formatting import format_duration, format_value
@@ -16,6 +16,7 @@ _BINS = 8
 _SUBJECT = ("name", "unit", "metric", "fault", "blocked", "from_last_contact")
 
 
+@final
 class Observed(NamedTuple):
     """A value that is exact or, if `censored`, only a lower bound, because the run ended first."""
 

@@ -83,10 +83,10 @@ def _announcements(records: Sequence[Record]) -> Iterator[LeaderKnown]:
         if type(record) in (Led, LeaderKnown) and record.node in contenders:
             leader = record.node if type(record) is Led else record.leader
             nodes = informed[leader, record.term]
-            before = len(nodes)
-            nodes.add(record.node)
-            if before < len(nodes) == needed:
-                yield record
+            if record.node not in nodes:
+                nodes.add(record.node)
+                if len(nodes) == needed:
+                    yield record
 
 
 def _delay(events: Sequence[Record], since_ns: int, term: int) -> int | None:

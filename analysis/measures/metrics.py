@@ -137,15 +137,15 @@ class Metrics(Mapping[str, Value]):
     def __init__(self, run: Run) -> None:
         self.facts = Facts(run)
         self._values: dict[str, Value] = {}
-        self._lower_bounds: dict[str, float] = {}
+        self._observed: dict[str, Observed] = {}
 
     def __getitem__(self, name: str) -> Value:
         if name not in self._values:
             value = METRICS[name].compute(self.facts) if name in METRICS else self._violations(name)
-            if isinstance(value, Observed) and value.censored:
-                self._values[name], self._lower_bounds[name] = None, value.value
-            else:
-                self._values[name] = value.value if isinstance(value, Observed) else value
+            if type(value) is Observed:
+                self._observed[name] = value
+                value = None if value.censored else value.value
+            self._values[name] = value
         return self._values[name]
 
     def __iter__(self) -> Iterator[str]:
@@ -170,7 +170,8 @@ class Metrics(Mapping[str, Value]):
             >>> metrics["failover_time"], metrics.at_least("failover_time")
             (None, 5.0)
         """
-        return self._lower_bounds.get(name) if name in METRICS and self[name] is None else None
+        is_censored = name in METRICS and self[name] is None and name in self._observed
+        return self._observed[name].value if is_censored else None
 
     def _violations(self, name: str) -> Value:
         """Return the value of `detail.violations.<property>`."""

@@ -438,6 +438,8 @@ def total_ns(intervals: Sequence[Interval]) -> int:
 
 def overlap_ns(intervals: Sequence[Interval], from_ns: int, to_ns: int) -> int:
     """Return how much of some sorted and disjoint intervals lies between two times."""
+    if not intervals:
+        return 0
     first = bisect_right(intervals, from_ns, key=itemgetter(1))
     within = intervals[first : bisect_left(intervals, to_ns, key=itemgetter(0))]
     return sum(max(0, min(to, to_ns) - max(since, from_ns)) for since, to in within)

@@ -209,9 +209,10 @@ class Runs:
         """Yield the times of the leader changes with one cause, and the durations of its other outages."""
         fault = cause if isinstance(cause, int) else None
         for blocked, indirect, metric in product((False, True), (False, True), TIMES):
-            times = times_of(lines.get((cause, blocked, indirect), ()), metric)
-            title = line_title(name, blocked, indirect and fault is not None)
-            yield replace(times, fault=fault, cause=title, blocked=blocked, from_last_contact=indirect)
+            if changes := lines.get((cause, blocked, indirect)):
+                title = line_title(name, blocked, indirect and fault is not None)
+                times = times_of(changes, metric)
+                yield replace(times, fault=fault, cause=title, blocked=blocked, from_last_contact=indirect)
         outages = Distribution(
             "other outages", "seconds", fault=fault, cause=name, name=_OUTAGES.get(cause, "outage")
         )
