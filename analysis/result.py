@@ -42,6 +42,7 @@ if TYPE_CHECKING:
 TRACES = ("trace.jsonl", "trace.parquet")
 CLOSE_UP = "close-up.json"
 EVENTS_MAX = 10
+_FENCE = "Let the store check fencing tokens: --set workload.fenced=true"
 _FENCE_THE_SERVICE = (
     "Stop working at a deadline on the monotonic clock. For writes that are already on their way by then, "
     "let the store check a fencing token, name it with `leading(token=...)`, "
@@ -126,13 +127,13 @@ class Result(Run, Displayed):
     @cached_property
     def summary(self) -> Summary:
         """The findings of the run in order of severity, which every output renders."""
-        start, replay = started(self.records), partial(_constant, self.replay)
+        start = started(self.records)
         summary = Summary(
             self.name,
             self.protocol,
             # The verdict of a single run has judged the percentiles already.
             expect=[each for each in self.expect or () if not each.percentile],
-            replay=replay,
+            replay=partial(with_seed, self.replay),
             title=start.title,
             description=start.description,
             notices=self.notices,
@@ -271,11 +272,7 @@ class Result(Run, Displayed):
         steps = list(answer.steps)
         if self.metrics["stale_writes"] and not started(self.records).fenced:
             is_service = self.scenario is not None and self.scenario.protocol.spec.is_service
-            fix = (
-                _FENCE_THE_SERVICE
-                if is_service
-                else "Let the store check fencing tokens: --set workload.fenced=true"
-            )
+            fix = _FENCE_THE_SERVICE if is_service else _FENCE
             if self.verdict.status == "unsafe_as_expected":
                 # The file expects the harm, so it would fail once that is gone.
                 fix += ' --set "expect={}"'
@@ -384,13 +381,14 @@ def year_steps(summary: Summary, scenario: Scenario | None) -> list[Step]:
     ]
 
 
+def with_seed(command: str, seed: int) -> str:
+    """Return a replay command with another seed."""
+    return re.sub(r" --seed \d+", f" --seed {seed}", command, count=1)
+
+
 def _as_year(replay: str) -> str:
     """Turn a `leadersim run` command into the `leadersim year` command for the same scenario."""
     return re.sub(r" --seed \d+", "", replay.replace("leadersim run", "leadersim year", 1), count=1)
-
-
-def _constant(command: str, seed: int) -> str:
-    return command
 
 
 def _version() -> str:

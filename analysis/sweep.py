@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
@@ -15,9 +14,10 @@ from analysis import sweep_files
 from analysis.answers import Answer, Conclusion, Displayed, Finding
 from analysis.measures.columns import KEY, TABLES, series, shown, with_columns
 from analysis.measures.metrics import METRICS
-from analysis.result import Result, read_run
+from analysis.result import Result, read_run, with_seed
 from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.rows import rows_of
+from analysis.summary.runs import TABLES as SUMMARY_TABLES
 from analysis.summary.summary import Summary
 from analysis.verdict import judge
 from sim.errors import TraceError, UserError
@@ -27,18 +27,7 @@ from sim.trace.expectation import PERCENTILES, Condition, split_percentile
 if TYPE_CHECKING:
     import pandas as pd
 
-STORED = (
-    "leader_changes",
-    "split_brain",
-    "leaderships",
-    "outages",
-    "faults",
-    "violations",
-    "exceptions",
-    "assumptions",
-    "expectations",
-    "runs",
-)
+STORED = (*SUMMARY_TABLES, "split_brain", "leaderships", "runs")
 """The tables that a sweep keeps. `runs` is last, because its file marks the others as complete."""
 
 
@@ -225,15 +214,10 @@ def not_finished(finding: Finding) -> Conclusion:
 # Reading -----------------------------------------------------------------------------------------
 
 
-def _with_seed(command: str, seed: int) -> str:
-    """Return a replay command with another seed."""
-    return re.sub(r" --seed \d+", f" --seed {seed}", command, count=1)
-
-
 def _settings(result: Result) -> str:
     """Return a text that is the same for runs that differ only in their seed, as far as that is known."""
     if result.scenario is None:
-        return _with_seed(result.replay, 0)
+        return with_seed(result.replay, 0)
     return json.dumps(result.scenario.as_dict() | {"seed": 0}, default=str)
 
 
@@ -296,7 +280,7 @@ def gather(results: Sequence[Result]) -> Sweep:
     for number, runs in groups.items():
         runs.sort(key=lambda run: run.seed)
         first, varied = runs[0], {Variants.SETTING: number} if variants.are_needed else {}
-        replay = partial(_with_seed, first.replay)
+        replay = partial(with_seed, first.replay)
         words = {"title": first.summary.title, "description": first.description}
         summary = Summary(
             first.name, first.protocol, varied, first.expect or (), replay, notices=first.notices, **words
@@ -354,7 +338,7 @@ def _summary(described: Mapping[str, Any]) -> Summary:
     if any(c.percentile and (c.percentile not in PERCENTILES or c.metric not in METRICS) for c in expect):
         raise ValueError("unknown expectation")
     varied = {path: str(value) for path, value in described["vary"].items()}
-    replay = partial(_with_seed, str(described["replay"]))
+    replay = partial(with_seed, str(described["replay"]))
     words = {key: str(described["values"].get(key) or "") for key in ("title", "description")}
     scenario, protocol = str(described["scenario"]), str(described["protocol"])
     notices = map(Finding.from_dict, described["notices"])

@@ -1,7 +1,7 @@
 """Answers: what a command says, as values, and the one renderer that puts them on a screen or a page.
 
-A result object, such as a `Summary`, builds an `Answer` from blocks, findings and a conclusion. Its sentences
-come from `catalogue.yaml`. `terminal`, `markdown` and `html` render it, and `Answer.as_dict` gives its JSON.
+A result object, such as a `Summary`, builds an `Answer` from blocks, findings and a conclusion. Findings are
+worded in `catalogue.yaml`. `terminal`, `markdown` and `html` render it, and `Answer.as_dict` gives its JSON.
 Nothing reads the text back: decisions use `Finding.code`, `Finding.severity` and `Finding.fields`.
 """
 

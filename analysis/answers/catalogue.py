@@ -38,7 +38,7 @@ class Severity(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
+class CatalogueEntry:
     """What the catalogue says about one code of findings.
 
     Attributes:
@@ -60,7 +60,7 @@ class Entry:
 class Catalogue:
     """The entries of the findings by code, and the templates of all other text by key."""
 
-    findings: dict[str, Entry]
+    findings: dict[str, CatalogueEntry]
     phrases: dict[str, str]
 
 
@@ -72,7 +72,7 @@ def catalogue() -> Catalogue:
     text = Path(__file__).with_suffix(".yaml").read_text("utf-8")
     loaded = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
     findings = {
-        code: Entry(
+        code: CatalogueEntry(
             Severity(entry["severity"]), entry["title"], entry["one"], entry.get("many", ""), entry["about"]
         )
         for code, entry in loaded["findings"].items()

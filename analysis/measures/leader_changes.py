@@ -89,7 +89,7 @@ def leader_changes(
         return
     start, campaigns = started(records), Campaigns(records, line)
     history = FaultHistory(start, faults)
-    was_stable = history.has_hit(line.replacements[0].lost_ns)  # no leader was lost even without a fault
+    was_stable = history.has_hit(line.replacements[0].lost_ns)  # whether no leader was lost before any fault
     contacts = {(r.at_ns, r.node): r.contact_ns for r in records if type(r) is LastContact}
     uses_log = not (start.resources or start.replication)
     stalls = [record for record in records if type(record) is Stalled] if uses_log else []
@@ -124,7 +124,7 @@ def leader_changes(
 
 
 def _latest_fault_ns(history: FaultHistory, from_ns: int, to_ns: int) -> int:
-    """Return when the last fault between two times began, or else `from_ns`. A clock cuts off nobody."""
+    """Return when the last fault between two times began, or else `from_ns`. Clock faults are ignored."""
     spans = history.started(from_ns, to_ns)
     return max((span.from_ns for span in spans if span.start.category != "clock"), default=from_ns)
 
@@ -183,10 +183,10 @@ def _asks_to_leave(fault: FaultStarted, leader: Leader) -> bool:
 def _without_short_prelude(
     onset: Onset, impairment: Impairment, old: Leader, elected_ns: int, faults: Sequence[FaultSpan]
 ) -> Onset:
-    """Return the onset of an impairment that a second fault may have kept up after the first had ended.
+    """Return the onset of an impairment that one fault began, and a second one may have prolonged.
 
-    As in `_still_counts`, the first explains an election for as long after its end as it lasted. If it was
-    too short for that, the onset is the start of the second, unless there are several candidates.
+    The first fault explains an election that follows its end by no more than its own duration, as in
+    `_still_counts`. Otherwise the onset is the start of the second fault, if only one qualifies.
     """
     first = next((span for span in faults if span.start is onset.fault), None)
     if first is None or not impairment.lasts_until(first.to_ns + 1):
@@ -210,8 +210,8 @@ def _still_counts(
 ) -> bool:
     """Return whether an impairment explains the end of a leadership.
 
-    One that has ended still does for as long as it lasted, because a lease that was not renewed in time
-    expires afterwards. That ends with the recovery bound, and with a request to leave.
+    A lease that was not renewed in time expires later. So an impairment that has ended still counts for as
+    long again as it lasted, but not beyond the recovery bound or a request to leave.
     """
     to_ns = impairment.to_ns
     if to_ns is None:

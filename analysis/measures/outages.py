@@ -43,7 +43,7 @@ class Outage:
 
     @property
     def is_partial(self) -> bool:
-        """Whether a notable part of the clients was served. They never all fail at the same instant."""
+        """Whether over 10 % of the clients were served. Even in a full outage, they fail one by one."""
         return self.unserved < 0.9
 
     @property

@@ -80,7 +80,7 @@ def split_brain(
 def _fault_of(
     nodes: Sequence[str], since_ns: int, line: Timeline, changes: Sequence[LeaderChange]
 ) -> FaultStarted | None:
-    """Return the fault that impairs one of the rivals, or else that for which one of them was replaced."""
+    """Return the fault that impairs one of the rivals, or else the one that got one of them replaced."""
     for node in nodes:
         impairment = line.impairments.latest(node, since_ns)
         if impairment and impairment.fault and impairment.lasts_until(since_ns):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import groupby
+from itertools import groupby, pairwise
 from operator import attrgetter
 
 from sim.trace.cluster_state import State
@@ -90,26 +90,17 @@ def state_spans(records: Sequence[Record]) -> list[StateSpan]:
 
     The state "partitioned" means that the node is cut off from the servers that it needs.
     """
-    to_ns = end_ns(records)
     nodes = _Nodes(nodes_of(records), State(started(records)))
-    changes: dict[str, list[tuple[int, tuple[str, int | None]]]] = {node: [] for node in nodes.now}
+    changes = {node: {0: now} for node, now in nodes.now.items()}  # the state and term, by their start
     for at_ns, simultaneous in instants(records):
         for node, now in nodes.after(simultaneous):
-            changes[node].append((at_ns, now))
-    return [span for node, node_changes in changes.items() for span in _between(node, node_changes, to_ns)]
-
-
-def _between(
-    node: str, changes: Sequence[tuple[int, tuple[str, int | None]]], to_ns: int
-) -> Iterator[StateSpan]:
-    since = 0
-    now: tuple[str, int | None] = "not started", None
-    for at_ns, new in changes:
-        if at_ns > since:
-            yield StateSpan(node, *now, since, at_ns)
-        since, now = at_ns, new
-    if to_ns > since:
-        yield StateSpan(node, *now, since, to_ns)
+            changes[node][at_ns] = now
+    return [
+        StateSpan(node, *states[from_ns], from_ns, to_ns)
+        for node, states in changes.items()
+        for from_ns, to_ns in pairwise([*states, end_ns(records)])
+        if from_ns < to_ns
+    ]
 
 
 class _Nodes:
@@ -176,7 +167,7 @@ class FaultSpan:
 
     @property
     def is_in_timeline(self) -> bool:
-        """Whether the timeline sees its whole effect. Any other fault may prevent a leader unnoticed."""
+        """Whether the timeline records its whole effect. Other faults can prevent a leader unnoticed."""
         return self.start.category in ("crash", "pause", "partition")
 
     @property
@@ -258,7 +249,7 @@ class FaultHistory:
         self._start = start
 
     def started(self, from_ns: int, to_ns: int) -> list[FaultSpan]:
-        """Return those that started between two times, inclusive, in order."""
+        """Return the faults that started between two times, inclusive, in order."""
         return self._spans[bisect_left(self._starts_ns, from_ns) : bisect_right(self._starts_ns, to_ns)]
 
     def has_hit(self, at_ns: int) -> bool:

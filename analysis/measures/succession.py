@@ -38,12 +38,12 @@ class Replacement(NamedTuple):
     lost_ns: int
 
 
-class Release(NamedTuple):
+class LockRelease(NamedTuple):
     """A holder gave up its lock on purpose.
 
     Attributes:
         due_ns: The time by which the next holder normally has it.
-        acquired_ns: When the next holder did, or None if there was none.
+        acquired_ns: When the next holder acquired it, or None if there was none.
     """
 
     at_ns: int
@@ -51,11 +51,11 @@ class Release(NamedTuple):
     acquired_ns: int | None
 
 
-def possible_releases(records: Sequence[Record]) -> dict[tuple[int, str], Release]:
-    """Return a `Release` for each event with which a leader gave up on purpose, by its time and node."""
+def possible_releases(records: Sequence[Record]) -> dict[tuple[int, str], LockRelease]:
+    """Return a `LockRelease` for each event with which a leader gave up on purpose, by its time and node."""
     start, waits = started(records), list(_waits(records))
     allowed_ns = start.acquire_bound_ns
-    if not start.clients:  # they would not wait any longer
+    if not start.clients:  # clients would not wait for longer than the bound
         allowed_ns += USUAL_WAITS * _usual_wait_ns(records, waits)
     releases = {}
     for held_ns, released, acquired_ns in waits:
@@ -63,7 +63,7 @@ def possible_releases(records: Sequence[Record]) -> dict[tuple[int, str], Releas
         if start.schedule_ns and not start.clients:
             # The next run is due a whole number of intervals after this one began.
             due_ns = released.at_ns + (held_ns - released.at_ns) % start.schedule_ns + start.client_timeout_ns
-        releases[released.at_ns, released.node] = Release(released.at_ns, due_ns, acquired_ns)
+        releases[released.at_ns, released.node] = LockRelease(released.at_ns, due_ns, acquired_ns)
     return releases
 
 
@@ -107,9 +107,9 @@ class Succession:
         self._cluster = cluster
         self.leaders: dict[str, Leader] = {}  # by node
         self.replacements: list[Replacement] = []
-        self.releases: list[Release] = []
+        self.releases: list[LockRelease] = []
         self._incumbent: Leader | None = None  # whom the next election replaces
-        self._stepped_down_ns: int | None = None  # when the incumbent did
+        self._stepped_down_ns: int | None = None  # when the incumbent stepped down
 
     def is_free(self, at_ns: int) -> bool:
         """Return whether the lock has been released, and its next holder is not overdue."""
@@ -136,7 +136,7 @@ class Succession:
             return False
         return new.term <= old.term or is_impaired(new.node)
 
-    def stepped_down(self, at_ns: int, node: str, release: Release | None) -> None:
+    def stepped_down(self, at_ns: int, node: str, release: LockRelease | None) -> None:
         """Record that a node no longer considers itself leader. With `release`, it gave up on purpose."""
         leader, cluster = self.leaders.pop(node, None), self._cluster
         if leader is None or leader is not self._incumbent:
@@ -150,10 +150,10 @@ class Succession:
         else:
             self._stepped_down_ns = at_ns
 
-    def _has_freed_the_lock(self, node: str, release: Release) -> bool:
-        """Return whether a release is an ordinary one. That of an impaired holder may never arrive.
+    def _has_freed_the_lock(self, node: str, release: LockRelease) -> bool:
+        """Return whether a release has freed the lock. That of an impaired holder may never reach the server.
 
-        Nobody waits between two runs of a scheduled job, so there it is if the next run begins on time.
+        For a scheduled job, even such a release counts if the next run of the job begins on time.
         """
         cluster = self._cluster
         if not cluster.is_impaired(node):

@@ -26,7 +26,7 @@ from analysis.measures.state_history import instants, started
 from analysis.measures.succession import (
     Impairments,
     Leader,
-    Release,
+    LockRelease,
     Replacement,
     Succession,
     possible_releases,
@@ -116,7 +116,7 @@ class Timeline:
     to_ns: int
     moments: list[Moment] = field(default_factory=list)
     replacements: list[Replacement] = field(default_factory=list)
-    releases: list[Release] = field(default_factory=list)
+    releases: list[LockRelease] = field(default_factory=list)
     impairments: Impairments = field(default_factory=Impairments)
     harmful_faults: list[tuple[int, FaultStarted]] = field(default_factory=list)
     interruptions: list[Interruption] = field(default_factory=list)
@@ -228,7 +228,7 @@ class _Deadline(NamedTuple):
     at_ns: int
 
 
-def _with_marks(records: Sequence[Record], releases: Iterable[Release]) -> Sequence[Record]:
+def _with_marks(records: Sequence[Record], releases: Iterable[LockRelease]) -> Sequence[Record]:
     """Insert the start and end of each stall and failure, and the deadline of each released lock."""
     end = records[-1]
     marks: list[_Overdue | _Deadline] = [
@@ -250,7 +250,9 @@ def _with_marks(records: Sequence[Record], releases: Iterable[Release]) -> Seque
 class _Scan:
     """Applies trace events to the state of the cluster, and extends a `Timeline`."""
 
-    def __init__(self, cluster: State, line: Timeline, releases: Mapping[tuple[int, str], Release]) -> None:
+    def __init__(
+        self, cluster: State, line: Timeline, releases: Mapping[tuple[int, str], LockRelease]
+    ) -> None:
         self._cluster, self._line, self._releases = cluster, line, releases
         self._succession = Succession(cluster)
         self._overdue: Counter[tuple[str, int] | str] = Counter()  # by (node, term), or by client
@@ -310,7 +312,7 @@ class _Scan:
                 self._stale.add(node if term <= led.term else led.node)
 
     def _continued(self, step: FaultContinued) -> FaultStarted | None:
-        """Return the fault of a step, unless it is a later flap: the earlier ones may have done the harm."""
+        """Return the fault that a step continues, or None for a later flap, whose effect is ambiguous."""
         started_by = (f for f in reversed(self._faults) if (f.fault, f.targets) == (step.fault, step.targets))
         fault = next(started_by, None)
         if fault and fault.intermittent and fault.at_ns < step.at_ns:

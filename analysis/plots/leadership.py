@@ -7,7 +7,7 @@ from typing import Any
 from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 
-from analysis.answers.lanes import Segment, first_anomalies, outages, parts, roles, strikes
+from analysis.answers.lanes import LaneSegment, first_anomalies, outages, parts, roles, strikes
 from analysis.formatting import counted
 from analysis.measures.state_history import nodes_of
 from analysis.plots.style import (
@@ -39,7 +39,7 @@ _ROLES = {
 }  # fmt: skip
 
 
-def _color(part: Segment) -> str:
+def _color(part: LaneSegment) -> str:
     if part.role == "campaigns":
         return INK
     if part.leadership < 0:

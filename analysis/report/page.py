@@ -127,7 +127,7 @@ def _settings(sweep: Sweep, summary: Summary) -> list[Block]:
 
 
 def _with_replay(steps: Sequence[Step], command: str) -> list[Step]:
-    """Add the command that repeats the run. A page has it even if all went well, as it is sent on."""
+    """Add the command that repeats the run. Pages are passed on, so they have it even if the run passed."""
     if not command or any(step.command == command for step in steps):
         return list(steps)
     return [Step("replay", command=command), *steps]
@@ -146,9 +146,9 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[Block]:
             title, curve = title[:1].upper() + title[1:], name or row.cause
             figures.setdefault(title, {})[curve] = row
             if absent := summary.runs - row.runs:
+                total = counted(summary.runs, "run")
                 left_out[title, curve] = (
-                    f"{curve}: {absent:,} of {counted(summary.runs, 'run')} left out, which did not measure "
-                    f"this"
+                    f"{curve}: {absent:,} of {total} left out, which did not measure this"
                 )
     is_failover_slow = any(map(has_slow_failover, names))
     for title, curves in figures.items():

@@ -48,8 +48,8 @@ _BUGS = ("simulation-failed", "uncaught-exception", "invariant-violated")
 class Comparison(Displayed):
     """The summaries of several configurations that ran with the same seeds. `print` shows it as a table.
 
-    Every configuration is shown. One with a `Summary.disqualification` is not ranked, and so none
-    that was unsafe or did not recover in any run. Configurations are tied if their figures print alike, or if
+    Every configuration is shown. One with a `Summary.disqualification`, such as a run that was unsafe or did
+    not recover, is not ranked. Configurations are tied if their figures print alike, or if
     the difference is not significant. For a mean from 100 runs on, that is judged by the 95 % confidence
     interval of the paired difference, and with fewer by a one-sided sign test at the 5 % level. With under
     five runs, which no test can decide, a configuration wins if it is better in each. Percentiles differ if
@@ -247,18 +247,18 @@ class Comparison(Displayed):
             yield Finding("outage-outlasts-duration")
 
     def _on_the_advice(self, best: Summary) -> Iterator[Finding]:
-        """Yield what a short timeout costs, or that the scenario cannot show it, and what was not tried."""
+        """Yield the caveats of a recommendation, such as that the best setting loses more leaders."""
         ranked = [summary for summary in self.summaries if self.is_ranked(summary)]
         most_stable = min(ranked, key=lambda summary: _LEADERS_LOST.value(summary) or 0)
         varies_timer = any(_TIMER.fullmatch(f"{path}={value}") for path, value in best.varied.items())
-        has_price = len(ranked) < len(self.summaries) or any(
+        has_drawback = len(ranked) < len(self.summaries) or any(
             _LEADERS_LOST.is_worse(s, most_stable) for s in ranked
         )
         if _LEADERS_LOST.is_worse(best, most_stable):
             ours, theirs = _LEADERS_LOST.value(best), _LEADERS_LOST.value(most_stable)
             fields = {"ours": ours, "theirs": theirs, "other": self.name(most_stable)}
             yield Finding("less-stable", fields, place=self.name(best))
-        elif varies_timer and not has_price:
+        elif varies_timer and not has_drawback:
             yield Finding("short-timeout-untested")
         rate = 1 - 0.05 ** (1 / best.runs)  # the one-sided 95 % bound, about 3 / runs
         yield Finding("limits-of-advice", {"count": best.runs, "rate": rate})
@@ -270,8 +270,9 @@ class Comparison(Displayed):
     def _answer(self, verbose: bool = False) -> Answer:
         names, first = self._names, self.summaries[0]
         title, subject = first.title, []
-        if len({summary.scenario for summary in self.summaries}) > 1:
-            title = f"{counted(len({summary.scenario for summary in self.summaries}), 'scenario')}"
+        scenarios = len({summary.scenario for summary in self.summaries})
+        if scenarios > 1:
+            title = counted(scenarios, "scenario")
         elif first.description:
             subject.append(Paragraph(first.description))
         subject.append(
@@ -279,7 +280,7 @@ class Comparison(Displayed):
         )
         goals = {"sweep": [], "compare": [self._goal], "tune": [self._goal, _LEADERS_LOST]}[self.purpose]
         figures = comparison_table(names, goals, self._marks())
-        blocks: list[Block] = self._systems()
+        blocks = self._systems() if scenarios == 1 else []
         if verbose:
             blocks = [_section(name, summary._answer(verbose)) for summary, name in names.items()]
         return Answer(
@@ -287,9 +288,7 @@ class Comparison(Displayed):
         )
 
     def _systems(self) -> list[Block]:
-        """Return what was simulated. Of many configurations, each protocol shows its best or first."""
-        if len({summary.scenario for summary in self.summaries}) > 1:
-            return []
+        """Return what was simulated. Among many configurations, only each protocol's best or first."""
         by_protocol: dict[str, Summary] = {}
         for summary in (*self.best, *self.summaries):
             by_protocol.setdefault(summary.protocol, summary)
@@ -321,14 +320,9 @@ class Comparison(Displayed):
         if self.purpose == "sweep" or status == "crashed":
             return self._verdict_of_sweep(status)
         if self._broken:
-            return Conclusion(
-                status,
-                LABELS[status],
-                (
-                    f"These raised an exception, or violated one of their own guarantees: "
-                    f"{self._listed(self._broken)}."
-                ),
-            )
+            broken = self._listed(self._broken)
+            text = f"These raised an exception, or violated one of their own guarantees: {broken}."
+            return Conclusion(status, LABELS[status], text)
         if self.purpose == "tune":
             return self._advice(status)
         label = "RANKED" if status == "pass" else "NOT RANKED"
@@ -386,12 +380,8 @@ class Comparison(Displayed):
         ]
         name, value = self.name(best[0]), goal.text(best[0])
         if len(best) > 1:
-            sentences = [
-                (
-                    f"{self._listed(best)} tie for the lowest {goal.label}; their differences are not "
-                    f"significant."
-                )
-            ]
+            tied = self._listed(best)
+            sentences = [f"{tied} tie for the lowest {goal.label}; their differences are not significant."]
         elif not others and excluded:
             sentences = [f"Only {name} can be ranked. Its {goal.label} is {value}."]
         elif avoided:

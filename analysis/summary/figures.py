@@ -171,11 +171,11 @@ def _writes(runs: Runs) -> Iterator[str]:
     if stale == 0 and not lost and run["same_term"]:
         yield "stale ones cannot be told apart, since two leaders had the same token"
     elif stale is not None and lost is not None:
-        yield (f"{stale:,} stale, {lost:,} lost" if stale or lost else "none stale or lost")
+        yield f"{stale:,} stale, {lost:,} lost" if stale or lost else "none stale or lost"
     elif stale is not None:
-        yield (f"{stale:,} stale" if stale else "none stale")
+        yield f"{stale:,} stale" if stale else "none stale"
     elif lost is not None:
-        yield (f"{lost:,} lost" if lost else "none lost")
+        yield f"{lost:,} lost" if lost else "none lost"
     else:
         yield "not checked, since no workload writes"
     if run["lost_write_period"]:
@@ -195,7 +195,7 @@ def _writes(runs: Runs) -> Iterator[str]:
 
 
 def _anomalies(runs: Runs) -> Iterator[str]:
-    """Yield what the workload checks in addition to writes. That it found nothing is a result too."""
+    """Yield the count of each anomaly that the workload checks in addition to writes, even if it is 0."""
     (run,) = runs.rows("runs")
     for metric in ANOMALY_CODES:
         if metric.startswith(DETAIL) and run[metric] is not None:
@@ -219,9 +219,8 @@ def _by_cause(distributions: Sequence[Distribution]) -> Iterator[_Line]:
 def _election_lines(runs: Runs) -> Iterator[_Line]:
     elections = runs.times("election_time")
     yield from _by_cause(elections)
-    if elections and all(
-        row.fault is not None for row in elections
-    ):  # otherwise any fault may have had a part in those
+    # Any fault may have had a part in an election whose cause is unknown.
+    if elections and all(row.fault is not None for row in elections):
         yield from ((f"  no election after: {name}", "") for name in runs.faults_without_election)
     elif not elections:
         yield "election time", ""
@@ -235,10 +234,8 @@ def _election_lines(runs: Runs) -> Iterator[_Line]:
 def _split_brain_lines(runs: Runs) -> Iterator[_Line]:
     times = runs.distribution("split_brain_time", affected=True)
     if times.runs:
-        yield (
-            ("split brain, fenced" if runs.setting("fencing") == "fenced" else "split brain, unfenced"),
-            times,
-        )
+        label = "split brain, fenced" if runs.setting("fencing") == "fenced" else "split brain, unfenced"
+        yield label, times
     else:
         yield "split brain", "none"
         stale = runs.distribution("stale_leader_time", affected=True)
@@ -339,14 +336,14 @@ def harm_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
 
 
 def _time(metric: str, percentile: str, runs: Runs) -> str:
-    return Distribution("", "seconds").format(runs.percentile(metric, percentile))
+    return _SECONDS.format(runs.percentile(metric, percentile))
 
 
 def _runs_with(metric: str, runs: Runs) -> str:
     count = runs.runs_with(metric)
     if count is None:
         return "-"
-    return f"{format_share(count / runs.runs)}" if count else "none"
+    return format_share(count / runs.runs) if count else "none"
 
 
 def _split_brain_cell(runs: Runs) -> str:

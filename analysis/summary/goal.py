@@ -63,7 +63,7 @@ class Goal:
         low, high = self._interval(ours).low, self._interval(theirs).high
         if high is None:  # a high percentile gets an upper limit only from very many runs
             high = Goal(self.metric, "max").value(theirs)
-        if low is None:  # as does a median from under six
+        if low is None:  # a median has no lower limit with fewer than six runs
             return self._is_higher_by_seed(ours, theirs)
         return high is not None and low > high
 

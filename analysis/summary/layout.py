@@ -65,10 +65,7 @@ def _legend(runs: Runs, counts: Sequence[int]) -> Iterator[str]:
         yield '"Blocked" marks the changes that include time in which no election was possible.'
     if any(observed.censored for row in runs.distributions for observed in row.observations):
         yield '">" marks a time that had not ended when its run did.'
-    if runs.runs_with("split_brain_time") and runs.setting("fencing") != "fenced":
-        yield "Split brain by itself does not count as downtime."
-    if not runs.checks_writes:
-        yield "Stale and lost writes were not checked, since no workload writes."
+    yield from _on_safety([runs])
     if runs.runs < PERCENTILES["p99"][1]:
         yield f"From {PERCENTILES['p99'][1]} runs on, the table also shows p99."
 
@@ -111,6 +108,10 @@ def _comparison_legend(summaries: Sequence[Summary]) -> Iterator[str]:
         yield "Several faults caused elections; the times are those of the slowest."
     if any(row["blocked_s"] for summary in summaries for row in summary.rows("leader_changes")):
         yield "Some election times include time in which no election was possible."
+    yield from _on_safety(summaries)
+
+
+def _on_safety(summaries: Sequence[Runs]) -> Iterator[str]:
     if any(s.runs_with("split_brain_time") and s.setting("fencing") != "fenced" for s in summaries):
         yield "Split brain by itself does not count as downtime."
     if not any(summary.checks_writes for summary in summaries):

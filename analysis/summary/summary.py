@@ -282,8 +282,10 @@ class Summary(Runs, Displayed):
     def _conclusion(self) -> Conclusion:
         status, deciding = self.status, self.deciding
         if status != "pass":
-            may_be_unsafe = any(finding.severity is Severity.UNSAFE for finding in self.findings)
-            may_be_unsafe |= any(finding.code == "invariants-not-checked" for finding in self.findings)
+            may_be_unsafe = any(
+                finding.severity is Severity.UNSAFE or finding.code == "invariants-not-checked"
+                for finding in self.findings
+            )
             is_safe = self.runs and not may_be_unsafe and not any(run["error"] for run in self._runs)
             is_down = deciding is not None and deciding.code in ("not-recovered", "no-leader")
             text = "Nothing unsafe happened."
@@ -306,12 +308,10 @@ class Summary(Runs, Displayed):
 
     def _passed(self, warning: Finding | None) -> str:
         """Return the first sentence of the conclusion of runs that pass."""
+        if warning is None and self.runs > 1:
+            return f"Nothing unsafe happened in {self.runs:,} runs."
         if warning is None:
-            return (
-                f"Nothing unsafe happened in {self.runs:,} runs."
-                if self.runs > 1
-                else "Nothing unsafe happened."
-            )
+            return "Nothing unsafe happened."
         if warning.severity is Severity.ERROR:
             return "Nothing unsafe happened, and the error is allowed by `expect:` or --safety."
         if warning.severity is Severity.INCONCLUSIVE:

@@ -21,7 +21,7 @@ import pytest
 import yaml
 
 import leadersim
-from analysis.answers.catalogue import Entry, catalogue
+from analysis.answers.catalogue import catalogue
 from analysis.formatting import format_duration, format_value
 from leadersim._cli import status
 from leadersim._cli.output.console import Exit
@@ -156,7 +156,7 @@ def reword_the_catalogue(patch: pytest.MonkeyPatch) -> None:
     findings, phrases = catalogue().findings, catalogue().phrases
     for code, entry in list(findings.items()):
         texts = {name: noise(code + name) for name in ("title", "one", "many", "about")}
-        patch.setitem(findings, code, Entry(entry.severity, **texts))
+        patch.setitem(findings, code, replace(entry, **texts))
     for key in list(phrases):
         patch.setitem(phrases, key, noise(key))
 

@@ -5,7 +5,7 @@
 
 from analysis.answers.lanes.data import (
     NOBODY,
-    Segment,
+    LaneSegment,
     Strike,
     drawing,
     first_anomalies,
@@ -17,7 +17,7 @@ from analysis.answers.lanes.data import (
 
 __all__ = [
     "NOBODY",
-    "Segment",
+    "LaneSegment",
     "Strike",
     "drawing",
     "first_anomalies",

@@ -39,7 +39,7 @@ NOBODY = -1
 
 
 @dataclass(frozen=True, slots=True)
-class Segment:
+class LaneSegment:
     """A segment [from, to) of a node's lane.
 
     Attributes:
@@ -57,20 +57,16 @@ class Segment:
 
 def leadership_numbers(led: Sequence[Leadership]) -> dict[tuple[str, int], int]:
     """Number each (node, term) that had the leadership, in time order. Each number gets its own colour."""
-    return {
-        leadership: index
-        for index, leadership in enumerate(
-            dict.fromkeys((leadership.node, leadership.term) for leadership in led)
-        )
-    }
+    distinct = dict.fromkeys((leadership.node, leadership.term) for leadership in led)
+    return {leadership: number for number, leadership in enumerate(distinct)}
 
 
-def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) -> list[Segment]:
+def parts(records: Sequence[Record]) -> list[LaneSegment]:
     """Return the segments of all contenders and servers, node by node and in time order.
 
     A follower belongs to the last leader that it heard of, until it campaigns, leads or crashes.
     """
-    places = leadership_numbers(leaderships(records) if led is None else led)
+    places = leadership_numbers(leaderships(records))
     heard: dict[str, list[tuple[int, int]]] = {}
     for record in records:
         if type(record) is LeaderKnown and record.leader != record.node:
@@ -78,7 +74,7 @@ def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) ->
             heard.setdefault(record.node, []).append((record.at_ns, place))
         elif type(record) in (LeaderKnown, Campaigned, Crashed):
             heard.setdefault(record.node, []).append((record.at_ns, NOBODY))
-    segments: list[Segment] = []
+    segments: list[LaneSegment] = []
     for span in state_spans(records):
         role, condition = _ROLES[span.state]
         if role == "follows" and span.term is not None:  # a paused leader still considers itself leader
@@ -87,7 +83,9 @@ def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) ->
         if role == "leads" and leadership == NOBODY:
             role = "serves"
         known = heard.get(span.node, []) if role == "follows" else []
-        segments += _split(Segment(span.node, role, condition, leadership, span.from_ns, span.to_ns), known)
+        segments += _split(
+            LaneSegment(span.node, role, condition, leadership, span.from_ns, span.to_ns), known
+        )
     return segments
 
 
@@ -105,17 +103,17 @@ _ROLES: dict[str, tuple[Role, Condition]] = {
 }
 
 
-def _split(part: Segment, heard: Sequence[tuple[int, int]]) -> Iterator[Segment]:
+def _split(part: LaneSegment, heard: Sequence[tuple[int, int]]) -> Iterator[LaneSegment]:
     """Yield the segment, split wherever the node began to follow another leader."""
     since, leadership = part.from_ns, part.leadership
     for at_ns, now in heard:
         if at_ns >= part.to_ns:
             break
         if at_ns > since and now != leadership:
-            yield Segment(part.node, part.role, part.condition, leadership, since, at_ns)
+            yield LaneSegment(part.node, part.role, part.condition, leadership, since, at_ns)
             since = at_ns
         leadership = now
-    yield Segment(part.node, part.role, part.condition, leadership, since, part.to_ns)
+    yield LaneSegment(part.node, part.role, part.condition, leadership, since, part.to_ns)
 
 
 def roles(records: Sequence[Record]) -> list[str]:
@@ -173,11 +171,8 @@ _OUTAGE_REASONS = {
 def outages(facts: Facts) -> list[OutageBand]:
     """Return the outages, or the whole run if no leader ever served. A censored one shows no duration."""
     if facts.first_leader_ns is None:
-        return [
-            OutageBand(
-                0, facts.duration_ns, ("the leader never served" if facts.of(Led) else "never had a leader")
-            )
-        ]
+        what = "the leader never served" if facts.of(Led) else "never had a leader"
+        return [OutageBand(0, facts.duration_ns, what)]
     periods = []
     for each in facts.outages:
         what, length = ("partial outage" if each.is_partial else "outage"), ""
@@ -236,10 +231,10 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
     """Return the input of `<leader-lanes>`. Times are in µs, and nodes and leaderships are list indices."""
     facts = metrics.facts
     records = facts.run.records
-    start, led = started(records), facts.leaderships
+    start, led = facts.start, facts.leaderships
     nodes, places = nodes_of(records), leadership_numbers(led)
     lane = {node: place for place, node in enumerate(nodes)}
-    judged = [record for record in records if type(record) is WriteJudged and record.node in lane]
+    judged = [record for record in facts.of(WriteJudged) if record.node in lane]
     return {
         "end": _us(end_ns(records)),
         "time_of_day": None if start.time_of_day_ns is None else _us(start.time_of_day_ns),
@@ -252,17 +247,15 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
             for node, term in places
         ],
         "tokens": [str(term) for _, term in places] if start.fenced and start.resources else [],
-        "exits": [
-            [lane[r.node], _us(r.at_ns), r.reason] for r in records if type(r) is Exited and r.node in lane
-        ],
+        "exits": [[lane[r.node], _us(r.at_ns), r.reason] for r in facts.of(Exited) if r.node in lane],
         "parts": [
             [lane[part.node], part.role, part.condition, part.leadership, *_times(part)]
-            for part in parts(records, led)
+            for part in parts(records)
         ],
         "owners": [
             [places[record.node, record.term], _us(record.at_ns)]
-            for record in records
-            if type(record) is Served and (record.node, record.term) in places
+            for record in facts.of(Served)
+            if (record.node, record.term) in places
         ],
         "faults": [
             [hit.number, hit.noun, hit.description, [lane[n] for n in hit.nodes if n in lane], *_times(hit)]
@@ -276,7 +269,7 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
         "anomalies": [[_us(mark.at_ns), mark.title] for mark in first_anomalies(records)],
         "excerpts": [
             [len(nodes) if title == STALE else lane[node], *map(_us, times), title, places[node, term]]
-            for node, term, times, title in _excerpts(records, led)
+            for node, term, times, title in _excerpts(facts)
         ],
     }  # fmt: skip
 
@@ -328,29 +321,22 @@ FAR_NS = 400_000_000
 STALE = "The first stale write"
 
 
-def _excerpts(
-    records: Sequence[Record], led: Sequence[Leadership]
-) -> Iterator[tuple[str, int, tuple[int, int, int], str]]:
+def _excerpts(facts: Facts) -> Iterator[tuple[str, int, tuple[int, int, int], str]]:
     """Yield (node, term, (at, from, to), title) for each election and the first stale write.
 
     An election's excerpt runs from the winner's candidacy until it is ready, plus a margin.
     """
-    campaigned: dict[tuple[str, int], int] = {}
-    served: dict[tuple[str, int], int] = {}
-    for record in records:
-        if type(record) is Campaigned:
-            campaigned.setdefault((record.node, record.term), record.at_ns)
-        elif type(record) is Served:
-            served.setdefault((record.node, record.term), record.at_ns)
-    for node, term in leadership_numbers(led):
-        at_ns = next(
-            leadership.from_ns for leadership in led if (leadership.node, leadership.term) == (node, term)
-        )
+    # Each of these keeps the earliest time of a leadership.
+    campaigned = {(each.node, each.term): each.at_ns for each in reversed(facts.of(Campaigned))}
+    served = {(each.node, each.term): each.at_ns for each in reversed(facts.of(Served))}
+    elected = {(each.node, each.term): each.from_ns for each in reversed(facts.leaderships)}
+    for node, term in leadership_numbers(facts.leaderships):
+        at_ns = elected[node, term]
         from_ns = max(campaigned.get((node, term), at_ns - NEAR_NS), at_ns - FAR_NS)
         to_ns = min(served.get((node, term), at_ns + NEAR_NS), at_ns + FAR_NS)
         margin_ns = max(2_000_000, (to_ns - from_ns) // 8)
         yield node, term, (at_ns, max(0, from_ns - margin_ns), to_ns + margin_ns), f"How {node} was elected"
-    stale = next((r for r in records if type(r) is WriteJudged and r.is_stale), None)
-    if stale is not None and (stale.node, stale.term) in leadership_numbers(led):
+    stale = next(iter(facts.stale_writes), None)
+    if stale is not None and (stale.node, stale.term) in elected:
         since, to = max(0, stale.at_ns - NEAR_NS // 2), stale.at_ns + NEAR_NS // 3
         yield stale.node, stale.term, (stale.at_ns, since, to), STALE

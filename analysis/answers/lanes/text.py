@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from itertools import groupby
 
 from analysis.answers.finding import violation_code
-from analysis.answers.lanes import NOBODY, Segment, parts, roles
+from analysis.answers.lanes import NOBODY, LaneSegment, parts, roles
 from analysis.formatting import format_duration, format_time_of_day, round_steps
 from analysis.measures.state_history import end_ns, nodes_of, started
 from sim.trace.records import FaultEnded, FaultStarted, LinksCut, Record, Violated
@@ -93,7 +93,7 @@ def lanes(records: Sequence[Record], scale: Scale) -> dict[str, list[Cell]]:
     }
 
 
-def _rank(part: Segment) -> int:
+def _rank(part: LaneSegment) -> int:
     if part.role == "leads":
         return _RANK[f"leader, {part.condition}" if part.condition else "leader"]
     names = {"serves": "service leader", "campaigns": "candidate", "follows": "follower"}
@@ -196,11 +196,9 @@ def fault_keys(occurrences: Sequence[FaultMark]) -> list[str]:
 
 def _key(occurrences: list[FaultMark]) -> str:
     first = occurrences[0]
-    lasted = (
-        ""
-        if first.until_ns is None
-        else f" for {format_duration(first.until_ns - first.at_ns, compact=True)}"
-    )
+    lasted = ""
+    if first.until_ns is not None:
+        lasted = f" for {format_duration(first.until_ns - first.at_ns, compact=True)}"
     times = f"{len(occurrences)} times, first " if len(occurrences) > 1 else ""
     return f"{first.letter}  {times}at {format_duration(first.at_ns, compact=True)}{lasted}: {first.text}"
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from analysis.measures.succession import Impairment, Leader, Release, Replacement
+from analysis.measures.succession import Impairment, Leader, LockRelease, Replacement
 from analysis.measures.timeline import Timeline, timeline
 from protocols.quorum_rules import QuorumRules
 from sim.trace.records import Crashed, Followed, Paused, Record, Resumed, Started
@@ -108,7 +108,7 @@ def test_the_acquisition_of_a_released_lock_replaces_nobody(reason: str) -> None
 
     allowed = 5 + 3 * 10  # the acquire bound, and three times the usual wait
     assert line.replacements == []
-    assert line.releases == [Release(20, 20 + allowed, 30), Release(40, 40 + allowed, None)]
+    assert line.releases == [LockRelease(20, 20 + allowed, 30), LockRelease(40, 40 + allowed, None)]
 
 
 def test_a_holder_that_releases_its_lock_because_it_is_stopped_is_replaced() -> None:
