@@ -71,7 +71,7 @@ def _goes_further(earlier: _Span, later: _Span) -> bool:
 def _groups(fault: Fault, context: Context) -> tuple[Nodes, ...] | None:
     """Return the nodes of each selector of a fault, or None if they depend on the run."""
     assert context.names is not None
-    groups = [static_nodes(selector, context.names, context.place) for selector in fault.selectors]
+    groups = [static_nodes(selector, context.names.group, context.place) for selector in fault.selectors]
     known = tuple(group for group in groups if group is not None)
     return known if len(known) == len(groups) else None
 

@@ -14,7 +14,7 @@ from sim.faults.triggers import ClassName
 from sim.faults.wording import LISTED_MAX, in_words, listed, named, selected, were
 from sim.schema.base import Model, PositiveDuration, keys_of, validation_error
 from sim.schema.links import LinkChanges
-from sim.schema.selectors import Nodes, Targets, Word, candidates
+from sim.schema.selectors import Nodes, Selector, Targets, candidates
 
 if TYPE_CHECKING:
     from protocols.api import ProtocolSpec
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from sim.engine.kernel import Steps
     from sim.trace.records import FaultStarted
 
+_ALL, _OTHERS = Selector(("all",)), Selector(("others",))
 Pair = tuple[str, str]
 
 
@@ -51,7 +52,7 @@ class Partition(Fault):
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 was partitioned from n2 and n3"."""
         first, *others = (group for group in on.groups if group)
-        if self.partition[1:] == (Word("others"),):
+        if self.partition[1:] == (_OTHERS,):
             return were(first, "partitioned from the others")
         sides = [named(side) if len(side) <= LISTED_MAX else f"{len(side)} other nodes" for side in others]
         return were(first, f"partitioned from {' and from '.join(sides)}")
@@ -370,7 +371,7 @@ class Degrade(Fault):
         network, changes = on.world.network, {**self.degrade.changes(), "only": self.degrade.message}
         # As for `isolate`, the other end of a link may be any node, including clients and stores.
         ends = zip((self.degrade.from_, self.degrade.to), on.groups, strict=True)
-        pairs = between(*(tuple(on.world.nodes) if end == Word("all") else nodes for end, nodes in ends))
+        pairs = between(*(tuple(on.world.nodes) if end == _ALL else nodes for end, nodes in ends))
         specs = {pair: replace(network.spec(*pair), **changes) for pair in pairs}
         network.degrade(on, specs, f"fault {on.stream_number} at {on.env.now}")
         on.at_end(lambda: network.restore(on))
@@ -386,7 +387,7 @@ class Degrade(Fault):
         """Return a clause such as "all links lost 20% of packets"."""
         written = self.degrade._as_written()
         sides = zip(("from", "to"), self.selectors, on.groups, strict=True)
-        ends = {end: named(nodes) for end, selector, nodes in sides if selector != Word("all")}
+        ends = {end: named(nodes) for end, selector, nodes in sides if selector != _ALL}
         links = _links(ends)
         if len(ends) == 2 and len(between(*on.groups)) == 1:
             links = f"the link from {ends['from']} to {ends['to']}"

@@ -8,12 +8,11 @@ from typing import Annotated, Any
 from pydantic import GetCoreSchemaHandler, GetJsonSchemaHandler
 from pydantic_core import CoreSchema, core_schema
 
-from protocols.api import Group
 from sim.faults.base import TIMING_OPTIONS, TIMINGS, Fault
 from sim.faults.registry import FAULTS, NAME, imported_fault
 from sim.schema.base import SHARED, Context, ErrorAt, nearest, validation_error
 from sim.schema.quantities import DURATION_MAX_NS, describe, written_duration
-from sim.schema.selectors import EACH, words_of
+from sim.schema.selectors import EACH
 from sim.schema.times import written_time
 
 OCCURRENCES_MAX = 1_000_000
@@ -58,9 +57,9 @@ def _read(value: Any, context: Context) -> Fault:
         raise validation_error(errors)
     fault = kind.model_validate({key: value[key] for key in value if key != NAME}, context=context)
     errors = _time_errors(fault, context)
-    if fault.when is None and any("that node" in words_of(selector) for selector in fault.selectors):
+    if fault.when is None and any("that node" in selector.parts for selector in fault.selectors):
         errors.append(((actions[0],), "'that node' needs `when:`, whose event has a node"))
-    per_node = next((word for selector in fault.selectors for word in words_of(selector) if word in EACH), "")
+    per_node = next((word for selector in fault.selectors for word in selector.parts if word in EACH), "")
     if per_node and not (fault.rate or fault.seen):
         errors.append(((actions[0],), f"'{per_node}' needs `rate` or `seen`, which then applies per node"))
     if errors:
@@ -136,8 +135,7 @@ def check_occurrences(faults: tuple[Fault, ...], context: Context) -> None:
     """
     if context.names is None or context.duration_ns is None:
         return
-    group = Group(**context.names.roles)
-    counts = [fault.occurrences(group, context.duration_ns) for fault in faults]
+    counts = [fault.occurrences(context.names.group, context.duration_ns) for fault in faults]
     if sum(counts) > OCCURRENCES_MAX:
         index = counts.index(max(counts))
         key = next(key for key in TIMINGS if getattr(faults[index], key) is not None)

@@ -481,7 +481,7 @@ class Epoll(Poll, io.IOBase):
         return super().poll(timeout and timeout * 1000)[: maxevents if maxevents > 0 else None]
 
 
-class Selector(selectors._BaseSelectorImpl):
+class SocketSelector(selectors._BaseSelectorImpl):
     """Replaces `selectors.DefaultSelector`."""
 
     _fd_to_key: dict[int, selectors.SelectorKey]
@@ -524,7 +524,7 @@ class Loop(asyncio.SelectorEventLoop):
 
     def __init__(self) -> None:
         self.owner = program()
-        super().__init__(Selector())
+        super().__init__(SocketSelector())
 
     def time(self) -> float:
         """Return the value of `time.monotonic`."""
@@ -629,7 +629,7 @@ def install() -> None:
     patch(select, "poll", Poll)
     patch(select, "epoll", Epoll)
     for name in ("DefaultSelector", "PollSelector", "SelectSelector", "EpollSelector"):
-        replace_attribute(selectors, name, Selector)
+        replace_attribute(selectors, name, SocketSelector)
     asyncio.events._event_loop_policy = LoopPolicy()  # type: ignore[attr-defined]
     patch(asyncio, "set_event_loop_policy", lambda policy: None)
     replace_attribute(asyncio, "SelectorEventLoop", Loop)

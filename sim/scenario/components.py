@@ -7,7 +7,7 @@ from dataclasses import Field, dataclass, fields, replace
 from typing import Annotated, Any
 
 from protocols import registry as protocols
-from protocols.api import effective_fields
+from protocols.api import Group, effective_fields
 from sim.schema import quantities
 from sim.schema.base import (
     Context,
@@ -262,10 +262,7 @@ def _protocol(written: Any, context: Context) -> Component:
     has_regions = isinstance(network, Mapping) and "regions" in network  # `network:` is validated later
     own = component.spec.workload
     resources = own.resources(None, component.spec) if own else ()
-    context.names = Names(
-        {"contenders": contenders, "servers": servers, "clients": (), "resources": resources},
-        None if has_regions else (),
-    )
+    context.names = Names(Group(contenders, servers, (), resources), None if has_regions else ())
     context.protocol, context.parameters = component.spec, component.parameters
     return component
 
@@ -285,7 +282,7 @@ def _workload(written: Any, context: Context) -> Component:
             raise ValueError(
                 f"found {len(clients) + len(resources)} clients and stores, expected at most {NODES_MAX}"
             )
-        context.names = names._replace(roles={**names.roles, "clients": clients, "resources": resources})
+        context.names = names._replace(group=replace(names.group, clients=clients, resources=resources))
     return component
 
 

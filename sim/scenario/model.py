@@ -274,7 +274,7 @@ class Scenario(Model):
         names, protocol = info.context.names, info.data.get("protocol")
         if value is None or names is None or protocol is None:
             return value
-        servers = names.roles["servers"]
+        servers = names.group.servers
         if not all(hasattr(role.storage(), "preload") for role in protocol.spec.roles):
             raise ValueError(f"the servers of {protocol.name} have no log to preload")
         if len(value.log_lengths) != len(servers):

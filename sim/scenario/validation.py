@@ -20,7 +20,7 @@ from sim.faults.network import ResetConnections
 from sim.faults.process import ProcessFault
 from sim.scenario.components import Component
 from sim.schema.base import Context, collect_errors, nearest, validation_error
-from sim.schema.selectors import WORDS_BY_ROLE, Selector, Several, Word, static_nodes
+from sim.schema.selectors import ROLE_OF_WORD, Selector, static_nodes
 from sim.trace.records import kind_of
 from sim.workloads import registry as workloads
 
@@ -151,7 +151,7 @@ def check_daemons(faults: tuple[Fault, ...], protocol: Component, context: Conte
                 if fault.process not in daemons:
                     raise ValueError(f"found '{fault.process}', expected one of {', '.join(daemons)}")
                 daemon = daemons[fault.process]
-                if {*_possible_targets(fault.selectors[0], context)} - {*context.names.roles["contenders"]}:
+                if {*_possible_targets(fault.selectors[0], context)} - {*context.names.group.contenders}:
                     raise ValueError(
                         f"only the contenders run {daemon.name}, and this fault hits other nodes"
                     )
@@ -164,10 +164,6 @@ def check_daemons(faults: tuple[Fault, ...], protocol: Component, context: Conte
 def _possible_targets(selector: Selector, context: Context) -> tuple[str, ...]:
     """Return the nodes that a selector may resolve to, or () if their role is not known before the run."""
     assert context.names is not None
-    if isinstance(selector, Several):
-        return tuple(node for part in selector.parts for node in _possible_targets(part, context))
-    if isinstance(selector, Word):
-        for role, words in WORDS_BY_ROLE.items():
-            if selector.word in words:
-                return context.names.roles[role]
-    return static_nodes(selector, context.names, context.place) or ()
+    group, parts = context.names.group, (ROLE_OF_WORD.get(part, part) for part in selector.parts)
+    known = (static_nodes(Selector((part,)), group, context.place) or () for part in parts)
+    return tuple(node for nodes in known for node in nodes)

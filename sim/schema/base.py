@@ -29,6 +29,7 @@ from pydantic.fields import FieldInfo
 from pydantic.functional_validators import ModelWrapValidatorHandler
 from pydantic_core import CoreSchema, InitErrorDetails, PydanticCustomError, core_schema
 
+from protocols.api import Group
 from sim.errors import Problem, ScenarioError
 from sim.schema import quantities
 from sim.schema.quantities import SHARED as SHARED
@@ -50,14 +51,15 @@ Factor = Annotated[float, quantities.factor]
 class Names(NamedTuple):
     """The names of a scenario's nodes by role, and the regions that contain nodes."""
 
-    roles: Mapping[str, tuple[str, ...]]  # "contenders", "servers", "clients", "resources"
+    group: Group
     regions: tuple[str, ...] | None = ()  # None while `network.regions` is not validated
     given: Mapping[str, str] = {}  # default name -> the name in `names:`
 
     @property
     def nodes(self) -> tuple[str, ...]:
         """All nodes without duplicates, in the order of the roles."""
-        return tuple(dict.fromkeys(node for role in self.roles.values() for node in role))
+        group = self.group
+        return tuple(dict.fromkeys((*group.contenders, *group.servers, *group.clients, *group.resources)))
 
 
 @dataclass(slots=True)

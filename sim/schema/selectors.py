@@ -23,58 +23,21 @@ Nodes = tuple[str, ...]
 ROLES = ("contenders", "servers", "clients", "resources")
 
 
-@dataclass(frozen=True, slots=True)
-class Word:
-    """A selector that is a key of `WORDS`, such as `leader`."""
-
-    word: str
-
-    def __str__(self) -> str:
-        return self.word
+_REGION = "region "
 
 
 @dataclass(frozen=True, slots=True)
-class NodeName:
-    """One node, by its default name."""
+class Selector:
+    """The union of the nodes that its parts select.
 
-    name: str
+    A part is a key of `WORDS`, one of `ROLES`, a region as in "region eu", or the default name of a node.
+    """
 
-    def __str__(self) -> str:
-        return self.name
-
-
-@dataclass(frozen=True, slots=True)
-class RoleName:
-    """Every node of a role: "contenders", "servers", "clients" or "resources"."""
-
-    name: str
+    parts: tuple[str, ...]
 
     def __str__(self) -> str:
-        return self.name
+        return ", ".join(self.parts)
 
-
-@dataclass(frozen=True, slots=True)
-class Region:
-    """Every node placed in a region."""
-
-    name: str
-
-    def __str__(self) -> str:
-        return f"region {self.name}"
-
-
-@dataclass(frozen=True, slots=True)
-class Several:
-    """The union of several selectors."""
-
-    parts: tuple[Single, ...]
-
-    def __str__(self) -> str:
-        return ", ".join(map(str, self.parts))
-
-
-Single = Word | NodeName | RoleName | Region
-Selector = Single | Several
 
 # Resolving --------------------------------------------------------------------------------------
 
@@ -158,36 +121,50 @@ WORDS: dict[str, Callable[[SelectorContext], Nodes]] = {
 _RESOLVED_LAST = ("others", "another follower")
 EACH = {"each contender": "contenders", "each server": "servers"}
 """The words that make a fault's rate apply per node, and the role of those nodes."""
-WORDS_BY_ROLE = {
-    "contenders": ("leader", "followers", "a follower", "another follower", "a contender", "each contender"),
-    "servers": ("service leader", "a server", "each server"),
+ROLE_OF_WORD = {
+    **dict.fromkeys(("leader", "followers", "a follower", "another follower", "a contender"), "contenders"),
+    **dict.fromkeys(("service leader", "a server"), "servers"),
+    "a client": "clients",
+    **EACH,
 }
-"""The words that select only nodes of one role."""
+"""The words that select only nodes of one role, and that role."""
+
+
+def _fixed_nodes(part: str, group: Group, regions: Mapping[str, str]) -> Nodes:
+    """Return the nodes of a role, of a region, of a node's name, or of `all`."""
+    if part in ROLES:
+        return tuple(getattr(group, part))
+    if part.startswith(_REGION):
+        return tuple(node for node, region in regions.items() if _REGION + region == part)
+    return (*group.contenders, *group.servers) if part == "all" else (part,)
+
+
+def static_nodes(selector: Selector, group: Group, regions: Mapping[str, str]) -> Nodes | None:
+    """Return the nodes that a selector always matches, in order, or None if they depend on the run."""
+    if any(part in WORDS and part != "all" for part in selector.parts):
+        return None
+    nodes = (node for part in selector.parts for node in _fixed_nodes(part, group, regions))
+    return tuple(dict.fromkeys(nodes))
 
 
 def candidates(selector: Selector, group: Group) -> Nodes:
     """Return the nodes that a selector may match in some run: those of its role, or else all members."""
-    if isinstance(selector, Several):
-        return tuple(node for part in selector.parts for node in candidates(part, group))
-    if isinstance(selector, NodeName):
-        return (selector.name,)
-    name = "clients" if str(selector) == "a client" else str(selector)
-    role = next((role for role, words in WORDS_BY_ROLE.items() if name in words), name)
-    return getattr(group, role) if role in ROLES else (*group.contenders, *group.servers)
+    nodes: list[str] = []
+    for part in selector.parts:
+        widest = "all" if part in WORDS or part.startswith(_REGION) else part
+        nodes += _fixed_nodes(ROLE_OF_WORD.get(part, widest), group, {})
+    return tuple(nodes)
 
 
 def resolve(selector: Selector, context: SelectorContext) -> Nodes:
     """Return the nodes that a selector currently matches, in a deterministic order; () if there are none."""
-    if isinstance(selector, Several):
-        return tuple(dict.fromkeys(node for part in selector.parts for node in resolve(part, context)))
-    if isinstance(selector, Word):
-        return WORDS[selector.word](context)
-    if isinstance(selector, NodeName):
-        return (selector.name,)
-    if isinstance(selector, Region):
-        return tuple(node for node, region in context.world.regions.items() if region == selector.name)
-    nodes: Nodes = getattr(context.world.group, selector.name)
-    return nodes
+    nodes: list[str] = []
+    for part in selector.parts:
+        if part in WORDS:
+            nodes += WORDS[part](context)
+        else:
+            nodes += _fixed_nodes(part, context.world.group, context.world.regions)
+    return tuple(dict.fromkeys(nodes))
 
 
 def resolve_all(selectors: tuple[Selector, ...], context: SelectorContext) -> tuple[Nodes, ...]:
@@ -203,8 +180,8 @@ def resolve_all(selectors: tuple[Selector, ...], context: SelectorContext) -> tu
 
 
 def words_of(selector: Selector) -> set[str]:
-    """Return the text of each part of a selector."""
-    return {str(part) for part in (selector.parts if isinstance(selector, Several) else (selector,))}
+    """Return the parts of a selector as a set."""
+    return set(selector.parts)
 
 
 # Parsing ----------------------------------------------------------------------------------------
@@ -219,47 +196,45 @@ NAME = re.compile(r"[A-Za-z][A-Za-z0-9]*(?:[._-][A-Za-z0-9]+)*")
 def parse(value: Any, names: Names | None, words: Iterable[str] = tuple(WORDS)) -> Selector:
     """Parse a selector. If `names` is None, node names, roles and regions are not checked."""
     if not isinstance(value, tuple):
-        return _single(value, names, tuple(words))
+        return Selector((_part(value, names, tuple(words)),))
     if not value:
         raise ValueError("found an empty list, expected at least one node")
-    parts: list[Single] = []
+    parts: list[str] = []
     with collect_errors() as at:
         for index, item in enumerate(value):
             with at(index):
-                parts.append(_single(item, names, tuple(words)))
-    return parts[0] if len(parts) == 1 else Several(tuple(parts))
+                parts.append(_part(item, names, tuple(words)))
+    return Selector(tuple(parts))
 
 
-def _single(value: Any, names: Names | None, words: tuple[str, ...]) -> Single:
+def _part(value: Any, names: Names | None, words: tuple[str, ...]) -> str:
     if not isinstance(value, str):
         raise ValueError(f"found {describe(value)}, expected nodes such as leader, a follower, or n1")
     text = " ".join(value.split())
-    if text in words:
-        return Word(text)
     if text in ROLES:
-        if names is not None and not names.roles[text]:
+        if names is not None and not getattr(names.group, text):
             raise ValueError(f"found '{text}', but this scenario has none (clients come with a workload)")
-        return RoleName(text)
-    if text.startswith("region "):
-        return _region(text.removeprefix("region "), names)
-    return _node(text, names, words)
+    elif text.startswith(_REGION):
+        _check_region(text.removeprefix(_REGION), names)
+    elif text not in words:
+        return _default_name(text, names, words)
+    return text
 
 
-def _region(name: str, names: Names | None) -> Region:
+def _check_region(name: str, names: Names | None) -> None:
     if names is not None and names.regions is not None and name not in names.regions:
         hint = nearest(name, names.regions) or "; no regions are defined (see network.regions)"
         raise ValueError(f"found the region '{name}', in which no node is placed{hint}")
-    return Region(name)
 
 
-def _node(name: str, names: Names | None, words: tuple[str, ...]) -> NodeName:
+def _default_name(name: str, names: Names | None, words: tuple[str, ...]) -> str:
     if names is None and NAME.fullmatch(name) and name not in WORDS:
-        return NodeName(name)
+        return name
     known: dict[str, str] = {}  # any name -> the default name
     if names is not None:
         known = {node: node for node in names.nodes} | {given: node for node, given in names.given.items()}
         if name in known:
-            return NodeName(known[name])
+            return known[name]
         if DEFAULT_NAME.fullmatch(name):
             nodes = ", ".join((node_ranges(names), *names.given.values()))
             raise ValueError(f"found '{name}', expected one of the nodes {nodes}")
@@ -269,32 +244,14 @@ def _node(name: str, names: Names | None, words: tuple[str, ...]) -> NodeName:
 
 def node_ranges(names: Names) -> str:
     """Return the default names of the nodes in compact form, such as `n1..n5, c1`."""
-    roles = [nodes for nodes in dict.fromkeys(names.roles.values()) if nodes]
+    roles = [nodes for nodes in dict.fromkeys(getattr(names.group, role) for role in ROLES) if nodes]
     return ", ".join(nodes[0] if len(nodes) == 1 else f"{nodes[0]}..{nodes[-1]}" for nodes in roles)
 
 
-def static_nodes(selector: Selector, names: Names, regions: dict[str, str]) -> tuple[str, ...] | None:
-    """Return the nodes that a selector always matches, in order, or None if they depend on the run."""
-    if isinstance(selector, Several):
-        parts = [static_nodes(part, names, regions) for part in selector.parts]
-        known = [part for part in parts if part is not None]
-        return None if len(known) < len(parts) else tuple(dict.fromkeys(n for part in known for n in part))
-    if isinstance(selector, NodeName):
-        return (selector.name,)
-    if isinstance(selector, RoleName):
-        return names.roles[selector.name]
-    if isinstance(selector, Region):
-        return tuple(node for node, region in regions.items() if region == selector.name)
-    both = (*names.roles["contenders"], *names.roles["servers"])
-    return tuple(dict.fromkeys(both)) if selector.word == "all" else None
-
-
-def _precedence(selector: Selector) -> int:
-    if isinstance(selector, Word):
+def _precedence(part: str) -> int:
+    if part == "all":
         return 1
-    if isinstance(selector, NodeName):
-        return 3
-    return 2
+    return 2 if part in ROLES or part.startswith(_REGION) else 3
 
 
 def per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any], T]) -> dict[str, T]:
@@ -306,10 +263,10 @@ def per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any],
     with collect_errors() as at:
         for key, part in written.items():
             with at(key):
-                value, selector = read(part), parse(key, context.names, ("all",))
-                precedence = _precedence(selector)
-                nodes = static_nodes(selector, context.names, context.place) if context.names else None
-                for node in nodes or ():
+                value, target = read(part), _part(key, context.names, ("all",))
+                precedence = _precedence(target)
+                nodes = _fixed_nodes(target, context.names.group, context.place) if context.names else ()
+                for node in nodes:
                     if node not in chosen or chosen[node][0] <= precedence:
                         chosen[node] = (precedence, value)
     order = context.names.nodes if context.names else ()

@@ -16,7 +16,7 @@ from sim.faults.base import TimeRange
 from sim.faults.triggers import EVENTS, TermCondition
 from sim.rng.distributions import Constant, Exponential, Uniform
 from sim.schema.quantities import ObservedCount, rate
-from sim.schema.selectors import EACH, WORDS, NodeName, Region, RoleName, Selector, Several, Word
+from sim.schema.selectors import EACH, WORDS, Selector
 
 SMALL = """\
 schema: 2
@@ -31,7 +31,7 @@ faults:
 """
 
 S = 1_000_000_000
-LEADER, OTHERS, FOLLOWERS = Word("leader"), Word("others"), Word("followers")
+LEADER, OTHERS, FOLLOWERS = Selector(("leader",)), Selector(("others",)), Selector(("followers",))
 
 
 def faults(*entries: str) -> tuple[Fault, ...]:
@@ -100,37 +100,37 @@ def test_term_condition() -> None:
         ("crash: leader", {"crash": LEADER, "duration_ns": None}),
         (
             "power_off: [n1, n2], restart_after: 5s",
-            {"power_off": Several((NodeName("n1"), NodeName("n2"))), "duration_ns": 5 * S},
+            {"power_off": Selector(("n1", "n2")), "duration_ns": 5 * S},
         ),
         ("stop: leader, restart_after: 5s", {"stop": LEADER, "duration_ns": 5 * S}),
-        ("campaign: n1", {"campaign": NodeName("n1")}),
-        ("transfer: leader, to: n1", {"selectors": (LEADER, NodeName("n1"))}),
-        ("members: {voters: n1, remove: n2}", {"selectors": (LEADER, NodeName("n1"), NodeName("n2"))}),
-        ("pause: n1, for: 2s", {"pause": NodeName("n1"), "duration_ns": 2 * S}),
+        ("campaign: n1", {"campaign": Selector(("n1",))}),
+        ("transfer: leader, to: n1", {"selectors": (LEADER, Selector(("n1",)))}),
+        ("members: {voters: n1, remove: n2}", {"selectors": (LEADER, Selector(("n1",)), Selector(("n2",)))}),
+        ("pause: n1, for: 2s", {"pause": Selector(("n1",)), "duration_ns": 2 * S}),
         ("pause: n1, for: {uniform: [5s, 40s]}", {"duration_ns": Uniform(5 * S, 40 * S)}),
         ("crash: n1, restart_after: {exponential: {mean: 1min}}", {"duration_ns": Exponential(60 * S)}),
-        ("slow: servers, factor: 10x, for: 2s", {"slow": RoleName("servers"), "factor": 10.0}),
+        ("slow: servers, factor: 10x, for: 2s", {"slow": Selector(("servers",)), "factor": 10.0}),
         (
             "partition: [[leader, n1], others]",
-            {"selectors": (Several((LEADER, NodeName("n1"))), OTHERS), "mode": "drop"},
+            {"selectors": (Selector(("leader", "n1")), OTHERS), "mode": "drop"},
         ),
         (
             "partition: [minority with the leader, others], mode: hold",
-            {"selectors": (Word("minority with the leader"), OTHERS), "mode": "hold"},
+            {"selectors": (Selector(("minority with the leader",)), OTHERS), "mode": "hold"},
         ),
         ("cut: {from: leader, to: followers}", {"selectors": (LEADER, FOLLOWERS)}),
-        ("isolate: region eu, direction: in", {"isolate": Region("eu"), "direction": "in"}),
+        ("isolate: region eu, direction: in", {"isolate": Selector(("region eu",)), "direction": "in"}),
         ("isolate: n1, direction: out, silent_after: 400ms", {"silent_after": 400 * MS}),
-        ("bridge: n3", {"bridge": NodeName("n3"), "duration_ns": None}),
+        ("bridge: n3", {"bridge": Selector(("n3",)), "duration_ns": None}),
         ("ring: true, for: 5s", {"ring": True, "selectors": (), "duration_ns": 5 * S}),
         (
             "flap: {between: [leader, a follower], up: 100ms, down: 50ms}, for: 5s",
-            {"selectors": (LEADER, Word("a follower")), "flap.up": 100 * MS, "flap.down": 50 * MS},
+            {"selectors": (LEADER, Selector(("a follower",))), "flap.up": 100 * MS, "flap.down": 50 * MS},
         ),
         (
             "degrade: {to: leader, loss: 30%, latency: 100ms}, for: 5s",
             {
-                "selectors": (Word("all"), LEADER),
+                "selectors": (Selector(("all",)), LEADER),
                 "degrade.latency": Constant(100 * MS),
                 "degrade.loss": Loss(0.3, 1.0),
                 "degrade.duplicate": None,
@@ -160,23 +160,23 @@ def test_restart_follows_a_crash() -> None:
     """A restart is an action of its own, for what does not restart by itself."""
     check(
         faults("at: 10s, crash: n1", "at: 15s, restart: n1")[1],
-        {"name": "restart", "restart": NodeName("n1")},
+        {"name": "restart", "restart": Selector(("n1",))},
     )
 
 
 @pytest.mark.parametrize("word", [word for word in WORDS if word not in ("that node", *EACH)])
 def test_words(word: str) -> None:
     """Every documented word can be written."""
-    assert faults(f"at: 1s, crash: {word}")[0].selectors == (Word(word),)
+    assert faults(f"at: 1s, crash: {word}")[0].selectors == (Selector((word,)),)
 
 
 @pytest.mark.parametrize(
     ("written", "expected"),
     [
-        ("n5", NodeName("n5")),
-        ("c3", NodeName("c3")),
-        ("clients", RoleName("clients")),
-        ("region us", Region("us")),
+        ("n5", Selector(("n5",))),
+        ("c3", Selector(("c3",))),
+        ("clients", Selector(("clients",))),
+        ("region us", Selector(("region us",))),
     ],
 )
 def test_names(written: str, expected: Selector) -> None:

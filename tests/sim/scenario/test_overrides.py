@@ -13,7 +13,7 @@ from protocols.api import MS, ProtocolSpec, parameter
 from sim.errors import ScenarioError
 from sim.rng.distributions import Constant, Uniform
 from sim.scenario import Scenario
-from sim.schema.selectors import NodeName
+from sim.schema.selectors import Selector
 from sim.trace.expectation import Condition
 
 SMALL = """\
@@ -89,7 +89,7 @@ def test_mappings_on_the_way_are_made() -> None:
     )
 
     assert changed.disk.fsync == Uniform(MS, 2 * MS)
-    assert changed.faults[0].selectors == (NodeName("n2"),)
+    assert changed.faults[0].selectors == (Selector(("n2",)),)
     assert changed.liveness is not None
 
 

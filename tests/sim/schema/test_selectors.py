@@ -11,13 +11,8 @@ from protocols.api import Group
 from sim.rng.streams import Seed
 from sim.schema.selectors import (
     WORDS,
-    NodeName,
-    Region,
-    RoleName,
     Selector,
     SelectorContext,
-    Several,
-    Word,
     resolve,
     resolve_all,
 )
@@ -52,7 +47,7 @@ def moment(stage: Stage | None = None, seed: int = 1, event_node: str = "") -> S
 
 
 def word(text: str, stage: Stage | None = None, seed: int = 1, event_node: str = "") -> tuple[str, ...]:
-    return resolve(Word(text), moment(stage, seed, event_node))
+    return resolve(Selector((text,)), moment(stage, seed, event_node))
 
 
 def drawn(text: str, stage: Stage | None = None) -> set[tuple[str, ...]]:
@@ -131,16 +126,14 @@ def test_that_node_is_the_node_of_the_event() -> None:
 
 
 def test_names_roles_and_regions() -> None:
-    assert resolve(NodeName("n3"), moment()) == ("n3",)
-    assert resolve(RoleName("clients"), moment()) == ("c1", "c2")
-    assert resolve(RoleName("resources"), moment()) == ("r1",)
-    assert resolve(Region("eu"), moment()) == ("n1", "n4")
+    assert resolve(Selector(("n3",)), moment()) == ("n3",)
+    assert resolve(Selector(("clients",)), moment()) == ("c1", "c2")
+    assert resolve(Selector(("resources",)), moment()) == ("r1",)
+    assert resolve(Selector(("region eu",)), moment()) == ("n1", "n4")
 
 
 def test_list_selects_each_once() -> None:
-    assert resolve(Several((Word("leader"), NodeName("n1"), Word("all"))), moment()) == (
-        *("n2", "n1", "n3", "n4", "n5"),
-    )
+    assert resolve(Selector(("leader", "n1", "all")), moment()) == ("n2", "n1", "n3", "n4", "n5")
 
 
 def together(*selectors: Selector, seed: int = 1) -> tuple[tuple[str, ...], ...]:
@@ -149,14 +142,16 @@ def together(*selectors: Selector, seed: int = 1) -> tuple[tuple[str, ...], ...]
 
 def test_others_are_those_whom_the_rest_does_not_name() -> None:
     """Wherever in the fault they stand."""
-    assert together(Word("leader"), Word("others")) == (("n2",), ("n1", "n3", "n4", "n5"))
-    assert together(Word("others"), Several((NodeName("n1"), NodeName("c1")))) == (
+    assert together(Selector(("leader",)), Selector(("others",))) == (("n2",), ("n1", "n3", "n4", "n5"))
+    assert together(Selector(("others",)), Selector(("n1", "c1"))) == (
         *(("n2", "n3", "n4", "n5"), ("n1", "c1")),
     )
 
 
 def test_another_follower_is_none_that_is_named() -> None:
-    pairs = {together(Word("a follower"), Word("another follower"), seed=seed) for seed in range(100)}
+    pairs = {
+        together(Selector(("a follower",)), Selector(("another follower",)), seed=seed) for seed in range(100)
+    }
 
     assert all(one != other for one, other in pairs)
     assert {other for _, other in pairs} == {("n1",), ("n3",), ("n4",), ("n5",)}
