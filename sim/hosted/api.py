@@ -12,12 +12,12 @@ from inspect import signature
 from itertools import islice
 from typing import TYPE_CHECKING, Any, cast
 
-from protocols.api import SECOND, Group, Process, ProtocolSpec, Role, parameter
+from protocols.api import SECOND, EmptyStorage, Group, Process, ProtocolSpec, Role, parameter
 from sim.errors import NotSimulated, UserError
 from sim.hosted import fork_server
 from sim.hosted.servers import Ensemble
 from sim.workloads.hosted_writes import own_writes
-from sim.workloads.registry import NoStorage, WorkloadSpec
+from sim.workloads.registry import WorkloadSpec
 
 if TYPE_CHECKING:
     from sim.hosted.process import Main
@@ -159,7 +159,7 @@ def service(
             return HostedProcess(host, names, program, {}, (), is_server=True)
         return HostedProcess(host, names, main, _arguments(main, parameters), listed, placement.api_server)
 
-    roles = [Role("contender", "n", lambda parameters: parameters.nodes, create, NoStorage)]
+    roles = [Role("contender", "n", lambda parameters: parameters.nodes, create, EmptyStorage)]
     if servers:
         roles.append(Role("server", "s", lambda parameters: placement.count, create, placement.storage))
     summary = (main.__doc__ or f"the service {main.__module__}").partition("\n")[0]
@@ -232,7 +232,7 @@ class _Placement:
         kinds = {server.storage: None for server in self.programs.values() if isinstance(server, Ensemble)}
         if len(kinds) > 1:
             raise UserError("a service cannot have both etcd and ZooKeeper as servers; test them separately")
-        return next(iter(kinds))() if kinds else NoStorage()
+        return next(iter(kinds))() if kinds else EmptyStorage()
 
 
 def leading(

@@ -1,7 +1,7 @@
 """The invariants that are checked during a run. A new one is listed in `registry`."""
 
 from sim.invariants.base import Invariant, Report, View
-from sim.invariants.registry import GENERIC, OPT_IN, PROPERTIES, applicable, attach, attach_classes
+from sim.invariants.registry import GENERIC, OPT_IN, PROPERTIES, applicable, attach
 
 __all__ = [
     "GENERIC",
@@ -12,5 +12,4 @@ __all__ = [
     "View",
     "applicable",
     "attach",
-    "attach_classes",
 ]

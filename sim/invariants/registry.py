@@ -100,20 +100,13 @@ def applicable(spec: ProtocolSpec, parameters: Any) -> tuple[type[Invariant], ..
 
 
 def attach(
-    view: View, listen: Listen, report: Report, spec: ProtocolSpec, parameters: Any
+    classes: tuple[type[Invariant], ...], view: View, listen: Listen, report: Report
 ) -> tuple[Invariant, ...]:
-    """Subscribe the protocol's invariants to the events of a run. Call it before the run starts.
+    """Create one invariant of each class, and subscribe it to the events of a run that has not started.
 
     `listen(kind, handler)` registers a handler. Handlers of one kind must be called in the order of
     registration.
     """
-    return attach_classes(applicable(spec, parameters), view, listen, report)
-
-
-def attach_classes(
-    classes: tuple[type[Invariant], ...], view: View, listen: Listen, report: Report
-) -> tuple[Invariant, ...]:
-    """Create and subscribe one invariant of each class. They share one `History`."""
     history = History(view)
     invariants = tuple(cls(history, report) for cls in classes)
     # The history subscribes first, because invariants query it about the event that they are handling.

@@ -69,7 +69,7 @@ def specification(kind: str, name: str, trust: Trust | None = None) -> Any:
     except KeyError as error:
         if kind == "protocol" and ":" not in name:
             raise ValueError(str(error)) from None
-        reason = f": {error}" if ":" in name else nearest(name, registry.names())
+        reason = f": {error.args[0]}" if ":" in name else nearest(name, registry.names())
         raise ValueError(f"unknown {kind} '{name}'{reason}") from None
     except ImportError as error:
         raise ValueError(f"the {kind} '{name}' cannot be imported: {error}") from None

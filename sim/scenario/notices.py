@@ -116,7 +116,7 @@ def _idle_disks(protocol: Component, workload: Component | None, fault: DiskFaul
     spec = protocol.spec
     group = group_of(spec, protocol.parameters)
     targets = set(candidates(fault.disk.of, group))
-    if not targets or not targets <= set(group.contenders):
+    if spec.is_service or not targets or not targets <= set(group.contenders):  # a service may write files
         return
     if keeps_log(spec):
         if workload is None or workload.spec.resources(workload.parameters, spec):

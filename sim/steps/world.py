@@ -81,7 +81,7 @@ class World:
         self.listen("condition_broken", self._lapse)
         for kind in ("started",) if spec.assumed(parameters).stable_storage else ("led", "leader_known"):
             self.listen(kind, lambda node, *values: self.down.discard(node))
-        invariants.attach(self, self.listen, self.report, spec, parameters)
+        invariants.attach(invariants.applicable(spec, parameters), self, self.listen, self.report)
 
     # Events -------------------------------------------------------------------------------------
 

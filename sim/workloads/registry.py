@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
+from protocols.api import EmptyStorage
 from protocols.registry import imported
 
 if TYPE_CHECKING:
@@ -62,23 +63,12 @@ duration. The others are counts.
 """
 
 
-class NoStorage:
-    """The disk image of a node that saves nothing."""
-
-    def apply(self, record: Any) -> None:
-        """Discard the record."""
-
-    def copy(self) -> NoStorage:
-        """Return this object, which has no state to copy."""
-        return self
-
-
 @dataclass(frozen=True, slots=True)
 class ExtraNode:
     """A node that a workload adds to the cluster: a factory for its process, and its initial disk image."""
 
     create: Callable[[Host, Any], Process]
-    storage: Storage = field(default_factory=NoStorage)
+    storage: Storage = field(default_factory=EmptyStorage)
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,14 +97,6 @@ def keeps_log(protocol: ProtocolSpec) -> bool:
     return any(role.name == "contender" and hasattr(role.storage(), "log") for role in protocol.roles)
 
 
-class UnknownWorkload(KeyError):
-    """No workload has this name, or it cannot be imported."""
-
-    def __str__(self) -> str:
-        """Return the message without the quotes that `KeyError` would add."""
-        return str(self.args[0])
-
-
 def names() -> list[str]:
     """Return the names of all workloads, sorted."""
     return sorted(BUILT_IN)
@@ -124,13 +106,13 @@ def get(name: str) -> WorkloadSpec:
     """Return the workload of that name, or the one that `module:ATTRIBUTE` names.
 
     Raises:
-        UnknownWorkload: The name is unknown, or does not refer to a `WorkloadSpec`.
+        KeyError: The name is unknown, or does not refer to a `WorkloadSpec`.
     """
     target = f"{__package__}.{name.replace('-', '_')}:SPEC" if name in BUILT_IN else name
     if ":" not in target:
-        raise UnknownWorkload(name)
+        raise KeyError(name)
     try:
         spec: WorkloadSpec = imported(target, "a WorkloadSpec", lambda value: isinstance(value, WorkloadSpec))
     except LookupError as error:
-        raise UnknownWorkload(error.args[0]) from error
+        raise KeyError(error.args[0]) from error
     return spec

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from protocols.api import Entry
-from sim.invariants import attach_classes
+from sim.invariants import attach
 from sim.invariants.base import Handler, Invariant
 
 Event = tuple[Any, ...]
@@ -67,7 +67,7 @@ class Replay:
         self.violations: list[Violation] = []
         self._down: dict[str, bool] = {}
         self._table: defaultdict[str, list[Handler]] = defaultdict(list)
-        self.invariants = attach_classes(tuple(classes), self, self._listen, self._report)
+        self.invariants = attach(tuple(classes), self, self._listen, self._report)
 
     def _listen(self, kind: str, handler: Handler) -> None:
         self._table[kind].append(handler)

@@ -9,6 +9,7 @@ from typing import Any
 
 from protocols.api import (
     SECOND,
+    EmptyStorage,
     Group,
     Handler,
     Host,
@@ -20,7 +21,6 @@ from protocols.api import (
     parameter,
 )
 from protocols.replication import Commits, FindPrimary, Position, PrimaryIs
-from sim.workloads.registry import NoStorage
 
 
 @dataclass(frozen=True)
@@ -100,8 +100,8 @@ SPEC = ProtocolSpec(
     "a failover at fixed times",
     Parameters,
     (
-        Role("contender", "n", lambda _: 2, Database, NoStorage),
-        Role("server", "s", lambda _: 1, Monitor, NoStorage),
+        Role("contender", "n", lambda _: 2, Database, EmptyStorage),
+        Role("server", "s", lambda _: 1, Monitor, EmptyStorage),
     ),
     check=lambda _: (),
     replication=True,

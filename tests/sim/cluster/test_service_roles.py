@@ -16,7 +16,6 @@ from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.engine.node import Terms
 from sim.trace.records import Campaigned, Followed, LeaderKnown, Led, Served, ServiceFollowed, ServiceLed
-from sim.workloads.registry import NoStorage
 from tests.support.faults import scenario
 
 
@@ -51,7 +50,7 @@ def world(process: type[Idle] = Idle, resources: tuple[str, ...] = (), **spec: A
     """Return a cluster of two contenders and three servers that do nothing by themselves."""
 
     def role(name: Any, prefix: str, count: int) -> Role:
-        return Role(name, prefix, lambda _: count, lambda host, *_: process(host), NoStorage)
+        return Role(name, prefix, lambda _: count, lambda host, *_: process(host), EmptyStorage)
 
     roles = (role("contender", "n", 2), role("server", "s", 3))
     protocol = ProtocolSpec("toy", "a toy", NoParameters, roles, lambda _: (), **spec)
@@ -104,7 +103,7 @@ def test_where_contenders_are_servers_there_is_one_leadership() -> None:
 
 
 def _contenders_only() -> ProtocolSpec:
-    role = Role("contender", "n", lambda _: 2, lambda host, *_: Idle(host), NoStorage)
+    role = Role("contender", "n", lambda _: 2, lambda host, *_: Idle(host), EmptyStorage)
     return ProtocolSpec("toy", "a toy", NoParameters, (role,), lambda _: ())
 
 

@@ -15,9 +15,10 @@ from leadersim._loading import from_dict
 from protocols import registry
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
+from sim.cluster.topology import Topology
 from sim.engine import run_limits
 from sim.errors import BusyLoop, ScenarioError, UserError
-from sim.run import simulate
+from sim.run import build
 from tests.support.faults import scenario
 
 
@@ -36,7 +37,7 @@ def test_a_protocol_that_never_waits_is_stopped(monkeypatch: pytest.MonkeyPatch)
     restless = make_spec("restless", process=Restless)
 
     with pytest.raises(BusyLoop, match="time does not advance at 0 s: restless is in a busy loop"):
-        simulate(from_dict(scenario()), 1, protocol=restless)
+        build(Topology(from_dict(scenario()), restless), 1).run()
 
 
 def test_fuzzing_finds_a_protocol_that_never_waits(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -49,11 +49,10 @@ def test_attach_subscribes_every_property_that_applies() -> None:
     reports: list[Violation] = []
 
     attached = attach(
+        applicable(SPEC, None),
         Replay(()),
         lambda kind, handler: table[kind].append(handler),
         lambda *r: reports.append(r),
-        SPEC,
-        None,
     )
     for node in ("n1", "n2"):
         for handler in table["led"]:

@@ -11,8 +11,9 @@ import pytest
 from leadersim._loading import from_dict
 from protocols.api import MS
 from sim.cluster.cluster import Cluster
+from sim.cluster.topology import Topology
 from sim.errors import CannotBeFenced
-from sim.run import simulate
+from sim.run import build
 from sim.trace.records import Followed, Led, WriteJudged
 from sim.workloads.application import Application
 from sim.workloads.fencing import Admitted, Claim
@@ -152,4 +153,4 @@ def test_a_protocol_that_does_not_say_that_it_acquires_is_refused() -> None:
     silent = replace(fenced.protocol.spec, ordered_terms=False)
 
     with pytest.raises(CannotBeFenced, match="acquiring"):
-        simulate(fenced, 1, protocol=silent)
+        build(Topology(fenced, silent), 1).run()
