@@ -11,12 +11,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Annotated, Any, Self
 
-from pydantic import Field, GetCoreSchemaHandler, model_validator
-from pydantic_core import CoreSchema, core_schema
+from pydantic import Field, model_validator
 
 from protocols.api import NOTES
-from sim.schema.base import Model, PositiveDuration, nearest, validation_error
-from sim.schema.quantities import describe
+from sim.schema.base import Context, Model, PositiveDuration, nearest, validation_error
+from sim.schema.quantities import Syntax, describe
 from sim.schema.selectors import SelectorContext, TriggerTargets, resolve
 from sim.trace.expectation import OPERATORS
 from sim.trace.records import kind_of
@@ -65,27 +64,20 @@ class TermCondition:
         """Return whether `term` satisfies it."""
         return OPERATORS[self.operator](term, self.value)
 
-    @classmethod
-    def __get_pydantic_core_schema__(cls, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
-        """Return a schema that reads a number, or an operator and a number."""
-        return core_schema.no_info_plain_validator_function(cls._read)
 
-    @classmethod
-    def __get_pydantic_json_schema__(cls, schema: CoreSchema, handler: Any) -> dict[str, Any]:
-        """Return the JSON schema."""
-        return {
-            "anyOf": [{"type": "integer", "minimum": 0}, {"type": "string", "pattern": f"^{_TERM.pattern}$"}]
-        }
+def _term(value: Any, _: Context) -> TermCondition:
+    """Parse a number, or an operator and a number."""
+    match = _TERM.fullmatch(str(value)) if type(value) in (int, str) else None
+    if match is None:
+        raise ValueError(f'found {describe(value)}, expected a term such as 3, or a condition such as ">= 3"')
+    return TermCondition(match[1] or "==", int(match[2]))
 
-    @classmethod
-    def _read(cls, value: Any) -> TermCondition:
-        text = str(value) if isinstance(value, int) and not isinstance(value, bool) else value
-        match = _TERM.fullmatch(text) if isinstance(text, str) else None
-        if match is None:
-            raise ValueError(
-                f'found {describe(value)}, expected a term such as 3, or a condition such as ">= 3"'
-            )
-        return cls(match[1] or "==", int(match[2]))
+
+def _term_schema() -> dict[str, Any]:
+    return {"anyOf": [{"type": "integer", "minimum": 0}, {"type": "string", "pattern": f"^{_TERM.pattern}$"}]}
+
+
+TermField = Annotated[TermCondition, Syntax(_term, _term_schema)]
 
 
 class Trigger(Model):
@@ -93,7 +85,7 @@ class Trigger(Model):
 
     event: str = Field(description="the name of the event", json_schema_extra={"enum": list(EVENTS)})
     node: TriggerTargets | None = Field(None, description="count only events at these nodes")
-    term: TermCondition | None = Field(None, description="count only events whose term meets this condition")
+    term: TermField | None = Field(None, description="count only events whose term meets this condition")
     nth: Annotated[int, Field(ge=1, le=10**9)] = Field(1, description="trigger on every nth matching event")
     record: ClassName | None = Field(
         None, description="with saving and saved: only this record type, such as hard_state"

@@ -11,9 +11,9 @@ import difflib
 import keyword
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import MISSING, dataclass, field, fields
-from functools import cache
+from functools import cache, partial
 from typing import Annotated, Any, NamedTuple, Self, TypeVar
 
 from pydantic import (
@@ -108,8 +108,9 @@ def validation_error(errors: Iterable[tuple[Sequence[str | int], str]]) -> Valid
     )
 
 
-class collect_errors:
-    """A context manager that collects errors with their paths, and raises them together when it exits.
+@contextmanager
+def collect_errors() -> Iterator[Callable[..., AbstractContextManager[None]]]:
+    """Collect the errors of each `with at(*path)` inside the block, and raise them together at its end.
 
     >>> try:
     ...     with collect_errors() as at:
@@ -120,37 +121,21 @@ class collect_errors:
     ...     print([detail["loc"] for detail in error.errors()])
     [('a',), ('c',)]
     """
-
-    def __init__(self) -> None:
-        self._errors: list[ErrorAt] = []
-
-    def __enter__(self) -> Callable[..., _At]:
-        return lambda *path: _At(self._errors, path)
-
-    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
-        if error is None and self._errors:
-            raise validation_error(self._errors)
+    errors: list[ErrorAt] = []
+    yield partial(_collecting, errors)
+    if errors:
+        raise validation_error(errors)
 
 
-class _At:
-    """A context manager that records a ValueError under a path, and suppresses it."""
-
-    __slots__ = ("_errors", "_path")
-
-    def __init__(self, errors: list[ErrorAt], path: Path) -> None:
-        self._errors = errors
-        self._path = path
-
-    def __enter__(self) -> None:
-        pass
-
-    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> bool | None:
-        if isinstance(error, ValidationError):
-            inner = error.errors(include_url=False)
-            self._errors.extend(((*self._path, *detail["loc"]), detail["msg"]) for detail in inner)
-        elif isinstance(error, ValueError):
-            self._errors.append((self._path, str(error)))
-        return isinstance(error, ValueError)
+@contextmanager
+def _collecting(errors: list[ErrorAt], *path: str | int) -> Iterator[None]:
+    """Suppress a ValueError of the block, and add it to `errors` under `path`."""
+    try:
+        yield
+    except ValidationError as error:
+        errors.extend(((*path, *detail["loc"]), detail["msg"]) for detail in error.errors(include_url=False))
+    except ValueError as error:
+        errors.append((path, str(error)))
 
 
 # Each key or word of the scenario format, and what other tools call it. Earlier entries take precedence.
@@ -245,7 +230,7 @@ def block_context(document: Document, metrics: Mapping[str, MetricInfo]) -> Iter
     The checks that depend on other blocks, such as those of node names, are left to the scenario.
     """
     errors: list[ErrorAt] = []
-    with _At(errors, ()):
+    with _collecting(errors):
         yield Context(document, Trust(None, True), metrics, is_start_known=False)
     problems = list(document.problems)
     for path, text in errors:
