@@ -90,10 +90,8 @@ class Clock:
 
     def _change_rate(self) -> None:
         rate_ppb = STOPPED_PPB if self._frozen else max(STOPPED_PPB, self.own_ppb + self._slew_ppb)
-        if rate_ppb != self.rate_ppb:
-            self._run_at(rate_ppb)
-
-    def _run_at(self, rate_ppb: int) -> None:
+        if rate_ppb == self.rate_ppb:
+            return
         left = [timer.local_left() for timer in self.timers]
         self._local_base = self.now()
         self._true_base = self._kernel._now

@@ -18,7 +18,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import MS, Host, NodeId, parameter, record
+from protocols.api import MS, NodeId, parameter, record
 from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
@@ -236,17 +236,10 @@ class ConfigurationChecker(AnomalyChecker):
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     checker = ConfigurationChecker(world, parameters)
     Applications(world, lambda node: Publisher(node, world, parameters))
-
-    def extra_node(resource: type[Resource], disk: ResourceImage) -> ExtraNode:
-        def create(host: Host, image: ResourceImage) -> Resource:
-            return resource(host, image, parameters.fenced, checker)
-
-        return ExtraNode(create, disk)
-
-    return {
-        RESOURCE: extra_node(Registry, RegistryImage()),
-        **{name: extra_node(Subscriber, ConfigurationImage()) for name in subscribers(parameters)},
-    }
+    nodes = {RESOURCE: Registry.on_node(RegistryImage(), parameters.fenced, checker)}
+    for name in subscribers(parameters):
+        nodes[name] = Subscriber.on_node(ConfigurationImage(), parameters.fenced, checker)
+    return nodes
 
 
 SPEC = WorkloadSpec(

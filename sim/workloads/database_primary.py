@@ -282,9 +282,7 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
         return clients(world, parameters, draw)
     updates = UpdateChecker(world)
     Applications(world, lambda node: Primary(node, world, parameters))
-    store = ExtraNode(
-        lambda host, image: KeyValueStore(host, image, parameters.fenced, updates), StoreImage()
-    )
+    store = KeyValueStore.on_node(StoreImage(), parameters.fenced, updates)
     return {RESOURCE: store, **clients(world, parameters, draw, updates.on_acknowledged)}
 
 

@@ -264,11 +264,7 @@ class SectionChecker(AnomalyChecker):
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     checker = SectionChecker(world, parameters)
     Applications(world, lambda node: Holder(node, world, parameters, checker))
-    return {
-        RESOURCE: ExtraNode(
-            lambda host, image: CriticalSection(host, image, parameters.fenced, checker), SectionImage()
-        )
-    }
+    return {RESOURCE: CriticalSection.on_node(SectionImage(), parameters.fenced, checker)}
 
 
 SPEC = WorkloadSpec(

@@ -78,11 +78,7 @@ class Writer(Application):
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     checker = AnomalyChecker(world, SPEC.anomalies)
     Applications(world, lambda node: Writer(node, world, parameters))
-    return {
-        RESOURCE: ExtraNode(
-            lambda host, image: Resource(host, image, parameters.fenced, checker), ResourceImage()
-        )
-    }
+    return {RESOURCE: Resource.on_node(ResourceImage(), parameters.fenced, checker)}
 
 
 SPEC = WorkloadSpec(

@@ -18,6 +18,7 @@ from sim.workloads.resource import (
     StoreWrite,
     on_the_way,
     report_pending_write,
+    report_write,
 )
 
 if TYPE_CHECKING:
@@ -124,12 +125,8 @@ class WriteChecker(AnomalyChecker):
                 evidence = f"{node} wrote at {origin.line}, although its process had never been leader"
                 self._report("leader_writes", (node,), evidence)
             return
-        world.trace.emit("store_write", server, node, term, accepted, self.fenced)
         judged = WriteJudged(world.now, server, node, term, accepted, highest)
-        if term < highest or not accepted:
-            world.trace.add_event(judged)
-        else:
-            world.trace.detail(judged)
+        report_write(world, judged, self.fenced)
         if judged.is_stale:
             self.made_at = origin.line
             self.count("stale_writes", server, node, term, f"under term {term} after a write under {highest}")
@@ -172,9 +169,7 @@ def own_writes(has_functions: bool, servers: tuple[NodeId, ...]) -> WorkloadSpec
 
     def attach(parameters: None, world: World) -> dict[str, ExtraNode]:
         checker = WriteChecker.current = WriteChecker(world, has_functions)
-        node = ExtraNode(
-            lambda host, image: _CallStore(host, image, checker.fenced, checker), ResourceImage()
-        )
+        node = _CallStore.on_node(ResourceImage(), checker.fenced, checker)
         return {RESOURCE: node} if has_functions else {}
 
     stores = (RESOURCE, *servers) if has_functions else servers

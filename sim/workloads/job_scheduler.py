@@ -198,11 +198,7 @@ class ScheduleChecker(AnomalyChecker):
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     checker = ScheduleChecker(world, parameters)
     Applications(world, lambda node: JobScheduler(node, world, parameters))
-    return {
-        RESOURCE: ExtraNode(
-            lambda host, image: Executor(host, image, parameters.fenced, checker), ExecutorImage()
-        )
-    }
+    return {RESOURCE: Executor.on_node(ExecutorImage(), parameters.fenced, checker)}
 
 
 SPEC = WorkloadSpec(

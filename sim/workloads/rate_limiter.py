@@ -195,9 +195,7 @@ class WindowChecker(AnomalyChecker):
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     checker = WindowChecker(world, parameters)
     Applications(world, lambda node: Limiter(node, world, parameters, checker))
-    backend = ExtraNode(
-        lambda host, image: LimitedBackend(host, image, parameters.fenced, checker), BackendImage()
-    )
+    backend = LimitedBackend.on_node(BackendImage(), parameters.fenced, checker)
     return {RESOURCE: backend, **clients(world, parameters, lambda choices, value: ("admit",))}
 
 

@@ -18,6 +18,7 @@ from protocols.api import Handler, Host, NodeId, message, record
 from protocols.tcp import Connection, Connections
 from sim.trace.records import AnomalyDetected, AnomalyTotal, Led, WriteJudged, WritePending
 from sim.workloads.fencing import NONE_ADMITTED, Admitted, OwnerQuery, OwnerReply, fence_for
+from sim.workloads.registry import ExtraNode
 
 if TYPE_CHECKING:
     from sim.engine.world import World
@@ -194,6 +195,15 @@ def on_the_way(world: World, node: NodeId) -> Iterator[tuple[NodeId, Any]]:
             yield from ((end.peer, payload) for payload in end.unacknowledged)
 
 
+def report_write(world: World, write: WriteJudged, fenced: bool) -> None:
+    """Tell the invariants of a write, and record it. A stale or rejected one is kept at every trace level."""
+    world.trace.emit("store_write", write.resource, write.node, write.term, write.accepted, fenced)
+    if write.term < write.highest or not write.accepted:
+        world.trace.add_event(write)
+    else:
+        world.trace.detail(write)
+
+
 def report_pending_write(world: World, resource: NodeId, node: NodeId, term: int) -> None:
     """At the end of a run, record a write that is still on its way, if it would arrive as a stale write."""
     start, *events = world.trace.events
@@ -219,6 +229,11 @@ class Resource:
         self.handlers: Mapping[type, Handler] = {Durable: self.on_durable}
         self._connections = Connections(host, self.receive, lambda connection: None)
         self._askers: dict[tuple[NodeId, int], list[Connection]] = {}  # by sender and number of the request
+
+    @classmethod
+    def on_node(cls, image: ResourceImage, fenced: bool, checker: AnomalyChecker) -> ExtraNode:
+        """Return a node that runs this resource, and whose disk begins as `image`."""
+        return ExtraNode(lambda host, disk: cls(host, disk, fenced, checker), image)
 
     def start(self) -> None:
         """Do nothing: a resource only reacts to requests."""
@@ -292,11 +307,8 @@ class Resource:
         term = world.nodes[node].terms.of(write.term)
         self._highest_term = max(highest, term)
         world.writes_accepted += accepted
-        world.trace.emit("store_write", resource, node, term, accepted, self.fence.fenced)
-        judged = WriteJudged(world.now, resource, node, term, accepted, highest)
-        if term < highest or not accepted:
-            world.trace.add_event(judged)
-        else:
-            world.trace.detail(judged)
+        report_write(
+            world, WriteJudged(world.now, resource, node, term, accepted, highest), self.fence.fenced
+        )
         if accepted:
             self.checker.on_write(resource, node, term, write.action, result)
