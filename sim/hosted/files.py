@@ -532,7 +532,8 @@ def _audit_sqlite(database: Any) -> None:
 def install() -> None:
     """Replace the functions that take a path."""
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))  # every file of the overlay takes a descriptor
+    # Each file of the overlay takes a descriptor, as does each real socket of `libpq` until the run ends.
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     names = (
         "open stat fstat lstat access listdir scandir mkdir rmdir unlink remove link rename replace chmod "
         "fchmod utime truncate ftruncate chdir fchdir getcwd umask"

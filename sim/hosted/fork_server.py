@@ -66,13 +66,6 @@ HANG_TIMEOUT_S = 12
 """CPU seconds without progress of simulated time after which a program is hung, if no loop is found."""
 IDLE_CPU_S = 0.001
 """A program that uses less CPU time between two checks of its progress is blocked in a real system call."""
-_ERRORS: dict[str, type[BaseException]] = {
-    "invalid": UserError,
-    "refused": NotSimulated,
-    "looped": BusyLoop,
-    "failed": SimulatorError,
-    "late": OutOfTime,
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,25 +133,24 @@ class ForkServer:
         self._channel.send(next(cls for cls in scenario_class.__mro__ if is_our_module(cls.__module__)))
         self._channel.send((sys.path, dict(os.environ)))
         self._channel.send(program)
-        kind, reason = self._channel.recv()
-        if kind in _ERRORS:
+        if (error := self._channel.recv()) is not None:
             self.close()
-            raise _ERRORS[kind](reason)
+            raise error
 
     def run(self, request: _RunRequest[T]) -> T:
         """Execute one run in a fork, add its cost to this process's totals, and return its result."""
         with self._lock:
             self._channel.send(request)
             try:
-                kind, result, *work = self._channel.recv()
+                result, *work = self._channel.recv()
             except EOFError:
                 raise SimulatorError("the fork server of the service died; see its output") from None
             except BaseException:
                 self.close()  # after an interrupt, its pending reply would be mistaken for the next one
                 raise
         run_limits.add(*work)
-        if kind in _ERRORS:
-            raise _ERRORS[kind](result)
+        if isinstance(result, BaseException):
+            raise result
         return cast(T, result)
 
     def close(self) -> None:
@@ -220,11 +212,11 @@ def serve() -> None:
         _import(channel)
     except Exception as error:
         if "is not simulated" in str(error):
-            channel.send(("refused", str(error)))
+            channel.send(NotSimulated(str(error)))
         else:
-            channel.send(("invalid", f"{type(error).__name__}: {error}"))
+            channel.send(UserError(f"{type(error).__name__}: {error}"))
         return
-    channel.send(("ready", ""))
+    channel.send(None)
     gc.collect()
     gc.freeze()
     status, server = 0, os.getpid()
@@ -235,7 +227,7 @@ def serve() -> None:
             _run_once(channel)
         status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
         if status not in (0, EXIT_DISCONNECTED):
-            channel.send(("failed", f"a run ended with status {status}", 0, 0))
+            channel.send((SimulatorError(f"a run ended with status {status}"), 0, 0))
 
 
 def _import(channel: Connection) -> None:
@@ -300,7 +292,7 @@ def _run_once(channel: Connection) -> NoReturn:
     code = 1
     try:
         outcome = _outcome(channel.recv())
-        channel.send((*outcome, STARTUP_COST + EVENT_COST * run_limits.events(), run_limits.cpu_s()))
+        channel.send((outcome, STARTUP_COST + EVENT_COST * run_limits.events(), run_limits.cpu_s()))
         code = 0
     except (BrokenPipeError, EOFError):
         code = EXIT_DISCONNECTED
@@ -310,7 +302,8 @@ def _run_once(channel: Connection) -> NoReturn:
         os._exit(code)
 
 
-def _outcome(request: _RunRequest[Any]) -> tuple[str, Any]:
+def _outcome(request: _RunRequest[Any]) -> Any:
+    """Return the result of a run, or the exception that the client is to raise."""
     from sim.hosted import stdlib_patches
     from sim.hosted.process import HostedProcess
 
@@ -322,15 +315,15 @@ def _outcome(request: _RunRequest[Any]) -> tuple[str, Any]:
     gc.disable()  # else a killed program's `finally` blocks could run during another program's turn
     try:
         with run_limits.time_limit(request.time_left_s):
-            return "done", request.run(scenario, request.seed)
-    except OutOfTime:
-        return "late", ""
+            return request.run(scenario, request.seed)
+    except OutOfTime as error:
+        return error
     except Exception as error:
         if stdlib_patches.refusals:
-            return "refused", stdlib_patches.refusals[0]
+            return NotSimulated(stdlib_patches.refusals[0])
         if isinstance(error, UserError | BusyLoop):
-            return "invalid" if isinstance(error, UserError) else "looped", str(error)
-        return "failed", traceback.format_exc()
+            return UserError(str(error)) if isinstance(error, UserError) else error
+        return SimulatorError(traceback.format_exc())
     finally:
         stdlib_patches.current = None  # a refusal may have left it set; restore the real clock
         signal.setitimer(signal.ITIMER_REAL, 0)

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import functools
 import os
-import resource
 import select
 import socket
 import struct
@@ -21,7 +20,6 @@ from types import SimpleNamespace
 from typing import Any
 
 from sim.hosted import isolation
-from sim.hosted.network import FIRST_FD
 from sim.hosted.scheduler import program
 from sim.hosted.sockets import Socket
 from sim.hosted.stdlib_patches import own, refuse, running
@@ -277,6 +275,3 @@ def _adapt_psycopg2(psycopg2: Any) -> None:
 def install() -> None:
     """Adapt the drivers when they are imported."""
     isolation.after_import |= {"psycopg": [_adapt_psycopg], "psycopg2": [_adapt_psycopg2]}
-    # The real sockets of a killed process stay open until the end of the run.
-    hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, FIRST_FD), hard))

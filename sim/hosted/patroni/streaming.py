@@ -10,43 +10,19 @@ import re
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Protocol
+from typing import TYPE_CHECKING
 
-from protocols.api import SECOND, Host, NodeId, Timer, message
-from protocols.replication import Branch, Position
-from protocols.tcp import Connection, Connections
-from sim.hosted.patroni.parameters import PatroniParameters
+from protocols.api import SECOND, NodeId, message
+from protocols.replication import Position
+from protocols.tcp import Connection
+
+if TYPE_CHECKING:
+    from sim.hosted.patroni.postgres import Postgres
 
 STATUS_INTERVAL_NS = 10 * SECOND  # wal_receiver_status_interval
 
 SERVICE = "postgresql"
 """The port of PostgreSQL, which shares its machine with Patroni's REST API."""
-
-
-class ReplicatingServer(Protocol):
-    """What replication needs of its PostgreSQL server."""
-
-    host: Host
-    parameters: PatroniParameters
-    connections: Connections
-    settings: dict[str, str]
-    database: Any
-    phase: Any
-    is_standby: bool
-    terms: dict[Branch, int]
-
-    @property
-    def position(self) -> Position:
-        """The end of its WAL."""
-
-    def duration(self, setting: str) -> int:
-        """Return the value of a setting in nanoseconds."""
-
-    def timer(self, name: str, callback: Callable[[], None]) -> Timer:
-        """Return a timer whose callback waits while the server is paused."""
-
-    def extend(self, position: Position) -> None:
-        """Store the WAL up to `position`."""
 
 
 @message
@@ -88,7 +64,7 @@ class Delay:
     """Passes positions on after a fixed time, in order."""
 
     def __init__(
-        self, server: ReplicatingServer, name: str, delay_ns: int, deliver: Callable[[Position], None]
+        self, server: Postgres, name: str, delay_ns: int, deliver: Callable[[Position], None]
     ) -> None:
         self._now, self._delay_ns, self._deliver = server.host.now, delay_ns, deliver
         self._timer = server.timer(name, self._on_due)
@@ -123,7 +99,7 @@ class Sender:
 class Senders:
     """The walsenders of a server. A standby has them too, and keeps them when it is promoted."""
 
-    def __init__(self, server: ReplicatingServer) -> None:
+    def __init__(self, server: Postgres) -> None:
         self._server = server
         self.by_name: dict[NodeId, Sender] = {}
         self._sent = server.position
@@ -205,7 +181,7 @@ class Senders:
 class Receiver:
     """The walreceiver of a standby, and the replay of what it receives."""
 
-    def __init__(self, server: ReplicatingServer) -> None:
+    def __init__(self, server: Postgres) -> None:
         self._server = server
         self.connection: Connection | None = None
         self._is_accepted = self._is_awaited = False
