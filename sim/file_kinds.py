@@ -1,6 +1,6 @@
 """Tell what kind of file a command was given, so that it can name the right command for a wrong one.
 
-Only plain signs count. A file without any is of no known kind, and its reader says what is wrong with it.
+A kind is recognised only by unambiguous signs. For any other file, its reader reports what is wrong with it.
 """
 
 from __future__ import annotations
@@ -87,7 +87,7 @@ def mismatch(path: str | Path, *expected: FileKind) -> str:
 
 
 def instead_of_protocol(path: str) -> str:
-    """Return the same for a file that `fuzz` was given in place of the name of a protocol."""
+    """Return what a file is and what to do with it, if `fuzz` was given it in place of a protocol."""
     kind = kind_of(Path(path))
     return "" if kind is None else _told(path, kind, "the name of a protocol", _ADVICE | _ADVICE_OF_FUZZ)
 

@@ -222,7 +222,7 @@ def write_text(path: Path, text: str) -> None:
 
 
 def delete(path: Path) -> None:
-    """Delete a file for good, if it exists. Raise UserError if that fails."""
+    """Delete a file durably, if it exists. Raise UserError if that fails."""
     with _changing(path) as real:
         real.unlink(missing_ok=True)
         _sync_folder(real.parent)

@@ -1,4 +1,4 @@
-"""Scenarios that are the same run until their first faults, and the cluster that simulates that time."""
+"""Simulates only once the start that several scenarios have in common, up to their first faults."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ class SharedStart:
             yield self._ahead.pop(0)
 
     def finish(self, index: int) -> Cluster:
-        """Run to the end as one scenario, and return the cluster. This uses it up, so call it in a fork."""
+        """Run one scenario to its end, and return the cluster. Call it in a fork: it cannot be repeated."""
         cluster, self._ahead = self._cluster, [index]
         cluster.adopt(self._topologies[index])
         for call in self._calls[index]:

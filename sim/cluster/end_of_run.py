@@ -78,7 +78,7 @@ class RunEnd:
         return self._state
 
     def _is_late_release(self, record: Record, state: State) -> bool:
-        """Return whether an effective and sound holder releases its lock during the extension."""
+        """Return whether an effective, unimpaired holder releases its lock during the extension."""
         if type(record) is not Followed or record.reason not in RELEASED:
             return False
         is_late = record.at_ns > self._world.scenario.duration_ns

@@ -44,7 +44,11 @@ class LastContacts:
         self._world.trace.add_observation(LastContact(self._world.now, node, contact_ns))
 
     def _silent_since(self, node: str, contacts: Mapping[str, Contact]) -> int:
-        """Return the last contact or, if a long silence has ended no longer ago than it lasted, its start."""
+        """Return when the leader lost contact with its quorum.
+
+        That is its last contact, unless a long silence has ended recently, which means no longer ago than it
+        lasted. Such a silence may still be why the leader is replaced, so its start is returned instead.
+        """
         now_ns = self._world.now
         since_ns = self._contact_before(node, contacts, now_ns + 1)
         for contact in contacts.values():

@@ -153,7 +153,7 @@ class Trace:
             self.observer(record)
 
     def add_observation(self, record: Record) -> None:
-        """Keep a record at every trace level, but not in the digest: it follows from what is there."""
+        """Keep a derived record at every trace level. It adds no information, so the digest leaves it out."""
         self.events.append(record)
 
     def detail(self, record: Record) -> None:

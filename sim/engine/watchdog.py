@@ -33,7 +33,7 @@ CHECK_S, TICK_S = 1.0, 0.01
 TRACE_S = 0.5
 """For how many CPU seconds a call is traced in order to find its loop."""
 KNOWN_S = 0.1
-"""The CPU seconds after which a loop is ended that was endless before. Shrinking meets it many times."""
+"""The CPU seconds after which a known endless loop is ended. The shrinker runs into it many times."""
 GROWTH_MAX = 10**9 if sys.platform == "darwin" else 10**6
 """A gigabyte in the unit of `ru_maxrss`. A loop that has allocated this much is traced at once."""
 _JUMP_TO_ITSELF = bytes([opmap["JUMP_BACKWARD"], 1])
@@ -113,7 +113,7 @@ class Watchdog:
             sys.settrace(self._tracer)
 
     def tick(self, innermost: FrameType | None) -> None:
-        """Unless there was progress, let the calls age, and trace them if one is too old."""
+        """Unless the run has progressed, add a tick to the age of each call, and trace the oldest."""
         if self._progress() != self._seen or _is_debugged():
             self.reset()
             return
@@ -134,7 +134,7 @@ class Watchdog:
                 sys.settrace(_ignore_new_calls)
 
     def end_loop(self, frame: FrameType) -> None:
-        """Raise `EndlessLoop` for the current line, and again when the handler returns, if it catches all."""
+        """Raise `EndlessLoop` for the current line. If the protocol catches it, raise it again on return."""
         error = EndlessLoop(place(frame, frame.f_lineno))
         self.known[_function(frame)] = frame.f_lineno
         if Watchdog.abort is not None:

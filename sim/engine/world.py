@@ -81,7 +81,7 @@ class ScenarioSettings(Protocol):
 
 
 class AnswerLog(Protocol):
-    """Learns from clients when a leader has served them, and how long they wait."""
+    """Receives the reports of clients on which leader has answered them, and on which requests still wait."""
 
     newest_answer: int  # the highest term that has answered a client, or -1
 

@@ -51,7 +51,7 @@ class ProcessFault(Fault):
         return f"{cls.noun} of {entry['process']} on {selected(entry[cls.main_key()])}"
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
-        """Return the programs. One that has no time of restart may be restarted by another program."""
+        """Return the programs that it hits. Without a duration there are none: another may restart them."""
         if self.process is None:
             return super().touches(groups)
         return frozenset((self.process, node) for node in groups[0] if self.duration_ns is not None)

@@ -131,7 +131,7 @@ def _load(spec: ModuleSpec, real: Any = _bootstrap._load_unlocked) -> ModuleType
 
 
 def imports_in_progress() -> list[str]:
-    """Return an empty list. A process's `own` one has the names of the modules that it is executing."""
+    """Create the list of the modules that a process is importing. Get it with `own(imports_in_progress)`."""
     return []
 
 
@@ -259,7 +259,7 @@ class _PerProcess:
 
 
 def _get_logger(manager: Any, name: str, real: Any = logging.Manager.getLogger) -> Any:
-    """Return a logger. One that only other processes had created cannot have been disabled by this one."""
+    """Return a logger, and enable it when this process first asks for it, as if it had just been created."""
     logger, state = real(manager, name), stdlib_patches.current.state
     if (logger, "created") not in state and (logger, "created") not in SHARED.state:
         state[logger, "created"], logger.disabled = True, False
@@ -267,7 +267,7 @@ def _get_logger(manager: Any, name: str, real: Any = logging.Manager.getLogger) 
 
 
 def exit_functions() -> list[tuple[Any, Any, Any]]:
-    """Return an empty list. A process's `own` one has the calls that it registered with `atexit`."""
+    """Create the list of the calls that a process registers with `atexit`. Get it with `own`."""
     return []
 
 

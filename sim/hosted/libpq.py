@@ -185,7 +185,7 @@ def _adapt_psycopg(psycopg: Any) -> None:
 
 
 def _connecting() -> list[tuple[LibpqBridge, float]]:
-    """Return an empty list. A process's `own` one has the bridge that is connecting, and its timeout."""
+    """Create the list that holds a process's connecting bridge, with its timeout. Get it with `own`."""
     return []
 
 

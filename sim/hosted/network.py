@@ -104,7 +104,7 @@ def is_loopback(name: Any) -> bool:
 
 
 class SocketEndpoint:
-    """What the kernel has of a socket, or of one end of a pipe."""
+    """The kernel's state of a socket, or of one end of a pipe."""
 
     def __init__(self, stack: NetworkStack, kind: int = socket.SOCK_STREAM) -> None:
         self.stack, self.kind = stack, kind

@@ -77,7 +77,7 @@ class Proposals:
             self._pending.append((operation, origin))
 
     def applied(self, member: str, operation: object, has_changed: bool) -> None:
-        """Report a write when the first member applies it. The one that accepted it may lag, or be dead."""
+        """Report a write when any member first applies it, since the member that accepted it may lag."""
         for index, (pending, origin) in enumerate(self._pending):
             if pending is operation:  # two leaders may send equal ones
                 del self._pending[index]

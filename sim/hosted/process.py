@@ -202,7 +202,7 @@ class HostedProcess:
         self._node.trace.add_event(ProcessWaiting(self._node.now, self.host.id, places))
 
     def _end(self, _: str) -> None:
-        """Settle the accounts of a process that has ended, or whose run has."""
+        """Report the unretrieved exceptions and release the files of a process, when it or the run ends."""
         if self._gone:
             return
         self._gone = self.program.exited = True
@@ -229,7 +229,10 @@ class HostedProcess:
         HostedProcess.uses_leading = True
 
     def _belief(self) -> Belief | None:
-        """Ask the program. Without `leading`, it leads during a call, and then until another copy calls."""
+        """Return the program's belief that it leads, or None.
+
+        Without `leading`, it leads from a call of a function in `writes` until another copy makes one.
+        """
         if self._conditions is not None:
             return self._conditions.evaluate()
         if HostedProcess.uses_leading:

@@ -15,7 +15,7 @@ from sim.hosted.stdlib_patches import patch
 
 
 class _Session:
-    """What a TLS socket and a TLS object tell about their connection."""
+    """The methods that describe a connection, which TLS sockets and TLS objects have in common."""
 
     session, session_reused = None, False
 

@@ -74,7 +74,7 @@ def reported() -> Iterator[None]:
 
 
 def tasks() -> weakref.WeakKeyDictionary[Any, None]:
-    """Return an empty mapping. A process's `own` one has its asyncio tasks as keys."""
+    """Create the mapping whose keys are the asyncio tasks of a process. Get it with `own(tasks)`."""
     return weakref.WeakKeyDictionary()
 
 

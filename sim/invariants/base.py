@@ -89,9 +89,9 @@ class Invariant:
         self._reported: set[Hashable] = set()
 
     def has_checked(self) -> bool:
-        """Return whether the run has had what the property is about. Otherwise it has proved nothing.
+        """Return whether the run has had an event that could have violated the property.
 
-        For most properties that is a leader.
+        For most properties, that is the election of a leader. Without one, the run proves nothing.
         """
         return self.history.has_led
 

@@ -30,7 +30,7 @@ class ElectionSafety(Invariant):
         self._compare(self.leaders, node, term)
 
     def service_led(self, node: str, term: int) -> None:
-        """Check the same for the servers of a coordination service, which have their own terms."""
+        """Check that no other server of a coordination service has led this term of that service."""
         self._compare(self.service_leaders, node, term)
 
     def _compare(self, leaders: dict[int, str], node: str, term: int) -> None:

@@ -11,13 +11,13 @@ from protocols.tcp import PACKETS
 from protocols.testing import Effect, RecordingHost, group_of
 from sim.invariants import PROPERTIES
 from sim.schema.base import nearest
-from sim.steps.world import World
+from sim.steps.world import StepWorld
 
 
 class _ConnectedHost(RecordingHost):
     """Records what a process does, and also lets it happen in a world."""
 
-    def __init__(self, id: NodeId, world: World) -> None:
+    def __init__(self, id: NodeId, world: StepWorld) -> None:
         super().__init__(id)
         self._world = world
 
@@ -107,7 +107,7 @@ class Bench:
                 raise ValueError(f"there is no property {name!r}{nearest(name, PROPERTIES)}")
         self.group = group_of(spec, parameters)
         self.parameters = parameters
-        self.now_ns = 0  # what the clock of a process shows that starts
+        self.now_ns = 0  # the initial clocks of a process that is started
         self.network: list[Envelope] = []
         self.mail: list[Envelope] = []
         self.effects: list[tuple[NodeId, Effect]] = []
@@ -115,7 +115,7 @@ class Bench:
         self.violations: dict[str, str] = {}
         self.ignore = set(ignore)
         self._failures: list[str] = []
-        self._world = World(spec, parameters, self.group, self._post, self._report)
+        self._world = StepWorld(spec, parameters, self.group, self._post, self._report)
         self.processes = self._world.processes
         self.storages = self._world.storages
         for name in self._world.roles:

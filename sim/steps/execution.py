@@ -34,7 +34,7 @@ from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
 from sim.engine.clock import BILLION, WALL_EPOCH_NS
 from sim.engine.run_limits import check_time
 from sim.rng.streams import Seed
-from sim.steps.world import CALLS_MAX, EndlessStep, World
+from sim.steps.world import CALLS_MAX, EndlessStep, StepWorld
 from sim.trace.records import Operation
 from sim.workloads.registry import keeps_log
 
@@ -114,7 +114,7 @@ class Impossible(Exception):
 
 
 class Unsupported(Impossible):
-    """A step is impossible in any state, so it is not a fix that prevents it."""
+    """A step is impossible in every state. That is a mistake in the steps, not the effect of a bug fix."""
 
 
 class Preempted(Exception):
@@ -257,7 +257,7 @@ class Execution:
         self.operations: dict[int, Operation] = {}
         self.violation: tuple[str, str] | None = None
         group = replace(group_of(spec, parameters), clients=(CLIENT,) if keeps_log(spec) else ())
-        self.world = World(spec, parameters, group, self._post, self._report)
+        self.world = StepWorld(spec, parameters, group, self._post, self._report)
         self.machines = {node: StepHost(self, node) for node in self.world.roles}
         self._down_at_once = spec.assumed(parameters).down_at_once
         self._channels: defaultdict[tuple[NodeId, NodeId, int, bool], deque[Sent]] = defaultdict(deque)

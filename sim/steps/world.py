@@ -33,8 +33,8 @@ class PendingSave:
     waiting: list[Callable[[], None]] = field(default_factory=list)
 
 
-class World:
-    """What a `Host` does that does not depend on time. It implements `sim.invariants.View`.
+class StepWorld:
+    """Runs processes, saves their records and tracks who leads. It implements `sim.invariants.View`.
 
     Args:
         spec: The protocol.

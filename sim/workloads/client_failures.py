@@ -54,7 +54,7 @@ class ClientFailures:
     def is_failing(self) -> bool:
         """Return whether a request has failed since the last timely success, or may be about to.
 
-        The latter is one that has waited for a tenth of the timeout. Most are answered much sooner.
+        A request may be about to fail once it has waited for a tenth of the timeout. Most take far less.
         """
         waiting = (sent_ns for sent_ns, period in self._open.values() if period is self._period)
         waited_ns = self._world.now - next(waiting, self._world.now)

@@ -73,7 +73,8 @@ class WriteChecker(AnomalyChecker):
     def executed(self, server: NodeId, origin: Origin, is_certain: bool = True) -> None:
         """Judge a request that has changed a server's data.
 
-        If that is not certain, the scenario is believed when it says that the server checks tokens.
+        A user's own server does not say whether it has. It is then assumed to reject outdated tokens if the
+        scenario is fenced.
         """
         if origin.term == NEVER_LED:
             self.before_leading[origin.node] = origin

@@ -44,7 +44,7 @@ def _run(kernel: Kernel, tree: Tree, with_events: bool) -> list[tuple[int, int]]
 
 
 def _sorted_list(tree: Tree) -> list[tuple[int, int]]:
-    """The same with a list that is sorted anew for each step: by time, then by insertion."""
+    """Model the kernel by a list that is sorted anew for each step: by time, then by insertion."""
     queue: list[tuple[int, int, Tree]] = []
     seen: list[tuple[int, int]] = []
     inserted = 0

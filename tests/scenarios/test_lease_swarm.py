@@ -101,7 +101,7 @@ def test_the_fence_of_each_protocol_lets_nothing_stale_through(protocol: str) ->
 
 
 def expects_what_it_heard_last(self: Claim, token: int) -> int | None:
-    """Also what it heard after it began to acquire."""
+    """Expect the owner that was heard of last, even after the attempt to acquire began."""
     return None if self._known is None else self._known.token
 
 

@@ -44,7 +44,7 @@ _NO_STANDBYS = "No standbys available!"
 
 
 class ProcessHost:
-    """The host as one of several processes of a node has it. Its timers and connections end with it."""
+    """The `Host` of one of several processes on a node. Its timers and connections end with that process."""
 
     def __init__(self, host: Any, exited: Callable[[str], None]) -> None:
         self._host, self._node, self.exit = host, host._node, exited

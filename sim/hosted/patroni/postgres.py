@@ -72,14 +72,14 @@ class StoredDatabase:
 
 @message
 class Inspect:
-    """A session from another machine. One round trip stands for all of its statements."""
+    """The queries of a session from another machine. One round trip stands for all of them."""
 
     label = "query status"
 
 
 @message
 class Snapshot:
-    """What that session can find out."""
+    """The reply to `Inspect`: the state of the server that a remote session can query."""
 
     database: StoredDatabase
     is_standby: bool

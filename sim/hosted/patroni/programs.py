@@ -230,7 +230,7 @@ class Process:
 
 
 class _ThreadPool(ThreadPoolExecutor):
-    """Stands for that of multiprocessing, which needs a real pipe. Patroni used it before version 4.1."""
+    """Replaces multiprocessing's `ThreadPool`, which needs a real pipe. Patroni used it before 4.1."""
 
     def map(self, function: Callable[..., Any], items: Iterable[Any]) -> list[Any]:  # type: ignore[override]
         return list(super().map(function, items))

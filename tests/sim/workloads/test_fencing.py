@@ -148,7 +148,7 @@ def test_subscribers_are_fenced_by_the_generation_of_the_registry() -> None:
 
 
 def test_a_protocol_that_does_not_say_that_it_acquires_is_refused() -> None:
-    """Otherwise every request would be rejected without an explanation."""
+    """Without the refusal, the store would reject every request without an explanation."""
     fenced = from_dict(scenario(protocol={"name": "lock-server"}, workload=FENCED))
     silent = replace(fenced.protocol.spec, ordered_terms=False)
 

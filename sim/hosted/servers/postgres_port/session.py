@@ -87,7 +87,7 @@ IN_TRANSACTION = (
     "SQLite would hide the races of READ COMMITTED and report broken code as safe, "
     "so use autocommit mode and send one statement at a time",
 )
-"""The arguments of that refusal."""
+"""The arguments of the `UnsupportedSql` that refuses a table inside a transaction."""
 
 
 class CompiledStatement(NamedTuple):
@@ -168,11 +168,11 @@ class PostgresServer:
         self.pids = count(os.getpid() * 1000)  # different after a restart
 
     def pg_database(self) -> list[Row]:
-        """Return the rows of that catalog."""
+        """Return the rows of the catalog pg_database."""
         return [{"oid": oid, "datname": name} for name, oid in self.databases.items()]
 
     def pg_locks(self) -> list[Row]:
-        """Return the rows of that view. A lock that a session has taken twice has one row."""
+        """Return the rows of the view pg_locks. A lock that a session has taken twice has one row."""
         return [
             dict(zip(("database", "classid", "objid", "objsubid"), key, strict=True))
             | {"locktype": "advisory", "mode": _mode(shared), "pid": pid, "granted": granted}
