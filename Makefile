@@ -15,7 +15,7 @@ BIN := .venv/bin
 PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile
 PYTEST := $(BIN)/python -m pytest
 
-.PHONY: help setup demo test slow lint verify fix browser notebook bench soak corpus alarms calibrate conformance bugs gallery servers sockets matrix wheel page pictures docs site clean
+.PHONY: help setup demo test slow lint verify fix browser notebook bench soak mutate corpus alarms calibrate conformance bugs gallery servers sockets matrix wheel page pictures docs site clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -64,6 +64,14 @@ bench: .venv/.installed-dev ## measure the speed, as ratios within one process
 
 soak: .venv/.installed-dev ## run the long random tests (hours)
 	$(PYTEST) --numprocesses $(WORKERS) --hypothesis-profile=explore -m soak
+
+# mutmut calls a mutant of a method `module.xǁClassǁmethod`. The patterns leave out the constructors.
+mutate: .venv/.installed-dev ## plant bugs in a protocol, such as PROTOCOL=bully, and list those that its fast tests miss
+	$(if $(PROTOCOL),,$(error Name a module or package of protocols/, as in: make mutate PROTOCOL=bully))
+	$(PIP) --editable '.[mutate]'
+	PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 \
+	PYTEST_ADDOPTS="-o testpaths='$(addsuffix $(PROTOCOL)*,tests/paper/test_ tests/paper/test_lease_ tests/protocols/ tests/protocols/lease/test_)'" \
+	  $(BIN)/python -m mutmut run '*.$(PROTOCOL).*ǁ*ǁ[a-z]*' '*.$(PROTOCOL).*ǁ*ǁ_[a-z]*'
 
 corpus: .venv/.installed-dev ## fuzz the mutants, and renew tests/mutants/corpus.md (an hour)
 	$(BIN)/python -m tools.corpus --write tests/mutants/corpus.md
