@@ -73,5 +73,5 @@ class KnownNames:
         """Yield the modules of the protocol's classes, and the other modules of their packages."""
         homes = {cls.__module__.rpartition(".")[0] or cls.__module__ for cls in self._classes - {object}}
         for name, module in sys.modules.copy().items():
-            if name in homes or name.rpartition(".")[0] in homes:
+            if any(f"{name}.".startswith(f"{home}.") for home in homes):
                 yield module

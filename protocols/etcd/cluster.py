@@ -10,9 +10,9 @@ from dataclasses import dataclass
 
 from protocols.api import MS, SECOND, Preset, Setting, parameter
 from protocols.etcd.streams import LINK_HEARTBEAT, READ_TIMEOUT, StreamingRaft
-from protocols.lease.base import seconds
 from protocols.raft import product_spec
 from protocols.raft.parameters import RaftParameters, check_features, inherited
+from protocols.validation import seconds
 
 HEARTBEATS_MIN = 5
 """The fewest heartbeat intervals in an election timeout."""

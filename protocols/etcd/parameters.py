@@ -21,7 +21,7 @@ from protocols.etcd.cluster import (
     election_ticks,
     timer_notices,
 )
-from protocols.lease.base import check_rate_bound, one_of, seconds, shortened
+from protocols.lease.base import check_rate_bound, shortened
 from protocols.raft.parameters import (
     NO_RANGE,
     RaftParameters,
@@ -31,6 +31,7 @@ from protocols.raft.parameters import (
     service_conditions,
     timeouts,
 )
+from protocols.validation import one_of, seconds
 
 RETRY_WAIT = 500 * MS
 """The shortest interval between keep-alives, and the delay before a session opens a new stream."""

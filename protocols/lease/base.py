@@ -23,6 +23,7 @@ from protocols.api import (
     parameter,
 )
 from protocols.script import Call, Script, ScriptRunner, Sleep
+from protocols.validation import seconds
 
 PPM = 1_000_000
 NEVER = 1 << 63
@@ -35,11 +36,6 @@ RequestId = tuple[int, int]
 T = TypeVar("T")
 
 # Settings -----------------------------------------------------------------------------------------
-
-
-def seconds(duration_ns: int) -> str:
-    """Format a duration in seconds, for an error message."""
-    return f"{duration_ns / 1e9:g} s"
 
 
 def shortened(length_ns: int, rate_bound: float) -> int:
@@ -81,12 +77,6 @@ def assume_bounds(parameters: Any) -> Assumptions:
         1000
     """
     return Assumptions(clock_rate_ppm=round(parameters.rate_bound * PPM), pause_ns=parameters.pause_bound)
-
-
-def one_of(name: str, value: str, known: tuple[str, ...]) -> Iterator[str]:
-    """Yield an error message unless a text parameter has one of the known values."""
-    if value not in known:
-        yield f"{name} must be one of {', '.join(known)}, not {value!r}"
 
 
 def clock_must_not_step(name: str, clock: str) -> Iterator[str]:

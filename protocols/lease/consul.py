@@ -29,16 +29,17 @@ from protocols.api import (
     message,
     parameter,
 )
-from protocols.lease.base import Contender, RequestId, contender_role, release_on_stop_parameter, seconds
+from protocols.lease.base import Contender, RequestId, contender_role, release_on_stop_parameter
 from protocols.lease.consul_rpc import Failed, Pool, Respond
 from protocols.raft import WITHOUT_TCP, server_role
 from protocols.raft.hashicorp import CONSUL, ConsulParameters
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import RaftParameters, inherited, service_conditions
 from protocols.raft.server import Raft
-from protocols.raft.service import NoService, Proposal
+from protocols.raft.service import Member, NoService, Proposal
 from protocols.script import Script, ScriptRunner, Sleep
 from protocols.tcp import Connection, Connections, Timeouts
+from protocols.validation import seconds
 
 TTL_MULTIPLIER = 2  # structs.SessionTTLMultiplier
 TTL_MIN, TTL_MAX = 10 * SECOND, 24 * 3600 * SECOND  # the default session_ttl_min, and structs.SessionTTLMax
@@ -309,8 +310,8 @@ class Endpoints(NoService):
     connection request, and the refusal is the answer.
     """
 
-    def __init__(self, member: Any, parameters: ConsulLockParameters) -> None:
-        self.member: Raft = member
+    def __init__(self, member: Member, parameters: ConsulLockParameters) -> None:
+        self.member = member
         self.host, self.parameters = self.member.host, parameters
         self.pool = Pool(self.host, self.serve)
         self.after = self.pool.alarms.after

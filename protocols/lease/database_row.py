@@ -34,7 +34,6 @@ from protocols.lease.base import (
     check_rate_bound,
     contender_role,
     hold_for_parameter,
-    one_of,
     pause_bound_parameter,
     rate_bound_parameter,
     release_on_stop_parameter,
@@ -46,6 +45,7 @@ from protocols.lease.base import (
 from protocols.lease.connections import Listener, TcpContender
 from protocols.quorum_rules import ClusterView, ElectionBlocked, IndependentServers, QuorumRules
 from protocols.script import Script, Sleep
+from protocols.validation import one_of
 
 TIMES = ("statement", "transaction", "client")
 METHODS = ("update", "select-then-update")

@@ -35,13 +35,12 @@ from protocols.lease.base import (
     RequestId,
     clock_must_not_step,
     contender_role,
-    one_of,
-    seconds,
     server_role,
     unsafe_parameter,
 )
 from protocols.lease.connections import Listener, TcpContender
 from protocols.script import Script, Sleep
+from protocols.validation import one_of, seconds
 
 JITTER_FACTOR = 1.2
 """leaderelection.go: JitterFactor."""

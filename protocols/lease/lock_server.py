@@ -33,18 +33,17 @@ from protocols.lease.base import (
     clock_of,
     contender_role,
     hold_for_parameter,
-    one_of,
     pause_bound_parameter,
     rate_bound_parameter,
     release_on_stop_parameter,
     renewed_in_time,
-    seconds,
     server_role,
     shortened,
     unsafe_parameter,
 )
 from protocols.lease.connections import Listener, TcpContender
 from protocols.script import Script, Sleep
+from protocols.validation import one_of, seconds
 
 WAITERS = ("poll", "notify")
 DURABLE = ("table", "token", "nothing")

@@ -36,15 +36,14 @@ from protocols.lease.base import (
     clock_must_not_step,
     contender_role,
     hold_for_parameter,
-    one_of,
     release_on_stop_parameter,
-    seconds,
     server_role,
     unsafe_parameter,
 )
 from protocols.lease.connections import Listener, TcpContender
 from protocols.quorum_rules import IndependentServers
 from protocols.script import Script, Sleep
+from protocols.validation import one_of, seconds
 
 PRECISION = 2 * MS
 """Added to the drift: 1 ms for Redis' expiry precision and 1 ms for short leases (redlock-rb, redlock.rb)."""

@@ -32,17 +32,10 @@ from protocols.api import (
     parameter,
     record,
 )
-from protocols.lease.base import (
-    Image,
-    RequestId,
-    contender_role,
-    one_of,
-    release_on_stop_parameter,
-    seconds,
-    server_role,
-)
+from protocols.lease.base import Image, RequestId, contender_role, release_on_stop_parameter, server_role
 from protocols.lease.connections import Listener, TcpContender
 from protocols.script import Script, Sleep
+from protocols.validation import one_of, seconds
 
 TIMES = ("client", "database")
 UNLOCKS = ("own", "any")

@@ -12,10 +12,10 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from protocols.api import MS, SECOND, ProtocolSpec, Remark, parameter
-from protocols.lease.base import seconds
 from protocols.raft import product_spec
 from protocols.raft.parameters import RaftParameters, inherited
 from protocols.raft.rpc import CallingRaft
+from protocols.validation import seconds
 
 TIMEOUT_MIN = 5 * MS
 MULTIPLIER_MAX = 10

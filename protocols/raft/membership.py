@@ -5,14 +5,17 @@ Sources: Raft §6 (joint consensus), Dissertation §4.1 (one server at a time), 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Mapping
+from collections.abc import Container, Mapping
 from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from protocols.api import ChangeMembers, Entry, Handler, NodeId, record
+from protocols.api import ChangeMembers, Entry, NodeId, record
 from protocols.quorum import committed_index, has_majority
-from protocols.raft.interfaces import Owner
+from protocols.raft.extension import Extension
 from protocols.raft.parameters import RaftParameters
+
+if TYPE_CHECKING:
+    from protocols.raft.server import Raft
 
 
 @record
@@ -95,25 +98,27 @@ def one_step(current: Configuration, wanted: Configuration) -> Configuration:
     return wanted
 
 
-class Membership:
+class Membership(Extension):
     """Tracks a server's current configuration and, on the leader, carries out membership changes.
 
     A configuration takes effect as soon as it is in the log, even before it is committed. If its entry is
     truncated, the previous configuration takes effect again.
     """
 
-    __slots__ = ("_joint", "_known", "_server", "_set_configuration", "_wanted", "handlers")
+    __slots__ = ("_joint", "_known", "_server", "_wanted", "handlers")
 
-    def __init__(
-        self, server: Owner, first: Configuration, set_configuration: Callable[[Configuration], None]
-    ) -> None:
-        self._server, self._set_configuration = server, set_configuration
+    def __init__(self, server: Raft) -> None:
+        self._server = server
         self._joint = server.parameters.membership == "joint"
         self._wanted: Configuration | None = None  # the target of the pending admin commands
         # The configurations in the log with their indices. The first one is that of the snapshot.
         self._known: list[tuple[int, Configuration]] = []
-        self._reset_to(0, first)
-        self.handlers: Mapping[type, Handler] = {ChangeMembers: self.on_change_members}
+        self._reset_to(0, server.configuration)
+        self.handlers = {ChangeMembers: self.on_change_members}
+
+    def start(self) -> None:
+        """Trace the members with which the server starts."""
+        self.trace_members()
 
     # The current configuration ------------------------------------------------------------------
 
@@ -154,7 +159,7 @@ class Membership:
 
     def _activate_newest(self) -> None:
         server, old_peers = self._server, self._server.peers
-        self._set_configuration(self._newest)
+        server.set_configuration(self._newest)
         if server.role == "leader":
             for peer in server.peers:
                 if peer not in old_peers:
@@ -207,8 +212,7 @@ class Membership:
             and index <= server.commit_index
             and server.id not in configuration.deciding
         ):
-            server.leader_id = None
-            server.become_follower(server.current_term, "removed")
+            server.step_down("removed")
 
     def _advance_change(self) -> None:
         """Append the next configuration towards the target, if that is allowed now.

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable
+from typing import TYPE_CHECKING
 
 from protocols.api import NodeId
-from protocols.raft.interfaces import Owner
+
+if TYPE_CHECKING:
+    from protocols.raft.server import Raft
 
 
 class Pipeline:
@@ -14,7 +17,7 @@ class Pipeline:
 
     __slots__ = ("_batch_from", "_batch_ns", "_sent", "_server", "_timer", "_unacknowledged", "window")
 
-    def __init__(self, server: Owner) -> None:
+    def __init__(self, server: Raft) -> None:
         self._server = server
         self.window = server.parameters.pipeline
         self._sent: dict[NodeId, int] = {}  # the last index that each follower was sent
@@ -31,7 +34,7 @@ class Pipeline:
         for peer in peers:
             index = max(server.next_index[peer], self._sent.get(peer, 0) + 1)
             if index <= server.log.snapshot_index:
-                server.send_snapshot(peer)
+                server.snapshots.send(peer)
                 continue
             message = server.entries_from(index)
             if message.entries:

@@ -8,10 +8,11 @@ will not elect another leader within the minimum election timeout after the roun
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
-from protocols.api import Handler, NodeId, Request
-from protocols.raft.interfaces import Owner
+from protocols.api import NodeId, Request
+from protocols.raft.extension import Extension
 from protocols.raft.messages import (
     AppendEntriesReply,
     Heartbeat,
@@ -19,7 +20,11 @@ from protocols.raft.messages import (
     ReadIndex,
     ReadIndexReply,
 )
-from protocols.raft.timers import NEVER, CheckQuorum, ElectionTimer
+from protocols.raft.timers import NEVER
+
+if TYPE_CHECKING:
+    from protocols.raft.server import Raft
+
 
 Confirmed = Callable[[int | None], None]
 """Called with the index that must be applied before the read, or with None if leadership was lost."""
@@ -27,15 +32,13 @@ MayRead = Callable[[bool], None]
 """Called with whether a read on this server is linearizable now."""
 
 
-class Reads:
+class Reads(Extension):
     """Confirms that its server leads, and lets clients and services read the state machine."""
 
     __slots__ = (
         "_acked",
-        "_check_quorum",
         "_confirmed",
         "_early",
-        "_election_timer",
         "_forwarded",
         "_lease_revoked",
         "_mode",
@@ -49,19 +52,17 @@ class Reads:
         "round",
     )  # fmt: skip
 
-    def __init__(
-        self, server: Owner, election_timer: ElectionTimer, check_quorum: CheckQuorum | None
-    ) -> None:
-        parameters = server.parameters
-        self._server, self._election_timer, self._check_quorum = server, election_timer, check_quorum
+    def __init__(self, server: Raft) -> None:
+        self._server, parameters = server, server.parameters
         self._mode = parameters.reads
         # A voter that has counted n ticks may have waited only n - 1, so subtract one tick.
-        self.lease_length = int((election_timer.shortest - parameters.tick) / parameters.clock_drift_bound)
+        shortest_ns = server.election_timer.shortest - parameters.tick
+        self.lease_length = int(shortest_ns / parameters.clock_drift_bound)
         self.round = 0  # the newest round of heartbeats; no number is used twice
         self._forwarded: dict[int, tuple[MayRead, NodeId]] = {}  # reads that wait for the leader's reply
         self._unapplied: list[tuple[int, int, MayRead]] = []  # (index, number, then) of answered reads
         self._forget_rounds()
-        self.handlers: Mapping[type, Handler] = {
+        self.handlers = {
             Heartbeat: self.on_heartbeat,
             HeartbeatReply: self.on_heartbeat_reply,
             ReadIndex: self.on_read_index,
@@ -105,16 +106,16 @@ class Reads:
 
         def then(index: int | None) -> None:
             if index is None:
-                server.reply(source, request, "not_leader", None)
+                server.clients.reply(source, request, "not_leader", None)
             else:
-                server.reply(source, request, "ok", server.machine.query(request.command))
+                server.clients.reply(source, request, "ok", server.machine.query(request.command))
 
         self._confirm(then)
 
     def read_index(self, then: MayRead) -> int:
         """Call `then` once a read is linearizable here; see `Member.read_index`."""
         server = self._server
-        number, leader = server.next_number(), server.leader_id
+        number, leader = server.member.next_number(), server.leader_id
         if leader is None:
             then(False)
         elif leader == server.id:
@@ -129,7 +130,7 @@ class Reads:
         self._forwarded.pop(number, None)
         self._unapplied = [read for read in self._unapplied if read[1] != number]
 
-    def give_up(self, leader: NodeId | None) -> None:
+    def leader_known(self, leader: NodeId) -> None:
         """Fail the reads that were forwarded to any server other than `leader`."""
         for number in [n for n, (_, asked) in self._forwarded.items() if asked != leader]:
             if number in self._forwarded:  # an earlier callback may have abandoned it
@@ -197,8 +198,8 @@ class Reads:
         if message.term != server.current_term or server.role != "leader":
             server.update_term(message.term)
             return
-        if self._check_quorum is not None:
-            self._check_quorum.hear(source)
+        if server.check_quorum is not None:
+            server.check_quorum.heard(source)
         if message.round > self._acked.get(source, 0):
             self._acked[source] = message.round
             self._count_round()
@@ -257,7 +258,7 @@ class Reads:
             if term < server.current_term:
                 server.host.send(source, AppendEntriesReply(server.current_term, False, 0, 0, 0))
             return
-        timer = self._election_timer
+        timer = server.election_timer
         timer.contact(timer.draw(timer.shortest, timer.longest))
         commit = min(message.commit, server.log.last_index)
         if commit > server.commit_index:

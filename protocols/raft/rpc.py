@@ -30,6 +30,7 @@ from protocols.raft.messages import (
 from protocols.raft.parameters import RaftParameters
 from protocols.raft.server import Raft
 from protocols.raft.transport import sending_through
+from protocols.raft.variants.hashicorp import AsyncHeartbeats
 from protocols.tcp import Connection, Connections
 
 TIMEOUT = 10 * SECOND
@@ -235,5 +236,5 @@ class CallingRaft(Raft):
             caller.resumes_at = self.host.now() + backoff(caller.failures)
 
     def _next_heartbeat(self, peer: NodeId, backoff_ns: int) -> None:
-        assert self.async_heartbeats is not None
-        self.async_heartbeats.schedule_heartbeat(peer, backoff_ns)
+        assert isinstance(self.heartbeats, AsyncHeartbeats)
+        self.heartbeats.schedule_heartbeat(peer, backoff_ns)

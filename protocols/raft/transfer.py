@@ -3,30 +3,33 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
-from protocols.api import Handler, NodeId, Stop, TransferLeadership
-from protocols.raft.interfaces import Owner
+from protocols.api import NodeId, Stop, TransferLeadership
+from protocols.raft.extension import Extension
 from protocols.raft.messages import TimeoutNow, TransferRequestVote
 from protocols.raft.parameters import heartbeat
-from protocols.raft.reads import Reads
-from protocols.raft.timers import NEVER, ElectionTimer
+from protocols.raft.timers import NEVER
+
+if TYPE_CHECKING:
+    from protocols.raft.server import Raft
 
 
-class Transfer:
+class Transfer(Extension):
     """Transfers leadership to a follower, on an admin command or before a graceful stop.
 
-    While `Owner.transferee` is set, the leader accepts no client commands, so that the target can catch up.
+    While `Raft.transferee` is set, the leader accepts no client commands, so that the target can catch up.
     """
 
-    __slots__ = ("_done", "_heard_at", "_reads", "_server", "_timeout_ns", "_timer", "handlers")
+    __slots__ = ("_done", "_heard_at", "_server", "_timeout_ns", "_timer", "handlers")
 
-    def __init__(self, server: Owner, election_timer: ElectionTimer, reads: Reads | None) -> None:
-        self._server, self._reads = server, reads
-        self._timeout_ns = election_timer.shortest  # how long a transfer may take
+    def __init__(self, server: Raft) -> None:
+        self._server = server
+        self._timeout_ns = server.election_timer.shortest  # how long a transfer may take
         self._timer = server.host.timer("transfer", self._abort)
         self._done: Callable[[], None] | None = None  # what to call when this server may stop
         self._heard_at: dict[NodeId, int] = {}  # when each follower last answered this server
-        self.handlers: dict[type, Handler] = {
+        self.handlers = {
             TransferLeadership: self.on_transfer_leadership,
             TimeoutNow: self.on_timeout_now,
         }
@@ -35,9 +38,15 @@ class Transfer:
 
     # The leader ---------------------------------------------------------------------------------
 
-    def hear(self, source: NodeId) -> None:
+    def heard(self, source: NodeId) -> None:
         """Record a reply from `source`."""
         self._heard_at[source] = self._server.host.now()
+
+    def acknowledged(self, source: NodeId) -> None:
+        """Send TimeoutNow to the target once it has caught up."""
+        server = self._server
+        if source == server.transferee and server.match_index[source] == server.log.last_index:
+            server.host.send(source, TimeoutNow(server.current_term))
 
     def on_transfer_leadership(self, source: NodeId, command: TransferLeadership) -> None:
         """Transfer leadership to the named server or the best follower. A follower forwards the command."""
@@ -65,8 +74,8 @@ class Transfer:
         if target not in server.voting_peers() or target == server.transferee:
             return
         server.transferee = target
-        if self._reads is not None:
-            self._reads.revoke_lease()
+        if server.reads is not None:
+            server.reads.revoke_lease()
         self._timer.set(self._timeout_ns)
         if server.match_index[target] == server.log.last_index:
             server.host.send(target, TimeoutNow(server.current_term))

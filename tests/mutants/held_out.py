@@ -13,6 +13,7 @@ from protocols.lease.redlock import RedisNode
 from protocols.raft.membership import Membership
 from protocols.raft.reads import Reads
 from protocols.raft.server import Raft
+from protocols.raft.snapshots import Snapshots
 from protocols.raft.transfer import Transfer
 from protocols.zookeeper.client import ZooKeeperClient
 from protocols.zookeeper.history import History
@@ -38,9 +39,9 @@ HELD_OUT = {
     "N03": SourceMutant(
         "raft",
         "A snapshot is labelled with the current term, not with that of its last entry.",
-        Raft._take_snapshot,
-        "self.log.term_at(index)",
-        "self.current_term",
+        Snapshots.take,
+        "server.log.term_at(index)",
+        "server.current_term",
     ),
     "N04": SourceMutant(
         "raft",

@@ -18,7 +18,7 @@ from unittest.mock import patch
 from protocols.api import MS, Entry, Host, NodeId, ProtocolSpec
 from protocols.client_sessions import NOOP
 from protocols.quorum import committed_index, majority
-from protocols.raft import make_spec, server
+from protocols.raft import make_spec, server, variants
 from protocols.raft.log import HardState
 from protocols.raft.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply
 from protocols.raft.server import Raft
@@ -53,7 +53,8 @@ def _process(mutant: type) -> Callable[..., Raft]:
         return mutant
 
     def with_mutated_part(*arguments: Any, **more: Any) -> Raft:
-        with patch.object(server, mutant.__bases__[0].__name__, mutant):
+        name = mutant.__bases__[0].__name__
+        with patch.object(server if hasattr(server, name) else variants, name, mutant):
             return Raft(*arguments, **more)
 
     return with_mutated_part

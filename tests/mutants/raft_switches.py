@@ -15,6 +15,7 @@ from unittest.mock import patch
 from protocols.api import ChangeMembers, Entry, NodeId, ProtocolSpec, Request, TransferLeadership
 from protocols.client_sessions import NOOP, KeyValueState
 from protocols.quorum import has_majority, majority
+from protocols.raft.clients import Clients
 from protocols.raft.log import Appended, HardState, RaftStorage
 from protocols.raft.membership import Configuration, ConfiguredState, Membership, first_configuration
 from protocols.raft.messages import (
@@ -33,6 +34,7 @@ from protocols.raft.messages import (
 )
 from protocols.raft.reads import Confirmed, Reads
 from protocols.raft.server import Raft
+from protocols.raft.snapshots import Snapshots
 from protocols.raft.timers import NEVER, CheckQuorum
 from protocols.raft.transfer import Transfer
 from tests.mutants.raft import CASES as CASES
@@ -315,7 +317,7 @@ class DriftIgnored(Reads):
     """The lease is as long as the timeout, whatever the clocks do."""
 
     def _extend_lease(self, sent_at: int) -> None:
-        self.lease_until = sent_at + self._election_timer.shortest
+        self.lease_until = sent_at + self._server.election_timer.shortest
 
 
 def read_after_a_transfer_that_failed(spec: ProtocolSpec) -> Any:
@@ -538,13 +540,13 @@ def command_during_a_transfer(spec: ProtocolSpec) -> Any:
 
 
 @known("X25b", command_during_a_transfer, 1, 2)
-class AcceptsInTransfer(Raft):
+class AcceptsInTransfer(Clients):
     """Commands are accepted during a transfer, so that the target may never catch up."""
 
     def on_request(self, source: NodeId, request: Request) -> None:
-        transferee, self.transferee = self.transferee, None
+        transferee, self._server.transferee = self._server.transferee, None
         super().on_request(source, request)
-        self.transferee = transferee
+        self._server.transferee = transferee
 
 
 def campaign_after_a_transfer(spec: ProtocolSpec) -> Any:
@@ -731,13 +733,13 @@ def snapshot_of_a_prefix(spec: ProtocolSpec) -> Any:
 
 
 @known("X33", snapshot_of_a_prefix, [1], [])
-class SnapshotDiscardsSuffix(Raft):
+class SnapshotDiscardsSuffix(Snapshots):
     """A snapshot replaces a longer log that agrees with it (etcd 80615be)."""
 
     def _restore(self, message: InstallSnapshot) -> None:
         super()._restore(message)
-        if self.log.last_index > message.last_included_index:
-            self._truncate_from(message.last_included_index + 1)
+        if self._server.log.last_index > message.last_included_index:
+            self._server._truncate_from(message.last_included_index + 1)
 
 
 def snapshot_that_is_late(spec: ProtocolSpec) -> Any:
@@ -750,11 +752,11 @@ def snapshot_that_is_late(spec: ProtocolSpec) -> Any:
 
 
 @known("X34", snapshot_that_is_late, 3, 2)
-class OldSnapshotRestored(Raft):
+class OldSnapshotRestored(Snapshots):
     """A snapshot older than the state machine takes it back."""
 
     def on_install_snapshot(self, source: NodeId, message: InstallSnapshot) -> None:
-        self.commit_index = min(self.commit_index, message.last_included_index - 1)
+        self._server.commit_index = min(self._server.commit_index, message.last_included_index - 1)
         super().on_install_snapshot(source, message)
 
 
@@ -767,12 +769,13 @@ def snapshot_is_acknowledged(spec: ProtocolSpec) -> Any:
 
 
 @known("X38", snapshot_is_acknowledged, 2, 0)
-class SnapshotAcknowledgedEarly(Raft):
+class SnapshotAcknowledgedEarly(Snapshots):
     """A snapshot is acknowledged before it is saved."""
 
     def _restore(self, message: InstallSnapshot) -> None:
-        assert self.leader_id is not None
-        self.host.send(self.leader_id, InstallSnapshotReply(message.term, message.last_included_index))
+        server = self._server
+        assert server.leader_id is not None
+        server.host.send(server.leader_id, InstallSnapshotReply(message.term, message.last_included_index))
         super()._restore(message)
 
 

@@ -177,7 +177,7 @@ def test_a_follower_asks_the_leader_and_waits_until_it_has_applied_as_much() -> 
     tell(raft, "n2", append(1, (0, 0)))
     host.take()
     told: list[bool] = []
-    number = raft.read_index(told.append)
+    number = raft.member.read_index(told.append)
     assert sent(host.take(), ReadIndex) == [("n2", ReadIndex(number))]
     tell(raft, "n2", ReadIndexReply(number, 1))
     assert told == []
@@ -212,7 +212,7 @@ def test_a_followers_read_fails_when_its_leader_does(deposed: bool) -> None:
     raft, _ = server(reads="read_index")
     tell(raft, "n2", append(1, (0, 0)))
     told: list[bool] = []
-    number = raft.read_index(told.append)
+    number = raft.member.read_index(told.append)
     tell(raft, "n2", ReadIndexReply(number, None)) if deposed else tell(raft, "n3", append(2, (0, 0)))
 
     assert told == [False]
@@ -223,10 +223,10 @@ def test_a_read_that_was_abandoned_is_never_told() -> None:
     raft, _ = server(reads="read_index")
     tell(raft, "n2", append(1, (0, 0)))
     told: list[bool] = []
-    first, second = raft.read_index(told.append), raft.read_index(told.append)
+    first, second = raft.member.read_index(told.append), raft.member.read_index(told.append)
     tell(raft, "n2", ReadIndexReply(second, 1))
-    raft.abandon(first)
-    raft.abandon(second)
+    raft.member.abandon(first)
+    raft.member.abandon(second)
     tell(raft, "n2", ReadIndexReply(first, 0))
     tell(raft, "n2", append(1, (0, 0), *storage(1).log.slice(1, 1), commit=1))
 

@@ -84,7 +84,7 @@ def test_a_leader_that_loses_its_leadership_says_that_it_does_not_know() -> None
     position = effects.index(FollowedNow("higher_term"))
     assert [e for e in effects[position:] if isinstance(e, Sent)][:2] == unknown
     assert saved(effects[:position]) == [HardState(2, None)]
-    assert (raft.waiting, raft.accepted) == ({}, {})
+    assert (raft.clients.waiting, raft.clients.accepted) == ({}, {})
 
 
 def test_a_request_that_its_client_gave_up_is_not_executed() -> None:

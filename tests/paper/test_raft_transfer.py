@@ -88,8 +88,8 @@ def test_meanwhile_no_command_is_accepted() -> None:
     order(raft, host, "n4")
     told: list[str] = []
     tell(raft, "c1", request(1))
-    raft.propose(("put", "k", 1), lambda outcome, result: told.append(outcome))
-    raft.propose(("put", "k", 1))
+    raft.member.propose(("put", "k", 1), lambda outcome, result: told.append(outcome))
+    raft.member.propose(("put", "k", 1))
 
     assert [reply.outcome for _, reply in sent(host.take(), Reply)] == ["not_leader"]
     assert (raft.log.last_index, told) == (1, ["not_leader"])
@@ -99,7 +99,7 @@ def test_meanwhile_no_other_servers_proposal_is_accepted() -> None:
     """They come by another way."""
     bench = bench_of(3)
     proposer = bench.raft("n2")
-    proposer.propose(("put", "k", 1))
+    proposer.member.propose(("put", "k", 1))
     bench._perform("n2")
     bench.tell("n1", "n1", TransferLeadership("n3"))
     bench.deliver(*bench.pending(Propose))

@@ -100,7 +100,7 @@ class EtcdBench(Bench):
         """Let a member renew the oldest lease; the answer comes into the list that is returned."""
         heard: list[int] = []
         process: Any = self.processes[member]
-        process.service._renewals.renew(self.lease(), heard.append)
+        process.member.service._renewals.renew(self.lease(), heard.append)
         self._perform(member)
         return heard
 
@@ -125,7 +125,7 @@ class EtcdBench(Bench):
     def member(self) -> NodeId:
         """Return the member that leads its Raft."""
         members: dict[NodeId, Any] = {name: self.processes.get(name) for name in self.group.servers}
-        leads = [name for name, process in members.items() if process and process.is_leader]
+        leads = [name for name, process in members.items() if process and process.member.is_leader]
         return max(leads, key=lambda name: members[name].current_term)
 
     def leaders(self) -> list[NodeId]:

@@ -90,7 +90,7 @@ def server_of(bench: Bench, node: str) -> Raft:
 
 
 def heard(bench: RaftBench, node: str) -> list[Any]:
-    service = server_of(bench, node).service
+    service = server_of(bench, node).member.service
     assert isinstance(service, Watched)
     return service.heard
 
@@ -108,6 +108,8 @@ def add(serial: int, number: int) -> Request:
 def propose(bench: RaftBench, node: str, number: int) -> list[Any]:
     """Let a server's service propose; return the list that will hold what it is told."""
     told: list[Any] = []
-    server_of(bench, node).propose(("add", number), lambda outcome, result: told.append((outcome, result)))
+    server_of(bench, node).member.propose(
+        ("add", number), lambda outcome, result: told.append((outcome, result))
+    )
     bench._perform(node)
     return told

@@ -347,7 +347,7 @@ class Gateway(EtcdService):
 
     def header(self, revision: int | None) -> Json:
         """Return the header of a response. The default revision is that of the store."""
-        member: Any = self._member
+        member = self._member
         revision = self._machine.store.revision if revision is None else revision
         numbers = {
             "member_id": self._number(member.id),
@@ -467,7 +467,7 @@ class Gateway(EtcdService):
         client.respond({"members": members}, revision=0)
 
     def _status(self, client: GatewayClient, fields: Fields) -> None:
-        member: Any = self._member
+        member = self._member
         raft = {
             "leader": self._number(member.leader_id),
             "raftIndex": member.commit_index,

@@ -1,4 +1,4 @@
-"""Connections that time out when they are idle, as in PySyncObj.
+"""What PySyncObj does differently: its connections time out when they are idle (`idle_timeout`).
 
 Followers do not send messages to each other. The first vote request therefore often finds that its connection
 has timed out. The request is lost, and the two servers reconnect.
@@ -8,11 +8,15 @@ Source: PySyncObj 0.3.17, `TcpConnection.send`, which checks the time since the 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
-from protocols.api import Handler, NodeId, message
-from protocols.raft.interfaces import Owner
+from protocols.api import NodeId, message
+from protocols.raft.extension import Extension
+from protocols.raft.messages import RequestVote
+from protocols.raft.transport import sending_through
+
+if TYPE_CHECKING:
+    from protocols.raft.server import Raft
 
 
 @message
@@ -23,16 +27,17 @@ class Connected:
     label = "connected"
 
 
-class IdleConnections:
+class IdleConnections(Extension):
     """Tracks when each peer was last heard from, only as precisely as vote requests require."""
 
-    __slots__ = ("_heard_at", "_server", "_timeout_ns", "handlers")
+    __slots__ = ("_heard_at", "_post", "_server", "_timeout_ns", "handlers")
 
-    def __init__(self, server: Owner) -> None:
-        self._server = server
+    def __init__(self, server: Raft) -> None:
+        self._server, self._post = server, server.host.send
+        server.host = sending_through(server.host, self._send)
         self._timeout_ns = server.parameters.idle_timeout
         self._heard_at: dict[NodeId, int] = {}
-        self.handlers: Mapping[type, Handler] = {Connected: self._on_connected}
+        self.handlers = {Connected: self._on_connected}
 
     def start(self) -> None:
         """Connect to all others."""
@@ -42,6 +47,10 @@ class IdleConnections:
     def stopped_leading(self) -> None:
         """Mark all connections as active, because a leader has been exchanging messages with every peer."""
         self._heard_at = dict.fromkeys(self._server.peers, self._server.host.now())
+
+    def _send(self, to: NodeId, message: Any) -> None:
+        if not isinstance(message, RequestVote) or self.gets_through(to):
+            self._post(to, message)
 
     def gets_through(self, peer: NodeId) -> bool:
         """Return whether a message sent to `peer` now would arrive. If not, reconnect."""
