@@ -3,6 +3,9 @@
 kube-controller-manager, kube-scheduler and most operators use it. Source: k8s.io/client-go 0.37,
 tools/leaderelection/leaderelection.go and resourcelock; the names are those of that code. The presets name
 their own sources.
+
+`check_timers` has client-go's rule for the timers: lease_duration > renew_deadline > 1.2 x retry_period. That
+rule alone does not prevent split brain: `notices` warns if a leader can outlast a standby's wait.
 """
 
 from __future__ import annotations
@@ -190,20 +193,8 @@ class KubernetesParameters:
         return names[number] if number < len(names) else ""
 
 
-def check(parameters: KubernetesParameters) -> Iterator[str]:
-    """Yield an error message for each rule that the parameters break.
-
-    The rules on durations are those of NewLeaderElector and of the API server. What they accept runs, with a
-    notice if it is unsafe.
-    """
-    yield from one_of("is_leader", parameters.is_leader, IS_LEADER)
-    yield from one_of("timeout_rule", parameters.timeout_rule, TIMEOUT_RULES)
-    yield from one_of("clock", parameters.clock, CLOCKS)
-    if parameters.lease_duration < SECOND:
-        yield "lease_duration must be at least 1 s, because the API server rejects a Lease of 0 whole seconds"
-    if parameters.unsafe:
-        return
-    lease, deadline, retry = parameters.lease_duration, parameters.renew_deadline, parameters.retry_period
+def check_timers(lease: int, deadline: int, retry: int) -> Iterator[str]:
+    """Yield the errors of NewLeaderElector: lease_duration > renew_deadline > 1.2 x retry_period, in ns."""
     if lease <= deadline:
         yield (
             f"lease_duration ({seconds(lease)}) must be greater than renew_deadline ({seconds(deadline)}), "
@@ -214,6 +205,21 @@ def check(parameters: KubernetesParameters) -> Iterator[str]:
             f"renew_deadline ({seconds(deadline)}) must be greater than retry_period x {JITTER_FACTOR} "
             f"({seconds(int(JITTER_FACTOR * retry))}), or the leader cannot retry a failed renewal"
         )
+
+
+def check(parameters: KubernetesParameters) -> Iterator[str]:
+    """Yield an error message for each rule that the parameters break.
+
+    What client-go and the API server accept runs, with a notice if it is unsafe.
+    """
+    yield from one_of("is_leader", parameters.is_leader, IS_LEADER)
+    yield from one_of("timeout_rule", parameters.timeout_rule, TIMEOUT_RULES)
+    yield from one_of("clock", parameters.clock, CLOCKS)
+    if parameters.lease_duration < SECOND:
+        yield "lease_duration must be at least 1 s, because the API server rejects a Lease of 0 whole seconds"
+    if parameters.unsafe:
+        return
+    yield from check_timers(parameters.lease_duration, parameters.renew_deadline, parameters.retry_period)
     yield from clock_must_not_step("clock", parameters.clock)
     names = [parameters.identity(number) or f"n{number + 1}" for number in range(parameters.nodes)]
     if len(dict.fromkeys(names)) < len(names):
