@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from protocols.api import MS
-from protocols.classic.bully import SPEC, BullyParameters, check
+from protocols.classic.bully import SPEC, BullyParameters, Outdated, check
 from sim.trace.records import Campaigned, Led
 from tests.support.classic import ClassicBench
 from tests.support.faults import at, of, world
@@ -174,3 +174,22 @@ def test_who_calls_an_election_twice_before_the_disk_answers_still_leads() -> No
 
     assert len(of(cluster, Campaigned)) < 10
     assert of(cluster, Led)[-1].at_ns > 2000 * MS
+
+
+def test_an_election_tells_the_higher_members_the_rounds_that_are_used_up() -> None:
+    """A member that has missed them would otherwise lead in a term below that of an earlier leader."""
+    bench = settled(3)
+    bench.member("n1").round = 7
+    bench.stand("n1")
+    bench.deliver(*bench.pending(target="n2"))
+
+    assert bench.member("n2").round == 7
+
+
+def test_only_a_coordinator_that_is_outdated_calls_an_election() -> None:
+    bench = settled(3)
+    term = bench.leaders()["n3"]
+    bench.tell("n2", "n3", Outdated(term))
+    bench.tell("n2", "n1", Outdated(term + 1))
+
+    assert bench.sent() == {}

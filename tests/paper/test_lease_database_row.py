@@ -27,6 +27,7 @@ from protocols.lease.database_row import (
     Wal,
     WalAck,
 )
+from protocols.testing import Saved
 from tests.support.lease_solo import Solo
 
 TTL = 30 * SECOND
@@ -241,3 +242,102 @@ def test_the_row_counts_from_the_send_less_the_margins() -> None:
 
     assert solo.beliefs() == [3]
     assert solo.process.valid_until == sent + 28 * SECOND
+
+
+def owner(**settings: Any) -> tuple[Solo, Any]:
+    """Return a client that owns the row in term 3, and the renewal that it has just sent."""
+    solo = Solo(SPEC, **settings)
+    solo.rest()
+    solo.hear(RowReply(solo.asked().request, True, Row("n1", 3, 0, 1)))
+    solo.sent()
+    solo.rest()
+    return solo, solo.asked()
+
+
+@pytest.mark.parametrize(("validity_from", "late_ns"), [("send", 0), ("reply", SECOND // 2)])
+def test_a_renewal_counts_from_its_own_send(validity_from: str, late_ns: int) -> None:
+    solo, renewal = owner(rate_bound=0.0, pause_bound=0, clock_error=0, validity_from=validity_from)
+    assert renewal == Extend(renewal.request, "n1", 3, TTL, None)
+    sent = solo.host.now_ns
+    solo.pass_time(SECOND // 2)
+    solo.hear(RowReply(renewal.request, True, Row("n1", 3, 0, 2)))
+
+    assert solo.process.valid_until == sent + TTL + late_ns
+
+
+def test_a_renewal_that_changes_no_row_ends_the_leadership() -> None:
+    solo, renewal = owner()
+    solo.hear(RowReply(renewal.request, False, Row("n2", 4, 0, 2)))
+
+    assert solo.beliefs() == ["not renewed"]
+
+
+def test_an_unanswered_renewal_extends_nothing_and_is_retried() -> None:
+    solo, _ = owner()
+    deadline = solo.process.valid_until
+    solo.rest()
+
+    assert solo.process.valid_until == deadline
+    assert solo.rest() == solo.process.parameters.poll_interval
+    assert isinstance(solo.asked(), Extend)
+
+
+@pytest.mark.parametrize("is_free", [True, False])
+def test_select_then_update_overwrites_only_a_free_row_and_with_the_next_term(is_free: bool) -> None:
+    solo = Solo(SPEC, method="select-then-update", unsafe=True)
+    solo.rest()
+    solo.hear(RowReply(solo.asked().request, is_free, Row("n2", 3, 0, 1)))
+
+    assert [(type(each), each.term) for each in solo.sent()] == ([(Overwrite, 4)] if is_free else [])
+
+
+# Expiry and failover -------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("write", [Extend((1, 2), "n1", 1, TTL, None), Overwrite((1, 2), "n1", 1, TTL, None)])
+def test_a_row_is_free_only_after_the_ttl_of_its_last_write(write: Extend | Overwrite) -> None:
+    """WHERE expires_at < now."""
+    solo = database()
+    run(solo, claim("n1"))
+    solo.pass_time(20 * SECOND)
+    run(solo, write)
+    solo.pass_time(TTL)
+    assert not run(solo, claim("n2")).changed
+    solo.pass_time(1)
+
+    assert run(solo, claim("n2")).changed
+
+
+def test_the_standby_takes_each_later_commit_and_no_earlier_one() -> None:
+    primary, standby = database(replicas=1), database("s2", replicas=1)
+    first, second = (run(primary, claim("n1")).row for _ in range(2))
+    for row in (first, second, first):
+        assert row is not None
+        standby.hear(Wal(1, row), "s1")
+
+    assert standby.process.row == second
+
+
+def saved_roles(solo: Solo) -> list[Promoted]:
+    records = [effect.record for effect in solo.host.take() if isinstance(effect, Saved)]
+    return [record for record in records if isinstance(record, Promoted)]
+
+
+def test_a_promoted_standby_saves_and_announces_the_next_timeline() -> None:
+    """The old primary may have commits that it lacks, so that one does not count as caught up."""
+    solo = database("s2", Image(Promoted(4, primary=False, synced=True)), replicas=1, synchronous=True)
+    solo.rest("silence")
+    assert saved_roles(solo) == [Promoted(5, primary=True, synced=False)]
+    solo.rest("keep alive")
+
+    assert solo.sent() == [KeepAlive(5, 0, complete=False)]
+
+
+def test_a_deposed_primary_is_not_promoted_before_it_has_caught_up() -> None:
+    """It has discarded its row, so it would grant a lease that the new primary has granted already."""
+    solo = database(replicas=1, synchronous=True)
+    solo.hear(KeepAlive(2, 0, complete=False), "s2")
+    assert saved_roles(solo) == [Promoted(2, primary=False, synced=False)]
+    solo.rest("silence")
+
+    assert run(solo, claim("n2")).row is None

@@ -20,7 +20,7 @@ from protocols.lease.kubernetes import (
     UpdateLease,
     WriteReply,
 )
-from protocols.testing import Exited, Sent
+from protocols.testing import Exited, Noted, Sent
 from tests.support.lease_solo import Solo
 
 
@@ -363,3 +363,11 @@ def test_the_api_server_swaps_only_the_version_that_is_there() -> None:
     solo.hear(UpdateLease((1, 2), record, 1), "n1")
 
     assert solo.asked() == WriteReply((1, 2), StoredLease(record, 2))
+
+
+def test_a_standby_reports_the_holder_and_its_term() -> None:
+    """The term is the number of transitions plus one, and an identity begins with the node's name."""
+    solo = elector(identities="")
+    solo.hear(GetReply(solo.asked().request, lease("n2_5f", 1, transitions=4)))
+
+    assert Noted("leader_known", ("n2", 5)) in solo.host.take()

@@ -327,3 +327,92 @@ def test_the_news_that_the_lock_is_free_does_not_pass_for_an_answer() -> None:
     solo.hear(AcquireReply(asked.request, False, "n2", 3))
 
     assert isinstance(solo.asked(), Watch)
+
+
+def test_a_restarted_client_is_not_taken_for_a_late_copy_of_its_old_requests() -> None:
+    """Its serial numbers begin again at 1, in a new session."""
+    solo = server()
+    assert granted(solo, "n1", (1, 5))
+    solo.pass_time(30 * SECOND)
+    assert granted(solo, "n1", (9, 1))
+    solo.pass_time(30 * SECOND)
+    assert granted(solo, "n1", (9, 3))
+    solo.pass_time(30 * SECOND)
+
+    assert not granted(solo, "n1", (9, 2))
+
+
+def test_a_refused_release_is_not_saved() -> None:
+    solo = server()
+    assert granted(solo, "n1", A)
+    solo.hear(Release((2, 2), 7), "n2")
+
+    assert solo.order() == [Released]
+
+
+def test_a_restarted_server_waits_for_a_lease_that_is_longer_than_its_own_ttl() -> None:
+    solo = server(Image(Granted(4, "n1", A, 90 * SECOND)))
+    solo.pass_time(90 * SECOND - 1)
+
+    assert not granted(solo, "n2", B)
+
+
+@pytest.mark.parametrize(("freed_token", "is_free"), [(4, True), (3, False)])
+def test_a_restarted_server_waits_unless_its_last_grant_was_released(freed_token: int, is_free: bool) -> None:
+    solo = server(Image(Granted(4, "n1", A, 30 * SECOND), Freed(freed_token)))
+
+    assert granted(solo, "n2", B) == is_free
+
+
+def test_the_timer_of_a_lease_is_set_to_the_time_that_is_left() -> None:
+    solo = holder()
+    solo.rest("lease end")
+
+    assert solo.host.now_ns == solo.process.valid_until
+    assert solo.beliefs() == [7, "expired"]
+
+
+def test_a_lease_is_over_at_the_moment_of_its_deadline() -> None:
+    solo = holder()
+    solo.pass_time(solo.process.valid_until - solo.host.now_ns - 1)
+    assert solo.process.leads() == 7
+    solo.pass_time(1)
+
+    assert solo.process.leads() is None
+
+
+def test_a_grant_that_arrives_at_its_deadline_makes_no_leader() -> None:
+    solo = client()
+    solo.rest()
+    asked = solo.asked()
+    solo.pass_time(solo.process.parameters.validity)
+    solo.hear(AcquireReply(asked.request, True, "n1", 7))
+
+    assert solo.beliefs() == []
+
+
+@pytest.mark.parametrize(("is_answered", "pause_s"), [(True, 10), (False, 1)])
+def test_a_failed_renewal_is_retried_sooner_than_a_successful_one(is_answered: bool, pause_s: int) -> None:
+    solo = holder()
+    solo.sent()
+    solo.rest()
+    if is_answered:
+        solo.hear(RenewReply(solo.asked().request, True))
+    else:
+        solo.rest()
+
+    assert solo.rest() == pause_s * SECOND
+
+
+def test_a_holder_that_resigns_releases_the_lock_and_waits_before_it_asks_again() -> None:
+    solo = holder()
+    solo.sent()
+    solo.process.resign()
+    solo.rest("resignation")
+    assert solo.process.leads() is None
+    release = solo.asked()
+    assert release == Release(release.request, 7)
+    solo.hear(Released(release.request))
+
+    assert solo.sent() == []
+    assert solo.rest() == solo.process.parameters.poll_interval

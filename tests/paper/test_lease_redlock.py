@@ -180,3 +180,27 @@ def test_a_key_expires_on_the_wall_clock() -> None:
     solo.hear(SetIfAbsent((2, 1), 2, 10 * SECOND), "n2")
 
     assert solo.asked().ok
+
+
+@pytest.mark.parametrize(("value", "is_extended"), [(1, True), (2, False)])
+def test_a_key_is_extended_only_with_its_value(value: int, is_extended: bool) -> None:
+    solo = node()
+    solo.hear(SetIfAbsent((1, 1), 1, 10 * SECOND), "n1")
+    solo.pass_time(5 * SECOND)
+    solo.sent()
+    solo.hear(ExtendIfEqual((1, 2), value, 10 * SECOND), "n1")
+    assert solo.asked().ok == is_extended
+    solo.pass_time(10 * SECOND - 1)
+    solo.hear(SetIfAbsent((3, 1), 3, 10 * SECOND), "n3")
+
+    assert solo.asked().ok != is_extended
+
+
+def test_with_fsync_everysec_a_lock_is_saved_after_a_second() -> None:
+    solo = node(persistence="everysec")
+    solo.sent()
+    solo.hear(SetIfAbsent((1, 1), 1, 10 * SECOND), "n1")
+    assert solo.order() == [Done]
+
+    assert solo.rest("fsync") == SECOND
+    assert solo.order() == [Key]

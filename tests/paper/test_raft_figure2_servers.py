@@ -282,3 +282,19 @@ def test_the_timer_is_drawn_from_the_range_at_each_reset() -> None:
 
     lengths = [effect.after_ns for effect in host.take() if isinstance(effect, TimerSet)]
     assert lengths == [TIMEOUT + 75 * MS, TIMEOUT, TIMEOUT + 135 * MS]
+
+
+def test_all_servers_2_a_known_leader_that_wins_a_later_term_is_followed_into_it() -> None:
+    raft, _ = server()
+    tell(raft, "n2", append(1, (0, 0)))
+    tell(raft, "n2", append(3, (0, 0)))
+
+    assert (raft.current_term, raft.leader_id) == (3, "n2")
+
+
+def test_all_servers_2_a_reply_of_the_same_term_does_not_end_a_campaign() -> None:
+    raft, host = server()
+    host.timers["election"].fire()
+    tell(raft, "n2", AppendEntriesReply(1, False, 0, 0, 0))
+
+    assert raft.role == "candidate"

@@ -246,3 +246,12 @@ def test_etcds_lease_read_is_stale_with_perfect_clocks() -> None:
 def test_neither_read_index_nor_a_lease_with_a_clock_is() -> None:
     """They answer nothing that they cannot know."""
     assert (unsafe_story("read_index"), unsafe_story("lease")) == ([], [])
+
+
+def test_the_wait_after_a_restart_counts_from_the_restart() -> None:
+    raft, host = server(storage(1), **SAFE)
+    host.now_ns = 10 * TIMEOUT
+    raft.start()
+    host.now_ns += TIMEOUT - 1
+
+    assert raft.reason_to_refuse(vote(2, 1, 1)) == "HEARD_LEADER"

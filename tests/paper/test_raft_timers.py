@@ -9,7 +9,7 @@ import pytest
 from protocols.api import MS
 from protocols.raft.messages import PreVoteReply, RequestVoteReply
 from protocols.testing import RecordingHost
-from tests.support.raft import RaftBench, append, server, tell, vote
+from tests.support.raft import RaftBench, append, server, storage, tell, vote
 
 TICK = 100 * MS
 
@@ -183,3 +183,17 @@ def test_whoever_does_not_campaign_forgets_a_leader_that_it_does_not_hear() -> N
     tell(raft, "n2", append(1, (0, 0)))
 
     assert raft.leader_id == "n2"
+
+
+@pytest.mark.parametrize("pre_vote", [False, True])
+def test_with_ticks_a_campaign_ends_when_a_majority_has_refused(pre_vote: bool) -> None:
+    """etcd: VoteLost. Refusals of an earlier term do not count."""
+    raft, host = server(storage(term=2), tick=TICK, pre_vote=pre_vote)
+    host.timers["election"].fire()
+    role, term, refusal = raft.role, raft.current_term, PreVoteReply if pre_vote else RequestVoteReply
+    for voter, voter_term in (("n2", term), ("n3", term), ("n4", term - 1)):
+        tell(raft, voter, refusal(voter_term, False))
+    assert raft.role == role
+    tell(raft, "n5", refusal(term, False))
+
+    assert (raft.role, raft.current_term) == ("follower", term)

@@ -9,7 +9,7 @@ import pytest
 
 from protocols.api import MS
 from protocols.classic.base import Alive
-from protocols.classic.ring import SPEC, RingParameters, check
+from protocols.classic.ring import SPEC, Received, RingParameters, check
 from tests.support.classic import ClassicBench
 
 
@@ -121,3 +121,30 @@ def test_settings_that_make_no_sense_are_refused() -> None:
     assert list(check(RingParameters())) == []
     assert "heartbeat_interval" in next(iter(check(RingParameters(failure_timeout=MS))))
     assert "hop_timeout" in next(iter(check(RingParameters(hop_timeout=900 * MS))))
+
+
+def test_a_leader_tells_a_stale_leader_of_its_own_term() -> None:
+    bench = elect((2, 4, 1))
+    term = bench.leaders()["n2"]
+    bench.tell("n1", "n2", Alive(term - 1))
+
+    assert [(each.target, each.message) for each in bench.pending()] == [("n1", Alive(term))]
+
+
+def test_a_heartbeat_of_the_known_leader_restarts_the_failure_timer() -> None:
+    bench = elect((2, 4, 1))
+    bench.hosts["n1"].timers["leader is silent"].cancel()
+    bench.tell("n2", "n1", Alive(bench.leaders()["n2"]))
+
+    assert bench.is_waiting("n1", "leader is silent")
+
+
+def test_a_silent_member_is_skipped_although_another_hop_was_acknowledged() -> None:
+    bench = ClassicBench(SPEC, 5)  # each member has sent a probe on starting
+    bench.stand("n1")
+    lost, delivered = bench.pending(source="n1")
+    bench.drop()
+    bench.tell("n2", "n1", Received(delivered.message.serial))
+    bench.fire("n1", "hop")
+
+    assert [(each.target, each.message) for each in bench.pending()] == [("n3", lost.message)]

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 import pytest
 
 from leadersim import run
 from protocols.api import MS
-from protocols.etcd.leases import Lease, Lessor
+from protocols.etcd.leases import NOT_PRIMARY, Lease, Lessor
 from protocols.etcd.messages import LeaseCheckpoint, LeaseRevoke
 from protocols.etcd.parameters import EtcdParameters
 from protocols.testing import Noted, RecordingHost
@@ -23,12 +24,15 @@ class Primary:
         self.host = RecordingHost("s1")
         self.proposed: list[Any] = []
         self.leases = {7: Lease(10 * S, remaining_ns), 8: Lease(1000 * S)}
-        settings = EtcdParameters(ensure_leadership=False, **parameters)
+        settings = EtcdParameters(**({"ensure_leadership": False} | parameters))
         self.lessor = Lessor(self, settings, self.leases)  # type: ignore[arg-type]
         self.lessor.promote()
 
     def propose(self, command: Any) -> None:
         self.proposed.append(command)
+
+    def read_index(self, then: Callable[[bool], None]) -> None:
+        self.confirm = then
 
     def scan_at(self, time: int) -> list[Any]:
         """Return what the scan at that time proposes."""
@@ -175,3 +179,20 @@ def test_renewal_at_a_follower_goes_to_the_leader() -> None:
 
     assert bench.leaders() == ["n1"]
     assert bench.processes[leader].last_applied == applied  # type: ignore[attr-defined]
+
+
+@pytest.mark.parametrize(
+    ("is_confirmed", "is_demoted", "answer"),
+    [(True, False, 10 * S), (False, False, NOT_PRIMARY), (True, True, NOT_PRIMARY)],
+)
+def test_a_lease_is_renewed_only_by_a_primary_whose_leadership_is_confirmed(
+    is_confirmed: bool, is_demoted: bool, answer: int
+) -> None:
+    """Otherwise the client would rely on a lease that the next leader lets expire."""
+    made, answers = Primary(ensure_leadership=True), list[int]()
+    made.lessor.renew(7, answers.append)
+    if is_demoted:
+        made.lessor.demote()
+    made.confirm(is_confirmed)
+
+    assert answers == [answer]

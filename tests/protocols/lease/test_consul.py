@@ -8,6 +8,7 @@ import pytest
 
 from leadersim._loading import from_dict
 from leadersim.errors import ScenarioError
+from protocols.lease.consul import Done, Session, Store, Write
 from sim.run import simulate
 from sim.trace.records import Followed, Led
 
@@ -84,3 +85,15 @@ def test_the_holder_steps_down_after_its_retries(preset: str, retries_s: int) ->
 def test_a_ttl_that_consul_refuses_is_refused() -> None:
     with pytest.raises(ScenarioError, match="session_ttl below 10 s"):
         changes(session_ttl="9s")
+
+
+def test_each_holder_gets_a_higher_index_than_the_one_before() -> None:
+    """The index is the fencing token. A session that does not get the lock leaves it unchanged."""
+    store, first, second = Store(), Session("n1", (1, 1)), Session("n2", (2, 1))
+    for session in (first, second):
+        store.apply(Write((0, 0), "create", session))
+    steps = [("acquire", first), ("acquire", second), ("destroy", first), ("acquire", second)]
+
+    replies = [store.apply(Write((0, 0), operation, session)) for operation, session in steps]
+
+    assert replies == [Done((0, 0), ok, index) for ok, index in ((True, 1), (False, 1), (True, 2), (True, 3))]

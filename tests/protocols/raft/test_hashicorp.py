@@ -10,11 +10,11 @@ import pytest
 from leadersim import run
 from leadersim._loading import from_dict
 from protocols.api import MS, SECOND
-from protocols.raft.messages import PreVote, RequestVote
+from protocols.raft.messages import AsyncHeartbeatReply, PreVote, RequestVote
 from sim.cluster.topology import Topology
 from sim.scenario import Scenario, ScenarioError
 from sim.trace.records import Followed
-from tests.support.raft import append, measured, server, tell
+from tests.support.raft import append, leader, measured, server, storage, tell
 
 HASHICORP: dict[str, Any] = {"polled_contact": True, "voter_stickiness": True}
 
@@ -165,3 +165,15 @@ def test_tcp_is_simulated_only_where_it_matters(name: str, fault: dict[str, Any]
     topology = Topology(scenario(name, {"at": "1s", **fault}))
 
     assert topology.needs_tcp(topology.protocol.roles[0]) == needs_tcp
+
+
+@pytest.mark.parametrize(("term", "role"), [(2, "leader"), (1, "follower")])
+def test_only_heartbeat_replies_of_the_current_term_extend_the_leader_lease(term: int, role: str) -> None:
+    settings: dict[str, Any] = {"leader_lease_timeout": 120 * MS, "async_heartbeat_interval": 15 * MS}
+    raft, host = leader(storage(term=1), nodes=3, check_quorum=True, **settings)
+    host.now_ns = 100 * MS
+    tell(raft, "n2", AsyncHeartbeatReply(term))
+    host.now_ns = 220 * MS
+    host.timers["check quorum"].fire()
+
+    assert raft.role == role

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from protocols.raft.service import Member, NoService, Proposal, Propose
-
 from protocols.api import Entry, ProtocolSpec, Request
 from protocols.client_sessions import NOOP, STALE
 from protocols.raft import make_spec, server_role
 from protocols.raft.parameters import RaftParameters, check
+from protocols.raft.service import Member, NoService, Proposal, Propose
 from sim.steps.bench import Bench
 from tests.support.raft import RaftBench, request
 from tests.support.raft_service import (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from protocols.api import MS, Assumptions
+from protocols.api import MS, Assumptions, Stop
 from protocols.zookeeper.messages import WatchedEvent
 from protocols.zookeeper.parameters import ZooKeeperParameters, conditions
 from protocols.zookeeper.recipes import (
@@ -181,3 +181,60 @@ def test_a_leader_gives_up_before_its_session_ends_whatever_the_clocks_do() -> N
     left = 1 / (1 + off) - (2 / 3) / (1 - off)
     assert left == pytest.approx(1 / 6, abs=0.01)
     assert herd["exclusive_leadership"] is None
+
+
+def test_curator_does_not_lead_with_the_node_of_another_session() -> None:
+    """CURATOR-696: the node of the expired session is still there when the new session looks."""
+    desk = Desk(Curator)
+    desk.settle("get_data")
+    desk.client.session = desk.do(0, "create_session", 10).value
+    desk.step()
+
+    assert desk.leads is None
+
+
+def test_create_watch_leads_when_the_session_of_the_owner_ends() -> None:
+    desk = Desk(CreateWatch)
+    first = desk.other(LEADER, sequential=False)
+    desk.settle()
+    assert desk.leads is None
+    desk.do(first, "close_session")
+    desk.settle()
+    assert desk.leads == desk.tree.nodes[LEADER].czxid
+    desk.do(desk.client.session, "close_session")
+
+    assert LEADER not in desk.tree.nodes
+
+
+def test_create_watch_recognises_its_own_node_after_a_lost_reply() -> None:
+    desk = Desk(CreateWatch)
+    desk.step()
+    desk.step_and_lose()
+    desk.connect()
+    desk.settle()
+
+    assert desk.leads == desk.tree.nodes[LEADER].czxid
+
+
+def test_a_reply_for_an_expired_session_does_not_resume_the_script_of_the_next_one() -> None:
+    desk = Desk(Sequential)
+    desk.settle("get_children")
+    (_, late), *_ = desk.client.asked
+    desk.client.asked.clear()
+    desk.expire()
+    desk.connect()
+    waiting = list(desk.client.asked)
+    late("", desk.own())
+
+    assert desk.client.asked == waiting
+
+
+def test_a_contender_that_is_stopping_does_not_lead_again() -> None:
+    desk = Desk(Sequential, close_on_stop=True)
+    desk.settle()
+    desk.contender.handlers[Stop]("n1", Stop(lambda: None))
+    desk.lose()
+    desk.connect()
+    desk.settle()
+
+    assert desk.leads is None
