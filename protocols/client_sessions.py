@@ -1,11 +1,12 @@
 """Replicated state machines with client sessions, which execute each request at most once (Raft §8).
 
-`Sessions` adds client sessions to any state machine. `KeyValue` has its own inlined copy of that logic,
+`Sessions` adds client sessions to any state machine. `KeyValue` has its own inlined copy of `apply`,
 because it runs on every server in most runs, and one call fewer per command is measurably faster.
 """
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
 from enum import Enum
@@ -26,6 +27,9 @@ PRUNE_THRESHOLD = 32
 
 NEW: Final = Unknown.NEW
 STALE: Final = Unknown.STALE
+
+SavedSessions = tuple[tuple[NodeId, int, tuple[tuple[int, Any], ...]], ...]
+"""The sessions in a snapshot: (client, oldest, (serial, result) pairs) for each."""
 
 
 @dataclass(slots=True)
@@ -54,47 +58,12 @@ class StateMachine(Protocol):
         """Replace the whole state by a snapshot."""
 
 
-class Machine(Protocol):
-    """A state machine with client sessions, which is the interface that a replicating server uses."""
+class Machine(ABC):
+    """A state machine with client sessions, which is what a replicating server uses (Raft §8)."""
 
-    def recall(self, request: Request) -> Any:
-        """Return the remembered result of a request, `NEW` or `STALE`."""
+    __slots__ = ("sessions",)
 
-    def apply(self, request: Request) -> Any:
-        """Execute a request unless that was done before; return its result, or `STALE`."""
-
-    def execute(self, command: Any) -> Any:
-        """Execute a command outside any session and return its result."""
-
-    def readable(self, command: Any) -> bool:
-        """Return whether a client's command only reads, so that `query` can answer it."""
-
-    def query(self, command: Any) -> Any:
-        """Return the result of a command that only reads."""
-
-    def snapshot(self) -> Any:
-        """Return the whole state with the sessions."""
-
-    def restore(self, state: Any) -> None:
-        """Replace the state and the sessions with a snapshot."""
-
-
-@record
-class SessionsState:
-    """A snapshot of the state machine and its sessions, which have the same format as in `KeyValueState`."""
-
-    state: Any
-    sessions: tuple[tuple[NodeId, int, tuple[tuple[int, Any], ...]], ...]
-
-
-class Sessions:
-    """Gives a plain state machine client sessions; implements `Machine` (Raft §8)."""
-
-    __slots__ = ("execute", "machine", "sessions")
-
-    def __init__(self, machine: StateMachine) -> None:
-        self.machine = machine
-        self.execute = machine.apply
+    def __init__(self) -> None:
         self.sessions: dict[NodeId, Session] = {}
 
     def recall(self, request: Request) -> Any:
@@ -103,6 +72,53 @@ class Sessions:
         if session is None:
             return NEW
         return STALE if request.serial < session.oldest else session.results.get(request.serial, NEW)
+
+    def readable(self, command: Any) -> bool:
+        """Return whether a client's command only reads, so that it can be executed without the log."""
+        return False
+
+    @abstractmethod
+    def apply(self, request: Request) -> Any:
+        """Execute a request unless that was done before; return its result, or `STALE`."""
+
+    @abstractmethod
+    def execute(self, command: Any) -> Any:
+        """Execute a command outside any session and return its result."""
+
+    @abstractmethod
+    def snapshot(self) -> Any:
+        """Return the whole state with the sessions."""
+
+    @abstractmethod
+    def restore(self, state: Any) -> None:
+        """Replace the state and the sessions with a snapshot."""
+
+    def _saved_sessions(self) -> SavedSessions:
+        return tuple(
+            (client, session.oldest, tuple(session.results.items()))
+            for client, session in self.sessions.items()
+        )
+
+    def _restore_sessions(self, saved: SavedSessions) -> None:
+        self.sessions = {client: Session(oldest, dict(results)) for client, oldest, results in saved}
+
+
+@record
+class SessionsState:
+    """A snapshot of the state machine and its sessions."""
+
+    state: Any
+    sessions: SavedSessions
+
+
+class Sessions(Machine):
+    """Gives a plain state machine client sessions."""
+
+    __slots__ = ("machine",)
+
+    def __init__(self, machine: StateMachine) -> None:
+        super().__init__()
+        self.machine = machine
 
     def apply(self, request: Request) -> Any:
         """Execute the request and return its result, at most once per (client, serial); or `STALE`."""
@@ -116,26 +132,18 @@ class Sessions:
             session.prune()
         return result
 
-    def readable(self, command: Any) -> bool:
-        """Return False: a plain state machine does not declare which commands are read-only."""
-        return False
-
-    def query(self, command: Any) -> Any:
-        """Return the result of a command that only reads."""
-        return self.execute(command)
+    def execute(self, command: Any) -> Any:
+        """Execute a command outside any session and return its result."""
+        return self.machine.apply(command)
 
     def snapshot(self) -> SessionsState:
         """Return the whole state, with the sessions in order of creation."""
-        sessions = tuple(
-            (client, session.oldest, tuple(session.results.items()))
-            for client, session in self.sessions.items()
-        )
-        return SessionsState(self.machine.snapshot(), sessions)
+        return SessionsState(self.machine.snapshot(), self._saved_sessions())
 
     def restore(self, state: SessionsState) -> None:
         """Replace the state and the sessions with a snapshot."""
         self.machine.restore(state.state)
-        self.sessions = {client: Session(oldest, dict(results)) for client, oldest, results in state.sessions}
+        self._restore_sessions(state.sessions)
 
 
 def with_sessions(machine: Callable[[], StateMachine]) -> Callable[[], Machine]:
@@ -153,36 +161,29 @@ NOOP: Final[tuple[str, ...]] = ("noop",)
 
 @record
 class KeyValueState:
-    """A snapshot: the key-value pairs, and (client, oldest, (serial, result) pairs) for each session.
+    """A snapshot: the key-value pairs and the sessions.
 
     Both are in insertion order, which is the same on every server.
     """
 
     pairs: tuple[tuple[Hashable, Any], ...]
-    sessions: tuple[tuple[NodeId, int, tuple[tuple[int, Any], ...]], ...]
+    sessions: SavedSessions
 
 
-class KeyValue:
-    """A deterministic key-value store with client sessions; implements `Machine`."""
+class KeyValue(Machine):
+    """A deterministic key-value store with client sessions."""
 
-    __slots__ = ("_operations", "data", "sessions")
+    __slots__ = ("_operations", "data")
 
     def __init__(self) -> None:
+        super().__init__()
         self.data: dict[Hashable, Any] = {}
-        self.sessions: dict[NodeId, Session] = {}
         self._operations: dict[str, Callable[..., Any]] = {
             "put": self.data.__setitem__,
             "get": self.data.get,
             "cas": self._compare_and_set,
             "noop": _nothing,
         }
-
-    def recall(self, request: Request) -> Any:
-        """Return the remembered result of a request, `NEW` or `STALE`."""
-        session = self.sessions.get(request.client)
-        if session is None:
-            return NEW
-        return STALE if request.serial < session.oldest else session.results.get(request.serial, NEW)
 
     def apply(self, request: Request) -> Any:
         """Execute the request and return its result, at most once per (client, serial) (Raft §8).
@@ -219,24 +220,16 @@ class KeyValue:
         """Return whether a command only reads."""
         return bool(command[0] == "get")
 
-    def query(self, command: tuple[Any, ...]) -> Any:
-        """Return the result of a command that only reads; no session is touched."""
-        return self.execute(command)
-
     def snapshot(self) -> KeyValueState:
         """Return the whole state; later commands do not change what was returned."""
-        sessions = (
-            (client, session.oldest, tuple(session.results.items()))
-            for client, session in self.sessions.items()
-        )
-        return KeyValueState(tuple(self.data.items()), tuple(sessions))
+        return KeyValueState(tuple(self.data.items()), self._saved_sessions())
 
     def restore(self, state: KeyValueState) -> None:
         """Replace the whole state by a snapshot."""
         # Update in place, because `_operations` holds bound methods of this dict.
         self.data.clear()
         self.data.update(state.pairs)
-        self.sessions = {client: Session(oldest, dict(results)) for client, oldest, results in state.sessions}
+        self._restore_sessions(state.sessions)
 
     def execute(self, command: tuple[Any, ...]) -> Any:
         """Execute a command outside any session and return its result.

@@ -108,7 +108,7 @@ class Reads(Extension):
             if index is None:
                 server.clients.reply(source, request, "not_leader", None)
             else:
-                server.clients.reply(source, request, "ok", server.machine.query(request.command))
+                server.clients.reply(source, request, "ok", server.machine.execute(request.command))
 
         self._confirm(then)
 

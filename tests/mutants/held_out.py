@@ -26,7 +26,7 @@ HELD_OUT = {
         "raft",
         "A snapshot omits the client sessions, so a retried command is executed again.",
         KeyValue.snapshot,
-        "tuple(sessions)",
+        "self._saved_sessions()",
         "()",
     ),
     "N02": SourceMutant(

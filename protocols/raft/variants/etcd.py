@@ -56,18 +56,18 @@ class TickTimer:
 class TickingTimer(ElectionTimer):
     """An election timer that counts ticks, and draws its timeout only for a new term or role (`tick`)."""
 
-    __slots__ = ("_drawn_ns", "_refusals", "_ticks")
+    __slots__ = ("_drawn_ns", "_refusals", "ticks")
 
     def __init__(self, server: Raft, on_timeout: Callable[[], None]) -> None:
-        self._ticks = Ticks(server.host, server.parameters.tick)
+        self.ticks = Ticks(server.host, server.parameters.tick)
         super().__init__(server, on_timeout)
-        self._now, self.draw = self._ticks.now, self._draw
+        self._now, self.draw = self.ticks.now, self._draw
         self._refusals: set[NodeId] = set()  # the servers that refused the current campaign
         self._redraw()
 
     def new_timer(self, name: str, callback: Callable[[], None]) -> Timer:
         """Return a timer that counts the same ticks."""
-        return TickTimer(super().new_timer(name, callback), self._ticks)
+        return TickTimer(super().new_timer(name, callback), self.ticks)
 
     def became_follower(self, previous_role: str) -> None:
         """Draw a new timeout, and restart the timer (`becomeFollower`).

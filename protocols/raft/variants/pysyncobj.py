@@ -8,11 +8,11 @@ Source: PySyncObj 0.3.17, `TcpConnection.send`, which checks the time since the 
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, Any
 
 from protocols.api import NodeId, message
 from protocols.raft.extension import Extension
-from protocols.raft.messages import RequestVote
+from protocols.raft.messages import FixedSize, RequestVote
 from protocols.raft.transport import sending_through
 
 if TYPE_CHECKING:
@@ -20,10 +20,9 @@ if TYPE_CHECKING:
 
 
 @message
-class Connected:
+class Connected(FixedSize):
     """The sender has connected to the receiver."""
 
-    size_bytes: ClassVar[int] = 64
     label = "connected"
 
 
