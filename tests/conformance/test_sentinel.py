@@ -2,28 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 
 from tools.calibration import measured
 from tools.calibration.sentinel import TABLE, of_model, of_trials
 
-
-def cases() -> list[Any]:
-    """Return each group with its number of runs. Two groups are enough for the fast tests."""
-    groups = measured.read(TABLE)
-    fast = [group for group in groups if group.fault in ("partition for 8s", "stop")]
-    return [
-        *(pytest.param(group, 3, id=group.fault) for group in fast),
-        *(
-            pytest.param(group, 21, id=f"{group.fault} {group.settings}", marks=pytest.mark.slow)
-            for group in groups
-        ),
-    ]
+GROUPS = measured.read(TABLE)
 
 
-@pytest.mark.parametrize(("group", "runs"), cases())
+@pytest.mark.slow
+@pytest.mark.parametrize("runs", [5, pytest.param(21, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("group", GROUPS, ids=lambda group: f"{group.fault} {group.settings}")
 def test_the_medians_agree(group: measured.Group, runs: int) -> None:
     real, model = of_trials(group), of_model(group, runs)
 

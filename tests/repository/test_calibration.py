@@ -75,7 +75,7 @@ def test_what_never_came_misses() -> None:
 
 
 def test_a_text_without_a_number_means_the_published_distribution() -> None:
-    """Its median is 10; the distance is from all of its points."""
+    """The published median is 10, and the distance is measured from all published points."""
     assert verdict([10.2], "+- 3%", "p50") == "pass"
     assert verdict([10.4], "+- 3%", "p50") == "miss"
     assert verdict([9.0, 11.0], "at most 0.03", "distance") == "pass"
@@ -107,7 +107,7 @@ def runs(count: int) -> list[list[float]]:
 
 
 def test_a_run_is_compared_with_runs() -> None:
-    """As a sample of them all one run would be unlikely; as a run it is one of many, unlike one far away."""
+    """A run that is unlikely as a sample of all runs can still be typical as a run, unlike a distant one."""
     simulated = runs(100)
     expect = {"KS p": "above 0.01", "p50": "+- 2%", "KS p of a run": None}
     one = replace(TIMES, sample=[value + 0.5 for value in max(simulated)], expect=expect)
@@ -131,7 +131,7 @@ def test_trials_come_in_the_order_of_their_seeds() -> None:
 
 
 def test_a_change_is_against_the_baseline_under_the_same_seeds() -> None:
-    """The same latency in other words: the very same runs, and no change at all."""
+    """The same latency, written differently, gives identical runs and therefore no change."""
     same = replace(TIMES, changed={"network.latency": "0s"}, expect={"change": "0 +- 0 points"})
 
     assert [(row.unit, row.verdict) for row in found(same)[0].rows] == [("share", "pass")]
@@ -197,21 +197,21 @@ def test_a_wrong_simulation_misses() -> None:
 
 @pytest.mark.slow
 def test_quick_calibration_passes(capsys: pytest.CaptureFixture[str]) -> None:
-    """Published experiments and measured ones, with few trials."""
-    code = main(["--quick"])
+    """All published experiments, and one measured one. test_calibration_models.py runs the others."""
+    names = {"zk_tick2000_b", *(each.name for each in published())}
+    code = main(["--quick", "--jobs", "1", *names])
     lines = capsys.readouterr().out.splitlines()
     shown = {line.partition(":")[0] for line in lines if line and not line.startswith(" ")}
 
     assert code == 0, [line for line in lines if line.endswith("miss")]
-    assert shown >= {"raft-figure-16", "liveness", "e3_default_b", "kz_tick2000_s4_b", "lock_ttl5"}
+    assert shown == names
 
 
 @pytest.mark.slow
 def test_each_experiment_has_a_picture(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
-    """Named like it."""
     names = {"no-randomness", "liveness"}
 
-    assert main(["--quick", "--out", str(tmp_path), *names]) == 0
+    assert main(["--quick", "--jobs", "1", "--out", str(tmp_path), *names]) == 0
     assert {path.stem for path in tmp_path.iterdir()} == names
 
 

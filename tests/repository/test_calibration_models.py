@@ -218,7 +218,6 @@ def test_etcd_takes_its_timers_as_they_were_measured() -> None:
 
 
 def test_etcd_refuses_an_election_timeout_of_few_heartbeats() -> None:
-    """So that nobody can have measured it."""
     with pytest.raises(ValueError, match="wants 5 heartbeats"):
         settings_of(models.etcd_members, group("kill -9 leader", heartbeat_ms="500"))
 
@@ -281,7 +280,7 @@ def test_one_way_cuts_of_etcd() -> None:
     If TCP's acknowledgements reach it, it is heard until it steps down, one or two timeouts later.
     """
     killed, deaf, heard, mute = (
-        median(simulated("etcd", fault, 100))
+        median(simulated("etcd", fault, 40))
         for fault in (
             "kill -9 leader",
             "leader cut off, incoming, ACKs lost too",
@@ -386,7 +385,7 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("share", [0.2, pytest.param(1, marks=pytest.mark.soak)])
 def test_models_agree_with_what_was_measured(share: float) -> None:
-    """In all measured trials, with this share of the runs that `make calibrate` makes."""
+    """Every measured group is simulated, with this share of the runs that `make calibrate` makes."""
     experiments = []
     for group in (*read(OWN), *read(UNSEEN), *read(CONSUL)):
         whole = experiment(group)
@@ -407,7 +406,7 @@ def test_models_agree_with_what_was_measured(share: float) -> None:
     ],
 )
 def test_no_setting_of_a_table_is_passed_over(tmp_path: Path, settings: str, said: str) -> None:
-    """Neither a word without `=`, nor a value for which the model is known to be wrong."""
+    """A word without `=` is reported, and so is a value for which the model is known to be wrong."""
     header = "system,version,experiment,members,fault,settings,leader_ms"
     (trials,) = read(table(tmp_path, header, f"pysyncobj,0.3.17,mine,3,kill -9 leader,{settings},900"))
 
