@@ -28,7 +28,7 @@ def test_the_tables_are_complete(library: Library) -> None:
 
 
 def test_known_differences_name_combinations_that_exist() -> None:
-    """Otherwise the accuracy page would explain a difference that nothing checks."""
+    """A stale entry would make the accuracy page explain a difference that nothing checks."""
     assert set(KNOWN) <= {str(each) for each in COMBINATIONS if not each.experiment}
 
 

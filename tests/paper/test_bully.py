@@ -55,8 +55,7 @@ def test_the_worst_case_is_quadratic() -> None:
     assert bench.sent() == {"Election": 4 + 3 + 2 + 1, "Answer": 3 + 2 + 1, "Coordinator": 4}
 
 
-def test_an_answer_leaves_it_to_the_higher_one_for_a_while() -> None:
-    """And if no coordinator comes of it, the election is called again."""
+def test_after_an_answer_a_member_waits_for_a_coordinator_and_then_calls_a_new_election() -> None:
     bench = settled(3)
     bench.crash("n3")
     bench.fire("n1", SILENT)
@@ -70,7 +69,7 @@ def test_an_answer_leaves_it_to_the_higher_one_for_a_while() -> None:
 
 
 def test_a_recovering_member_of_higher_rank_takes_over() -> None:
-    """It bullies its way in, under a later term: healthy leaders are deposed (a known price)."""
+    """The recovering member leads in a later term, and deposes a healthy leader."""
     bench = settled()
     bench.crash("n5")
     bench.fire("n4", SILENT)
@@ -150,7 +149,6 @@ def test_an_term_is_never_used_again_after_a_crash() -> None:
 
 
 def test_settings_that_make_no_sense_are_refused() -> None:
-    """Each with the rule that it breaks."""
     assert list(check(BullyParameters())) == []
     assert "failure_timeout" in next(iter(check(BullyParameters(failure_timeout=50 * MS))))
     assert "coordinator_timeout" in next(iter(check(BullyParameters(coordinator_timeout=MS))))
@@ -158,7 +156,7 @@ def test_settings_that_make_no_sense_are_refused() -> None:
 
 
 def test_a_member_leads_only_when_its_disk_has_the_round() -> None:
-    """Else one that crashed at once would lead again under a lower term, and a fence would refuse it."""
+    """A member that crashed at once could otherwise lead again in a lower term, and be fenced off."""
     crash = {"when": {"event": "leader_elected"}, "times": 5, "crash": "that node", "restart_after": "1s"}
     cluster = at(world([crash], protocol={"name": "bully", "nodes": 3}, disk={"fsync": "50ms"}), 9900)
     terms = [led.term for led in of(cluster, Led) if led.node == "n3"]

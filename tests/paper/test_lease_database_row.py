@@ -153,7 +153,7 @@ def test_a_synchronous_commit_waits_for_the_standby() -> None:
     assert isinstance(solo.asked(), RowReply)
 
 
-def test_an_asynchronous_commit_does_not() -> None:
+def test_an_asynchronous_commit_does_not_wait_for_the_standby() -> None:
     """27.2: the reply leaves at once, and a crash may lose the commit."""
     solo = database(replicas=1)
 
@@ -170,7 +170,7 @@ def test_a_standby_acknowledges_what_is_durable() -> None:
 
 
 def test_a_standby_that_hears_nothing_becomes_the_primary_with_what_it_has() -> None:
-    """It lacks the commits that had not arrived."""
+    """The promoted standby lacks the commits that had not arrived."""
     solo = database("s2", replicas=1)
     solo.hear(Wal(1, Row("n1", 4, TTL, 1)), "s1")
     solo.rest("silence")
@@ -180,8 +180,8 @@ def test_a_standby_that_hears_nothing_becomes_the_primary_with_what_it_has() -> 
     assert reply.row.term == 5
 
 
-def test_a_standby_that_nobody_waits_for_does_not() -> None:
-    """It may lack a commit whose client has its reply."""
+def test_a_standby_that_has_not_caught_up_is_not_promoted() -> None:
+    """Such a standby may lack a commit that was confirmed to a client."""
     image = Image()
     image.apply(Promoted(2, primary=False, synced=False))
     solo = database("s2", image, replicas=1, synchronous=True)
@@ -194,7 +194,7 @@ def test_a_standby_that_nobody_waits_for_does_not() -> None:
 
 
 def test_a_primary_that_restarted_does_not_take_its_standby_for_complete() -> None:
-    """It waits for it, but the standby may lack what was committed before, until it has acknowledged it."""
+    """The standby may lack earlier commits until it has acknowledged them."""
     image = Image()
     image.apply(Promoted(2, primary=True, synced=False))
     image.apply(Row("n1", 4, TTL, 7))
@@ -207,7 +207,7 @@ def test_a_primary_that_restarted_does_not_take_its_standby_for_complete() -> No
 
 
 def test_an_old_primary_gives_way_to_a_newer_timeline() -> None:
-    """It forgets the commits that only it had (pg_rewind)."""
+    """The old primary discards the commits that only it had (pg_rewind)."""
     solo = database(replicas=1)
     run(solo, claim("n1"))
     solo.hear(KeepAlive(2, 0, complete=False), "s2")
@@ -219,8 +219,7 @@ def test_an_old_primary_gives_way_to_a_newer_timeline() -> None:
 # The client ---------------------------------------------------------------------------------------
 
 
-def test_a_client_asks_another_server_when_it_gets_no_answer() -> None:
-    """It does the same when that server is no primary."""
+def test_a_client_asks_another_server_after_a_timeout_or_a_reply_from_a_standby() -> None:
     solo = Solo(SPEC, replicas=1)
     solo.rest()
     first = solo.asked()
@@ -334,7 +333,7 @@ def test_a_promoted_standby_saves_and_announces_the_next_timeline() -> None:
 
 
 def test_a_deposed_primary_is_not_promoted_before_it_has_caught_up() -> None:
-    """It has discarded its row, so it would grant a lease that the new primary has granted already."""
+    """The deposed primary has discarded its row, so it would grant a lease that is already held."""
     solo = database(replicas=1, synchronous=True)
     solo.hear(KeepAlive(2, 0, complete=False), "s2")
     assert saved_roles(solo) == [Promoted(2, primary=False, synced=False)]

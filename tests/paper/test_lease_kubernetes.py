@@ -172,7 +172,7 @@ def test_the_duration_in_the_record_counts_and_not_the_own() -> None:
 
 
 def test_a_lease_without_a_holder_is_taken_at_once() -> None:
-    """Its holder has released it."""
+    """A Lease has no holder after a release."""
     assert isinstance(sees(elector(), lease("", 4, transitions=2)), UpdateLease)
 
 
@@ -197,7 +197,7 @@ def test_a_renewal_is_no_transition() -> None:
 
 
 def test_the_leader_updates_without_reading_first() -> None:
-    """It expects that nobody has changed its record while that is valid."""
+    """The leader assumes that its record is unchanged while the record is valid."""
     solo = leader()
     solo.sent()
     solo.rest()
@@ -206,7 +206,7 @@ def test_the_leader_updates_without_reading_first() -> None:
 
 
 def test_after_a_conflict_the_leader_reads() -> None:
-    """It updates the Lease that it finds if it is still the holder."""
+    """The leader then updates the Lease that it has read, if it is still the holder."""
     solo = leader()
     solo.sent()
     solo.rest()
@@ -342,7 +342,7 @@ def test_by_identity_a_former_leader_goes_on_until_it_sees_another() -> None:
 
 
 def test_a_contender_with_the_identity_of_the_holder_leads_too() -> None:
-    """This is why identities must be unique."""
+    """Two contenders with one identity both lead, so identities must be unique."""
     solo = elector(identities="pod,pod,other", unsafe=True)
     asked = sees(solo, lease("pod", 3))
     solo.hear(WriteReply(asked.request, StoredLease(asked.record, 4)))
@@ -351,7 +351,7 @@ def test_a_contender_with_the_identity_of_the_holder_leads_too() -> None:
 
 
 def test_the_api_server_swaps_only_the_version_that_is_there() -> None:
-    """It compares the resourceVersion, creates a Lease once, and saves before it answers."""
+    """The API server compares the resourceVersion, creates a Lease once, and saves before it answers."""
     solo = Solo(SPEC, "s1")
     record = lease("n1", 1).record
     solo.hear(CreateLease((1, 1), record), "n1")

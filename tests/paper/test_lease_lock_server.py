@@ -132,7 +132,7 @@ def test_only_the_holder_of_the_token_releases(token: int, free: bool) -> None:
 
 
 def test_a_release_is_durable_before_it_is_told() -> None:
-    """Otherwise a restart would bring the lease back."""
+    """A restart must not bring a released lease back."""
     solo = server()
     solo.hear(acquire("n1", A), "n1")
     solo.sent()
@@ -178,7 +178,7 @@ def test_tokens_rise_across_a_restart() -> None:
 
 
 def test_the_longest_waiting_is_told_first_that_the_lock_is_free() -> None:
-    """Only one is told, so that not all ask at once."""
+    """The server notifies one waiter, so that they do not all ask at once."""
     solo = server(waiters="notify")
     for number in (1, 2, 3):
         solo.hear(acquire(f"n{number}", (number, 1), notify=True), f"n{number}")
@@ -200,7 +200,7 @@ def test_waiters_are_told_when_a_lease_runs_out() -> None:
 
 
 def test_a_contender_that_watches_a_free_lock_is_told_at_once() -> None:
-    """Nothing gets lost between the refusal and the watch."""
+    """A release between the refusal and the watch must not be missed."""
     solo = server(waiters="notify")
     solo.hear(Watch(B, "n2"), "n2")
 
@@ -284,7 +284,7 @@ def test_a_refused_renewal_ends_the_leadership() -> None:
 
 
 def test_an_unanswered_renewal_is_tried_again_while_the_lease_lasts() -> None:
-    """It waits a second for the answer, and another second before the next try."""
+    """The holder waits a second for the reply, and another second before it tries again."""
     solo = holder()
     solo.sent()
     solo.rest()
@@ -308,7 +308,7 @@ def test_a_holder_stops_leading_before_it_releases() -> None:
 
 
 def test_a_wall_clock_set_back_prolongs_a_lease_that_is_measured_on_it() -> None:
-    """This is why the setting is refused."""
+    """The setting is refused without `unsafe` for this reason."""
     solo = holder(client_clock="wall", unsafe=True)
     solo.pass_time(29 * SECOND)
     solo.host.wall_ns -= 20 * SECOND
@@ -330,7 +330,7 @@ def test_the_news_that_the_lock_is_free_does_not_pass_for_an_answer() -> None:
 
 
 def test_a_restarted_client_is_not_taken_for_a_late_copy_of_its_old_requests() -> None:
-    """Its serial numbers begin again at 1, in a new session."""
+    """The serial numbers of a restarted client begin again at 1, in a new session."""
     solo = server()
     assert granted(solo, "n1", (1, 5))
     solo.pass_time(30 * SECOND)

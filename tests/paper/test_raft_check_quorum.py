@@ -87,7 +87,7 @@ def test_a_refusal_and_a_snapshots_answer_count_as_heard() -> None:
 
 
 def test_answers_of_earlier_terms_do_not_count() -> None:
-    """They say nothing of this leadership."""
+    """A reply of an earlier term says nothing about the current leadership."""
     raft, host = leader(storage(1), check_quorum=True)
     for follower in ("n2", "n3"):
         tell(raft, follower, ack(1))
@@ -104,7 +104,7 @@ def test_without_the_switch_a_leader_stays() -> None:
 
 
 def test_a_deposed_leader_checks_no_more() -> None:
-    """And tells its clients that it does not lead, and not that it is itself the one to ask."""
+    """A deposed leader also stops naming itself as the leader to its clients."""
     raft, host = leader(check_quorum=True)
     tell(raft, "n2", append(2, (0, 0)))
 
@@ -141,7 +141,7 @@ def test_a_voter_that_hears_a_leader_ignores_votes() -> None:
     assert notes(effects) == [("vote_refused", "n2", 2, "HEARD_LEADER")]
 
 
-def test_it_ignores_pre_votes_as_well() -> None:
+def test_a_voter_that_hears_a_leader_ignores_pre_votes() -> None:
     """etcd Step: Vote and PreVote alike, without an answer."""
     raft, host = server(voter_stickiness=True, pre_vote=True)
     tell(raft, "n3", append(1, (0, 0)))
@@ -211,8 +211,8 @@ def test_a_removed_or_returning_server_does_not_depose_the_leader() -> None:
     assert [bench.raft(n).current_term for n in ("n1", "n2", "n3")] == [1, 1, 4]
 
 
-def test_pre_vote_alone_answers_and_stickiness_does_not() -> None:
-    """The refusal of pre-vote for a leader that is heard is explicit; the lease of §4.2.3 is silent."""
+def test_a_pre_vote_is_refused_explicitly_unless_the_voter_is_sticky() -> None:
+    """A sticky voter (Dissertation §4.2.3) sends no reply while it hears a leader."""
     raft, host = server(pre_vote=True)
     tell(raft, "n3", append(1, (0, 0)))
 

@@ -28,8 +28,8 @@ def test_single_changes_move_one_voter_at_a_time() -> None:
     assert sizes[-1] == {"n1", "n3", "n4", "n5"}
 
 
-def test_a_step_prefers_to_add() -> None:
-    """So that the cluster is never smaller than before and after."""
+def test_a_membership_change_adds_voters_before_it_removes_any() -> None:
+    """The cluster is then never smaller than before or after the change."""
     now, wanted = Configuration(("n1", "n2")), Configuration(("n2", "n3"))
 
     assert one_step(now, wanted) == Configuration(("n1", "n2", "n3"))
@@ -112,15 +112,15 @@ def test_whoever_is_being_removed_campaigns_until_that_is_committed() -> None:
 
 
 def test_learners_alone_need_no_joint_configuration() -> None:
-    """They have no vote."""
+    """Learners have no vote, so changing them changes no majority."""
     bench = cluster("joint")
     change(bench, learners=("n4",))
 
     assert proposed(bench) == [Configuration(ALL[:3], ("n4",))]
 
 
-def test_a_service_hears_of_configurations_too() -> None:
-    """As entries without a result; its machine's snapshot is its own."""
+def test_a_service_is_told_of_configuration_entries() -> None:
+    """The entries have no result, and the snapshot of the state machine does not contain them."""
     spec = make_spec("toy", machine=KeyValueMachine)
     bench = RaftBench(3, spec, membership="single", voters=2, snapshot_entries=2)
     bench.elect("n1")

@@ -103,7 +103,7 @@ def test_a_lease_in_ticks_is_a_tick_shorter() -> None:
 
 
 def test_after_the_lease_a_read_takes_a_round() -> None:
-    """It falls back to ReadIndex."""
+    """Without a valid lease, a read falls back to ReadIndex."""
     raft, host = ready()
     beat(raft, host, 0, 0)
     host.now_ns = TIMEOUT
@@ -165,8 +165,8 @@ def test_a_voter_that_was_heard_of_keeps_the_lease_through_higher_terms() -> Non
     ]
 
 
-def test_a_voter_that_was_heard_of_does_not_campaign_on_an_order_either() -> None:
-    """Its own vote could be the one that elects another leader within the lease."""
+def test_a_voter_within_a_lease_does_not_campaign_on_command() -> None:
+    """The voter's own vote could be the one that elects another leader within the lease."""
     raft, host = server(**SAFE)
     host.now_ns = TIMEOUT
     tell(raft, "n3", append(1, (0, 0)))
@@ -180,7 +180,7 @@ def test_a_voter_that_was_heard_of_does_not_campaign_on_an_order_either() -> Non
 
 
 def test_a_voter_that_restarts_waits_for_a_timeout() -> None:
-    """It does not remember whom it had answered (a consequence of §6.4.1)."""
+    """A restarted voter has forgotten which leader relies on it (Dissertation §6.4.1)."""
     raft, host = server(storage(1), **SAFE)
     assert sent(effects_of(raft, host, "n2", vote(2, 1, 1)), RequestVoteReply) == []
     host.now_ns = TIMEOUT
@@ -243,8 +243,7 @@ def test_etcds_lease_read_is_stale_with_perfect_clocks() -> None:
     assert unsafe_story("unsafe_lease") == [None]
 
 
-def test_neither_read_index_nor_a_lease_with_a_clock_is() -> None:
-    """They answer nothing that they cannot know."""
+def test_reads_by_read_index_or_by_a_timed_lease_are_not_stale() -> None:
     assert (unsafe_story("read_index"), unsafe_story("lease")) == ([], [])
 
 

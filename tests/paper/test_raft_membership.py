@@ -18,8 +18,7 @@ from tests.support.raft_members import ALL, beat, change, cluster, configuration
 
 
 @pytest.mark.parametrize("kind", ["single", "joint"])
-def test_a_server_is_added(kind: str) -> None:
-    """It gets the whole log, and its vote counts."""
+def test_an_added_server_gets_the_log_and_a_vote(kind: str) -> None:
     bench = cluster(kind)
     change(bench, voters=("n4",))
     beat(bench)
@@ -29,8 +28,7 @@ def test_a_server_is_added(kind: str) -> None:
 
 
 @pytest.mark.parametrize("kind", ["single", "joint"])
-def test_a_server_is_removed(kind: str) -> None:
-    """It is sent nothing any more."""
+def test_a_removed_server_is_sent_nothing_more(kind: str) -> None:
     bench = cluster(kind)
     change(bench, removed=("n3",))
     bench.drop()
@@ -62,7 +60,6 @@ def test_a_configuration_that_is_truncated_is_not_in_force_any_more() -> None:
 
 
 def test_a_restarted_server_finds_the_configuration_in_its_log() -> None:
-    """It is as durable as every other entry."""
     bench = cluster()
     change(bench, voters=("n4",))
     bench.crash("n2")

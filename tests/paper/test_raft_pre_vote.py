@@ -74,7 +74,7 @@ def test_a_grant_neither_records_a_vote_nor_resets_the_timer() -> None:
 
 
 def test_several_servers_may_get_a_pre_vote_for_the_same_term() -> None:
-    """It promises nothing: the votes themselves are given once."""
+    """A pre-vote promises nothing. Only the real vote is given once in a term."""
     raft, host = server(pre_vote=True)
     granted = [answer(effects_of(raft, host, n, pre_vote(1, candidate=n)))[0][1] for n in ("n2", "n3")]
 
@@ -103,7 +103,7 @@ def test_a_pre_vote_of_a_lower_term_is_refused_explicitly() -> None:
 
 
 def test_a_refusal_of_a_higher_term_is_followed() -> None:
-    """It is a message with a term like any other (Raft Figure 2, all servers 2)."""
+    """A refusal carries a term like any other message (Raft Figure 2, all servers 2)."""
     raft, host = server(pre_vote=True)
     host.timers["election"].fire()
     host.take()
@@ -136,7 +136,7 @@ def test_a_pre_vote_is_refused_while_a_leader_is_heard() -> None:
 
 
 def test_a_leader_grants_no_pre_vote() -> None:
-    """It knows a leader, itself, and hears from it all the time."""
+    """A leader counts as a server that hears a leader."""
     raft, host = leader(pre_vote=False, check_quorum=True)
     assert answer(effects_of(raft, host, "n2", pre_vote(2, (9, 9)))) == [("n2", PreVoteReply(1, False))]
 
@@ -153,7 +153,7 @@ def test_the_tally_is_reset_with_each_pre_candidacy() -> None:
 
 @pytest.mark.parametrize("reply", [PreVoteReply(1, True), PreVoteReply(3, True)])
 def test_grants_for_another_term_do_not_count(reply: PreVoteReply) -> None:
-    """They answer an older question."""
+    """A grant for another term answers an earlier request."""
     raft, host = server(storage(term=1), pre_vote=True)
     host.timers["election"].fire()
     for voter in ("n2", "n3"):
@@ -163,7 +163,7 @@ def test_grants_for_another_term_do_not_count(reply: PreVoteReply) -> None:
 
 
 def test_a_leader_that_shows_up_ends_the_pre_candidacy() -> None:
-    """Also the one of the current term, which was known before."""
+    """The leader of the current term also ends it, although that leader was known before."""
     raft, host = server(pre_vote=True)
     tell(raft, "n2", append(1, (0, 0)))
     host.timers["election"].fire()
@@ -175,7 +175,6 @@ def test_a_leader_that_shows_up_ends_the_pre_candidacy() -> None:
 
 
 def test_a_lone_server_needs_no_answers() -> None:
-    """It is a majority."""
     bench = RaftBench(1, pre_vote=True)
     bench.elect("n1")
 

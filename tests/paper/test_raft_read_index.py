@@ -105,7 +105,7 @@ def test_each_round_has_a_number_of_its_own() -> None:
 
 
 def test_an_earlier_round_confirms_no_later_read() -> None:
-    """It may have been answered before the read came."""
+    """An earlier round may have been answered before the read arrived."""
     raft, host = ready()
     tell(raft, "c1", GET)
     tell(raft, "c2", request(1, "get", "k", client="c2"))
@@ -139,7 +139,7 @@ def test_answers_to_different_rounds_count_for_the_older_one() -> None:
 
 
 def test_acknowledged_entries_confirm_nothing() -> None:
-    """They carry no round: the message that they answer may be older than the read."""
+    """An acknowledgement carries no round, so it may answer a message that is older than the read."""
     raft, host = ready()
     tell(raft, "c1", GET)
     for follower in ("n4", "n5"):
@@ -161,8 +161,7 @@ def test_a_read_is_given_up_with_the_leadership() -> None:
     assert reading(raft, host) == []
 
 
-def test_a_read_that_waits_for_the_first_commit_is_given_up_as_well() -> None:
-    """It had not even begun."""
+def test_a_read_that_waits_for_the_first_commit_fails_when_the_leader_steps_down() -> None:
     raft, host = leader(storage(1), reads="read_index")
     tell(raft, "c1", GET)
     host.take()
@@ -187,7 +186,7 @@ def test_a_follower_asks_the_leader_and_waits_until_it_has_applied_as_much() -> 
 
 
 def test_the_leader_confirms_itself_for_a_follower() -> None:
-    """And tells the index up to which it had committed when it was asked."""
+    """The leader replies with its commit index at the time of the request."""
     raft, host = ready()
     tell(raft, "n4", ReadIndex(7))
     assert sent(host.take(), ReadIndexReply) == []
@@ -207,8 +206,7 @@ def test_who_does_not_lead_says_so() -> None:
 
 
 @pytest.mark.parametrize("deposed", [True, False])
-def test_a_followers_read_fails_when_its_leader_does(deposed: bool) -> None:
-    """Or when that one says that it does not lead any more."""
+def test_a_followers_read_fails_when_its_leader_changes_or_no_longer_leads(deposed: bool) -> None:
     raft, _ = server(reads="read_index")
     tell(raft, "n2", append(1, (0, 0)))
     told: list[bool] = []
@@ -234,7 +232,6 @@ def test_a_read_that_was_abandoned_is_never_told() -> None:
 
 
 def test_a_lone_server_reads_at_once() -> None:
-    """It is a majority."""
     bench = RaftBench(1, reads="read_index")
     bench.elect("n1")
     bench.tell("c1", "n1", GET)
@@ -243,7 +240,7 @@ def test_a_lone_server_reads_at_once() -> None:
 
 
 def test_a_heartbeat_is_a_contact_with_the_leader_and_a_lower_term_is_told() -> None:
-    """As AppendEntries is (Raft Figure 2); the answer carries the round."""
+    """A heartbeat is handled like AppendEntries (Raft Figure 2), and the reply carries the round."""
     raft, host = server(storage(1, term=2), reads="read_index")
     effects = effects_of(raft, host, "n2", Heartbeat(2, 5, 1))
     assert sent(effects, HeartbeatReply) == [("n2", HeartbeatReply(2, 5))]
@@ -253,8 +250,7 @@ def test_a_heartbeat_is_a_contact_with_the_leader_and_a_lower_term_is_told() -> 
     assert refused == [("n3", AppendEntriesReply(2, False, 0, 0, 0))]
 
 
-def test_writes_go_through_the_log_as_ever() -> None:
-    """Only what reads is answered without it."""
+def test_writes_go_through_the_log_although_reads_do_not() -> None:
     raft, _ = ready()
     tell(raft, "c1", request(1, "put", "k", 1))
 

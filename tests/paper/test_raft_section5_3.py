@@ -254,7 +254,7 @@ def test_late_answers_move_nothing_back() -> None:
 
 
 def test_one_message_with_entries_is_outstanding_per_follower() -> None:
-    """Not in the paper: what comes meanwhile is sent together when the answer is there."""
+    """Entries that arrive meanwhile are sent together after the reply. The paper does not specify this."""
     bench, _ = idle_leader()
     for serial in (1, 2, 3):
         bench.tell("c1", "n1", request(serial))
@@ -267,7 +267,7 @@ def test_one_message_with_entries_is_outstanding_per_follower() -> None:
 
 
 def test_a_message_carries_a_limited_number_of_entries() -> None:
-    """Not in the paper: `max_entries_per_message`."""
+    """The limit is `max_entries_per_message`. The paper has none."""
     raft, host = leader(storage(1, 1, 1, 1, 1), max_entries_per_message=2)
 
     effects = effects_of(raft, host, "n2", AppendEntriesReply(2, False, 0, 1, 0))

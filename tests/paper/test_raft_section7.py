@@ -119,7 +119,7 @@ def test_a_leader_sends_its_snapshot_to_a_follower_that_lags_behind_its_log() ->
 
 
 def test_while_a_snapshot_is_under_way_the_follower_gets_heartbeats() -> None:
-    """Not in the paper: it is sent again after the longest election timeout, not with each heartbeat."""
+    """A snapshot is sent again after the longest election timeout, and not with each heartbeat."""
     raft, host = leader(snapshotted(4, 2, STATE))
     tell(raft, "n2", AppendEntriesReply(3, False, 0, 1, 0))
     kinds = []

@@ -60,7 +60,7 @@ def test_heartbeats_send_again_what_was_not_answered() -> None:
 
 
 def test_a_refusal_sends_from_where_the_logs_may_agree() -> None:
-    """Whatever was sent ahead is in vain."""
+    """The entries that were sent ahead of the refused one are sent again."""
     raft, host = leader(pipeline=4)
     for serial in (1, 2):
         tell(raft, "c1", request(serial))
@@ -72,8 +72,7 @@ def test_a_refusal_sends_from_where_the_logs_may_agree() -> None:
     assert indices(host.take()) == [(2, 3)]
 
 
-def test_a_pipelined_cluster_agrees() -> None:
-    """Also where messages overtake each other."""
+def test_a_pipelined_cluster_agrees_although_messages_are_reordered() -> None:
     bench = RaftBench(3, pipeline=8)
     bench.elect("n1")
     for serial in range(1, 9):
@@ -129,7 +128,7 @@ def test_a_leader_that_falls_writes_its_batch_first() -> None:
 
 
 def test_a_snapshot_comes_after_the_batch_that_waits() -> None:
-    """Or the disk would have a gap: followers may have committed what is not written here."""
+    """Followers may have committed the batch, so saving the snapshot first would leave a gap on disk."""
     bench = RaftBench(3, batch_delay=2 * MS, snapshot_entries=2)
     bench.elect("n1")
     bench.tell("c1", "n1", request(1))

@@ -163,7 +163,7 @@ def test_whoever_campaigned_in_vain_waits_no_longer_than_the_preferred_ones(swit
 
 
 def test_a_server_of_priority_0_never_campaigns() -> None:
-    """It votes, and counts for the quorum."""
+    """A server of priority 0 still votes, and counts towards the quorum."""
     bench = RaftBench(3, priorities="0 1 1")
     bench.fire("n1", "election")
     assert (bench.pending(), bench.raft("n1").role) == ([], "follower")
@@ -174,8 +174,8 @@ def test_a_server_of_priority_0_never_campaigns() -> None:
     assert bench.led() == [("n2", 1)]
 
 
-def test_whoever_does_not_campaign_forgets_a_leader_that_it_does_not_hear() -> None:
-    """Or it would send clients to that one for ever; the next message of a leader says who leads."""
+def test_a_server_that_cannot_campaign_forgets_a_silent_leader() -> None:
+    """The server would otherwise redirect clients to that leader forever."""
     raft, host = server(priorities="0")
     tell(raft, "n2", append(1, (0, 0)))
     host.timers["election"].fire()

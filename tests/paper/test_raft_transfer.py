@@ -95,8 +95,7 @@ def test_meanwhile_no_command_is_accepted() -> None:
     assert (raft.log.last_index, told) == (1, ["not_leader"])
 
 
-def test_meanwhile_no_other_servers_proposal_is_accepted() -> None:
-    """They come by another way."""
+def test_no_forwarded_proposal_is_accepted_during_a_transfer() -> None:
     bench = bench_of(3)
     proposer = bench.raft("n2")
     proposer.member.propose(("put", "k", 1))
@@ -153,8 +152,7 @@ def test_a_later_campaign_of_the_target_is_an_ordinary_one() -> None:
     assert len(sent(effects, RequestVote)) == 4
 
 
-def test_an_old_word_is_ignored() -> None:
-    """Its leader is none any more."""
+def test_a_timeout_now_of_an_earlier_term_is_ignored() -> None:
     raft, host = server(storage(1, term=3), **ON)
 
     assert effects_of(raft, host, "n2", TimeoutNow(2)) == []
@@ -188,7 +186,7 @@ def test_an_order_to_another_target_replaces_the_first() -> None:
 
 
 def test_without_a_target_the_most_up_to_date_follower_takes_over() -> None:
-    """And among equals the one of the highest priority."""
+    """Among equally up-to-date followers, the one with the highest priority takes over."""
     raft, host = ready()
     assert [peer for peer, _ in sent(order(raft, host), TimeoutNow)] == ["n2"]
     raft, host = ready(priorities="1 1 2 3 1")
@@ -250,7 +248,7 @@ def test_a_leader_hands_over_before_it_stops() -> None:
 
 
 def test_a_leader_that_finds_nobody_stops_after_a_timeout() -> None:
-    """Its successor will be elected the usual way."""
+    """The successor is then chosen by an ordinary election."""
     raft, host = ready()
     ended: list[str] = []
     tell(raft, "n1", Stop(lambda: ended.append("n1")))
@@ -260,8 +258,7 @@ def test_a_leader_that_finds_nobody_stops_after_a_timeout() -> None:
     assert ended == ["n1"]
 
 
-def test_whoever_does_not_lead_stops_at_once() -> None:
-    """And so does a leader without followers."""
+def test_a_follower_or_a_leader_without_followers_stops_at_once() -> None:
     for raft, _ in (server(**ON), leader(nodes=1, **ON)):
         ended: list[str] = []
         tell(raft, "n1", Stop(lambda ended=ended: ended.append("n1")))  # type: ignore[misc]

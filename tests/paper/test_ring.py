@@ -59,7 +59,7 @@ def test_the_largest_identity_wins_whoever_starts(initiators: int) -> None:
 
 
 def test_one_lost_message_ends_the_election_for_ever() -> None:
-    """Nothing in the paper sends it again, and no timer is set."""
+    """The paper's algorithm has no retransmission and no timers."""
     bench = ring((2, 4, 1, 3, 0), fault_tolerant=False)
     bench.stand("n2")
     bench.drop()
@@ -84,7 +84,7 @@ def test_a_member_that_does_not_acknowledge_is_skipped() -> None:
 
 
 def test_an_identity_whose_owner_died_does_not_go_round_for_ever() -> None:
-    """It is dropped after two rounds, and another election is started where no leader was heard of."""
+    """The probe is dropped after two rounds, and a later election succeeds."""
     bench = ring((2, 4, 1, 3, 0))
     bench.stand("n2")
     bench.crash("n2")
@@ -99,7 +99,7 @@ def test_an_identity_whose_owner_died_does_not_go_round_for_ever() -> None:
 
 
 def test_of_two_leaders_the_one_of_the_later_round_stays() -> None:
-    """They hear of each other by their heartbeats."""
+    """The two leaders learn of each other by their heartbeats."""
     bench = ring((2, 4, 1, 3, 0))
     bench.stand("n2")
     bench.settle()
@@ -117,7 +117,6 @@ def test_of_two_leaders_the_one_of_the_later_round_stays() -> None:
 
 
 def test_settings_that_make_no_sense_are_refused() -> None:
-    """Each with the rule that it breaks."""
     assert list(check(RingParameters())) == []
     assert "heartbeat_interval" in next(iter(check(RingParameters(failure_timeout=MS))))
     assert "hop_timeout" in next(iter(check(RingParameters(hop_timeout=900 * MS))))

@@ -76,7 +76,6 @@ def incomplete(row: Row) -> bool:
 
 @pytest.mark.parametrize("readme", READMES)
 def test_rules_name_functions_and_tests_that_exist(readme: str) -> None:
-    """Whatever was renamed since."""
     text = (ROOT / readme).read_text("utf-8")
 
     assert [name for row in rows(text) for name in unknown(row)] == []

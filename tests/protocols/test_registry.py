@@ -29,7 +29,7 @@ def _install(monkeypatch: pytest.MonkeyPatch, name: str, value: str) -> None:
 
 
 def test_raft_is_built_in() -> None:
-    """It is there without any registration, and is the one object of its module."""
+    """Raft needs no registration, and the registry returns the object of its module."""
     assert get("raft") is SPEC
     assert "raft" in names()
 
@@ -56,7 +56,7 @@ def test_a_registered_protocol_is_found_and_listed_in_order() -> None:
 
 @pytest.mark.parametrize("name", ["raft", "mine"])
 def test_a_name_belongs_to_one_protocol(name: str) -> None:
-    """Neither a built-in nor a registered one can be replaced silently."""
+    """Registering a protocol under a built-in or registered name is an error."""
     if name == "mine":
         register(make_spec(name))
 
@@ -99,7 +99,6 @@ def test_an_unknown_name_is_answered_with_the_nearest_ones() -> None:
 
 
 def test_a_name_like_nothing_else_is_answered_with_the_list() -> None:
-    """There is always something to go on with."""
     with pytest.raises(UnknownProtocol, match=r"unknown protocol 'qqq'; choose from .*raft"):
         get("qqq")
 

@@ -24,7 +24,7 @@ def _runner(script: Script) -> tuple[RecordingHost, ScriptRunner]:
 
 
 def test_a_script_sleeps_on_its_timer() -> None:
-    """And goes on when it fires, with None."""
+    """The script continues with None when the timer fires."""
     seen: list[Any] = []
 
     def script() -> Script:
@@ -54,7 +54,7 @@ def test_a_call_sends_and_returns_the_reply() -> None:
 
 
 def test_a_call_returns_none_when_its_time_is_up() -> None:
-    """And the reply that comes late is not taken for the answer to the next call."""
+    """A late reply is not taken for the reply to the next call."""
     seen: list[Any] = []
 
     def script() -> Script:
@@ -89,7 +89,7 @@ def test_a_reply_from_elsewhere_or_to_something_else_is_ignored(source: str, rep
 
 
 def test_a_reply_during_a_sleep_or_after_the_end_is_ignored() -> None:
-    """Only a call waits for replies; a second copy of a reply resumes nothing."""
+    """A second copy of a reply does not resume the script either."""
     seen: list[Any] = []
 
     def script() -> Script:
@@ -201,7 +201,7 @@ def test_a_refused_call_ends_at_once() -> None:
 
 
 def test_a_woken_script_goes_on_at_once() -> None:
-    """As when its time is up; one that is over stays so."""
+    """Waking has the effect of a timeout, and a script that has ended stays ended."""
     seen: list[Any] = []
 
     def script() -> Script:

@@ -179,7 +179,7 @@ def test_a_connection_ends_when_nothing_is_ever_acknowledged() -> None:
 
 
 def test_a_new_incarnation_does_not_know_the_connection() -> None:
-    """It says so, and nothing is delivered to it."""
+    """The new incarnation resets the connection, and nothing is delivered to it."""
     bench, one, _, connection = pair()
     bench.crash("n2")
     bench.restart("n2")
@@ -212,7 +212,7 @@ def test_a_late_copy_of_the_request_does_not_revive_a_connection_for_ever() -> N
 
 
 def test_an_answer_that_nothing_has_arrived_ends_no_healthy_connection() -> None:
-    """It comes when the first message is lost again, and once more when all has arrived."""
+    """Such an answer is sent when the first message is lost again, and once more when all have arrived."""
     bench, one, other, connection = pair()
     connection.send("first")
     connection.send("second")
@@ -240,8 +240,7 @@ def test_a_process_that_ends_ends_its_connections() -> None:
     assert one.closed == [connection]
 
 
-def test_closing_tells_the_other_side() -> None:
-    """And not oneself."""
+def test_closing_notifies_only_the_other_side() -> None:
     bench, one, other, connection = pair()
     one.connections.close(connection)
     flush(bench)
@@ -251,7 +250,7 @@ def test_closing_tells_the_other_side() -> None:
 
 
 def test_closing_is_said_again_until_the_other_side_knows() -> None:
-    """As TCP's FIN is; else who was closed would believe in the connection until it speaks itself."""
+    """A close is retransmitted like TCP's FIN. The peer would otherwise notice only when it next sends."""
     bench, one, other, connection = pair()
     one.connections.close(connection)
     collect(bench)
@@ -326,7 +325,7 @@ def test_a_reset_does_not_overtake_data() -> None:
 
 
 def test_a_service_that_is_not_offered_is_refused() -> None:
-    """As a port on which nobody listens; other services of the process are not touched."""
+    """The refusal is that of a port without a listener, and does not affect the process's other services."""
     bench, one, other, connection = pair()
     refused = one.connections.open("n2", "closed")
     flush(bench)
@@ -338,7 +337,7 @@ def test_a_service_that_is_not_offered_is_refused() -> None:
 
 
 def test_two_that_open_at_the_same_instant_have_two_connections() -> None:
-    """Their numbers may be equal, and say nothing without the direction."""
+    """The two connections may have the same number, so their direction is part of their identity."""
     bench = Bench(SPEC, None)
     one, other = bench.processes["n1"], bench.processes["n2"]
     assert isinstance(one, End)

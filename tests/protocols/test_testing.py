@@ -88,7 +88,7 @@ def test_time_and_draws_are_the_tests_to_choose() -> None:
 
 
 def test_a_timer_fires_once_per_setting() -> None:
-    """It is not set any more when its callback runs, which may set it again."""
+    """A timer is unset when its callback runs, and the callback may set it again."""
     host = RecordingHost("n1")
     seen: list[int | None] = []
     timer = host.timer("t", lambda: seen.append(timer.after_ns))

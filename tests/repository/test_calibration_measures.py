@@ -65,7 +65,7 @@ def test_the_stable_leader_is_the_last_one() -> None:
 
 
 def test_heard_is_the_first_news_of_a_later_leader() -> None:
-    """Not of the old one, whose messages may still be on their way, and not the new leader's own."""
+    """News of the old leader, which may still be in flight, and the new leader's own record do not count."""
     late = LeaderKnown(301 * MS, "n3", "n1", 1)
     own = LeaderKnown(400 * MS, "n2", "n2", 2)
     news = LeaderKnown(403 * MS, "n3", "n2", 2)
@@ -114,8 +114,7 @@ def test_outage_is_that_of_the_partition(variant: str, down: bool) -> None:
     assert (share > 0.95) == down
 
 
-def test_no_outage_is_none() -> None:
-    """Neither the one at the start of the run nor one after the heal counts."""
+def test_outages_at_the_start_and_after_the_heal_do_not_count() -> None:
     assert measures.outage_share(run(scenario_file("partial/chain-pre-vote"))) == 0.0
     assert measures.outage_share(run(scenario_file("partial/chain-check-quorum"))) == 0.0
 
@@ -176,7 +175,7 @@ def put(node: str, at_ms: int = 110, command: tuple[Any, ...] = ("put", "k", 1))
 
 
 def test_writes_during_a_cut_count_if_the_old_leader_acknowledged_them() -> None:
-    """Not what was begun before it or after it, nor reads; and only if somebody wrote there at all."""
+    """Reads do not count, nor do writes begun outside the cut. Without any write the measure is undefined."""
     healed = FaultEnded(300 * MS, 0, "partition", ("n1",))
     records = [Led(1, "n1", 1), FAULT, Led(200 * MS, "n2", 2), healed, Led(400 * MS, "n1", 3)]
 
@@ -215,7 +214,7 @@ def test_a_value_that_was_overwritten_is_stale() -> None:
     assert stale(write(2, 20, 30), read(None, 40, 50))
 
 
-def test_what_may_have_come_later_is_not() -> None:
+def test_a_value_that_may_have_been_written_later_is_not_stale() -> None:
     """The writes overlap, the newer one was not acknowledged yet, or the older one may still take effect."""
     assert not stale(write(1, 0, 25), write(2, 20, 30), read(1, 40, 50))
     assert not stale(write(1, 0, 10), write(2, 20, 45), read(1, 40, 50))

@@ -46,7 +46,7 @@ def test_keep_alives_are_sent_at_the_first_half_second_after_a_third_of_the_ttl(
 
 
 def test_unanswered_keep_alive_is_repeated_every_half_second() -> None:
-    """Only an answer moves nextKeepAlive on."""
+    """The client advances nextKeepAlive only when it gets a reply."""
     bench = led_by_n1()
     bench.cut = {"s1", "s2", "s3"}
     before = keep_alives(bench, "n1")
@@ -100,7 +100,7 @@ def test_answer_that_the_lease_is_gone_ends_the_session_at_once() -> None:
 
 
 def test_session_moves_to_another_member_when_its_own_is_killed() -> None:
-    """It does so after 500 ms, and keeps the leadership."""
+    """The session moves after 500 ms, and the contender keeps the leadership."""
     bench = led_by_n1()
     for member in ("s1", "s2", "s3"):
         bench.crash(member)
@@ -112,7 +112,7 @@ def test_session_moves_to_another_member_when_its_own_is_killed() -> None:
 
 
 def test_contender_begins_anew_when_its_session_is_lost() -> None:
-    """It gets another lease, and the last place in the queue."""
+    """The contender gets a new lease, and the last place in the queue."""
     bench = led_by_n1()
     bench.cut = {"n1"}
     bench.pass_time(10 * S)

@@ -41,7 +41,7 @@ def test_the_members_take_the_timers_of_etcd() -> None:
 def test_a_client_without_pings_stays_with_an_unreachable_member(
     settings: dict[str, str], is_down: bool
 ) -> None:
-    """Its keep-alives go unanswered until the session ends. With pings it moves on after at most 30 s."""
+    """The keep-alives go unanswered until the session ends. With pings, the client moves on within 30 s."""
     faults = [{"at": "20s", "isolate": server, "for": "80s"} for server in ("s1", "s2", "s3")]
     cuts = [scenario(fault, duration="100s", nodes=2, **settings) for fault in faults]
 
@@ -51,7 +51,7 @@ def test_a_client_without_pings_stays_with_an_unreachable_member(
 
 @pytest.mark.parametrize("recipe", ["election", "mutex"])
 def test_a_contender_leaves_the_queue_on_sigterm(recipe: str) -> None:
-    """Neither the leader's key nor that of a waiting contender is left to expire, which takes a minute."""
+    """The leader and the waiting contenders delete their keys, which take a minute to expire."""
     stopped = scenario({"at": "8s", "stop": "a follower"}, {"at": "10s", "stop": "leader"}, recipe=recipe)
 
     for seed in range(4):

@@ -13,7 +13,7 @@ from tests.support.etcd import EtcdBench, Played, S, campaign, store
 
 
 def test_first_in_the_queue_leads_at_once() -> None:
-    """Its token is the create revision of its key, which is the prefix and its lease in hex."""
+    """The token is the create revision of the key, whose name is the prefix and the lease in hex."""
     made = store(26)
     election, script = campaign(made, 26)
 
@@ -65,8 +65,8 @@ def test_campaign_does_not_look_for_its_own_key_after_waiting(recheck: bool, res
     assert script.result == result
 
 
-def test_lock_does() -> None:
-    """It fails with ErrSessionExpired, since Jepsen found the mistake."""
+def test_lock_looks_for_its_own_key_after_waiting() -> None:
+    """Lock fails with ErrSessionExpired if its key is gone, which etcd added after Jepsen's report."""
     made = store(1, 2)
     assert Played(made, Mutex(1, "/e").lock()).result == "won"
     script = Played(made, Mutex(2, "/e").lock())
@@ -78,7 +78,7 @@ def test_lock_does() -> None:
 
 
 def test_campaign_with_a_key_already_there_keeps_its_place() -> None:
-    """It proclaims its value if the key has another one."""
+    """Campaign proclaims its value if the key has another one."""
     made = store(1)
     first, _ = campaign(made, 1)
     again = Election(1, "/e", False)
@@ -104,7 +104,7 @@ def test_resigning_and_proclaiming_are_guarded_by_the_create_revision() -> None:
 
 
 def test_unlock_is_not_guarded() -> None:
-    """As in etcd, it deletes the key even if it was created again."""
+    """etcd's Unlock deletes the key even if the key was created again."""
     made = store(1)
     mutex = Mutex(1, "/e")
     Played(made, mutex.lock())
@@ -150,7 +150,7 @@ def test_leader_that_resigns_queues_up_again() -> None:
 
 
 def test_leader_whose_resignation_is_not_answered_takes_a_new_session() -> None:
-    """Its key may be deleted late. In the same session the next key would be the same one."""
+    """The key may be deleted late, and in the same session the next key would have the same name."""
     bench = EtcdBench(hold_for=4 * S, ttl=60 * S, nodes=1)
     bench.pass_time(4 * S)
     contender = bench.contender("n1")
@@ -164,8 +164,7 @@ def test_leader_whose_resignation_is_not_answered_takes_a_new_session() -> None:
     assert bench.leaders() == ["n1"]
 
 
-def test_mutex_goes_round_as_well() -> None:
-    """The other recipe uses the same queue."""
+def test_contenders_with_a_mutex_take_turns() -> None:
     bench = EtcdBench(hold_for=2 * S, recipe="mutex")
     bench.pass_time(15 * S)
 
@@ -173,7 +172,7 @@ def test_mutex_goes_round_as_well() -> None:
 
 
 def test_tutorials_contender_resigns_with_its_session() -> None:
-    """It has no recipe that deletes its key; the end of the session does."""
+    """The naive recipe never deletes its key, so only the end of the session does."""
     bench = EtcdBench(BLIND_PUT, nodes=1, hold_for=2 * S)
     bench.pass_time(10 * S)
 

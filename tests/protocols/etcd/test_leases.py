@@ -111,7 +111,7 @@ def test_renewal_starts_the_ttl_anew() -> None:
 
 
 def test_checkpoints_are_of_long_leases_only() -> None:
-    """Only a lease that outlives the interval has one. The remaining time is rounded up to whole seconds."""
+    """A lease needs a checkpoint if it outlives the interval. The remaining time is rounded up to seconds."""
     made = Primary(lease_checkpoint_interval=300 * S)
     made.lessor.revoked(7)
 
@@ -140,7 +140,7 @@ def test_lease_shorter_than_the_minimum_gets_the_minimum() -> None:
 
 
 def test_lease_of_a_dead_client_ends_within_ttl_and_a_scan() -> None:
-    """It expires TTL after the last keep-alive. A scan every 500 ms finds it."""
+    """The lease expires one TTL after the last keep-alive, and a scan every 500 ms finds it."""
     bench = EtcdBench(ttl=5 * S)
     bench.pass_time(20 * S)
     bench.crash("n1")
@@ -188,7 +188,7 @@ def test_renewal_at_a_follower_goes_to_the_leader() -> None:
 def test_a_lease_is_renewed_only_by_a_primary_whose_leadership_is_confirmed(
     is_confirmed: bool, is_demoted: bool, answer: int
 ) -> None:
-    """Otherwise the client would rely on a lease that the next leader lets expire."""
+    """A deposed primary must not promise a lease that the next leader lets expire."""
     made, answers = Primary(ensure_leadership=True), list[int]()
     made.lessor.renew(7, answers.append)
     if is_demoted:

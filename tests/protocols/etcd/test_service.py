@@ -43,7 +43,7 @@ def values(response: Any) -> list[Any]:
 
 
 def test_linearizable_read_is_not_answered_by_a_member_that_is_cut_off() -> None:
-    """Not even while that member thinks it leads. A serializable read is answered, with an old value."""
+    """The member may still believe that it leads. A serializable read is answered, with an old value."""
     bench = running()
     old = bench.member()
     bench.separate(old, others=bench.group.servers)
@@ -125,7 +125,7 @@ def test_a_read_index_counts_even_if_it_arrives_after_the_retry() -> None:
 
 
 def test_proposal_survives_a_change_of_leader() -> None:
-    """It is answered when it is applied, even under another leader."""
+    """A proposal is answered when it is applied, even under another leader."""
     bench = running()
     leader = bench.member()
     follower = next(name for name in bench.group.servers if name != leader)
@@ -177,7 +177,7 @@ def test_proposal_waits_for_a_leader() -> None:
 
 
 def test_write_to_a_member_that_dies_is_not_repeated() -> None:
-    """It may have been done. A read is repeated at another member."""
+    """The write may have taken effect. A read is repeated at another member."""
     bench = running()
     leader = bench.member()
     calls = Calls(bench)
@@ -241,7 +241,7 @@ def test_leader_that_is_cut_off_renews_nothing(ensure: bool, answers: list[int])
 
 
 def test_messages_of_the_keep_alive_stream_are_answered_with_the_ttl_granted() -> None:
-    """That TTL may be longer than the client asked for."""
+    """The granted TTL may be longer than the one that the client asked for."""
     bench = running(ttl=S)
     sent = [effect for _, effect in bench.effects if hasattr(effect, "message")]
     payloads = [getattr(each.message, "payload", None) for each in sent]
@@ -251,7 +251,7 @@ def test_messages_of_the_keep_alive_stream_are_answered_with_the_ttl_granted() -
 
 
 def test_a_server_that_was_not_added_yet_takes_no_connection() -> None:
-    """Else clients would take turns with one that never answers, and might never get a lock."""
+    """Clients would otherwise keep trying a server that never answers, and might never get a lock."""
     bench = running(membership="joint", voters=2)
     endpoints = bench.contender("n1").client._endpoints
 
@@ -259,7 +259,7 @@ def test_a_server_that_was_not_added_yet_takes_no_connection() -> None:
 
 
 def test_a_client_must_wait_for_a_batch() -> None:
-    """Else no lock is ever taken."""
+    """If requests time out before their batch is sent, no lock is ever taken."""
     (sentence,) = check(EtcdParameters(batch_delay=S, request_timeout=S))
 
     assert "every write comes too late" in sentence

@@ -127,7 +127,7 @@ def test_past_can_be_read() -> None:
 
 
 def test_compaction_forgets_what_was_overwritten_or_deleted() -> None:
-    """It keeps the present, and the keys as they were at that revision."""
+    """Compaction keeps the current keys, and the keys as they were at the compacted revision."""
     made = machine(Put("a", 1), Put("a", 2), Put("b", 1), Delete("b"), Put("c", 1))
     made.apply(Compact(5))
 
@@ -140,7 +140,7 @@ def test_compaction_forgets_what_was_overwritten_or_deleted() -> None:
 
 
 def test_revoking_a_lease_deletes_its_keys_under_one_revision() -> None:
-    """It deletes them by name, and only those that are still attached to it."""
+    """The keys are deleted in the order of their names, and only if they are still attached to the lease."""
     made = machine(
         LeaseGrant(7, 10), LeaseGrant(8, 10), Put("b", 1, 7), Put("a", 1, 7), Put("c", 1, 7), Put("c", 2, 8)
     )
@@ -283,7 +283,7 @@ def test_watch_from_the_past_is_served_on_the_grid_of_the_sync_loop() -> None:
 
 
 def test_watch_of_the_future_waits_for_it() -> None:
-    """Events below its revision are not reported."""
+    """A watch reports no events below its revision."""
     served = Served()
     served.watch("a", 4)
     served.apply(Put("a", 1), Put("a", 2), Put("a", 3))

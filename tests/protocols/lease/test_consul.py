@@ -67,7 +67,7 @@ def test_a_new_consul_leader_restarts_the_timers() -> None:
 
 
 def test_the_holder_has_no_deadline_of_its_own() -> None:
-    """Its query waits for five minutes on servers that cannot elect a leader, while no renewal succeeds."""
+    """The holder's query waits for five minutes on servers without a leader, although no renewal succeeds."""
     apart = {"at": "10s", "partition": [["s1"], ["s2"], ["s3"]]}
     led, stepped_down = changes(apart, duration="4min")
 

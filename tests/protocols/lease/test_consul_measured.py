@@ -89,6 +89,6 @@ def test_the_medians_agree_with_real_consul(experiment: Experiment) -> None:
 
 @pytest.mark.parametrize("experiment", [e for e in EXPERIMENTS if e.fault == "quorum"], ids="-".join)
 def test_without_a_quorum_only_some_holders_step_down(experiment: Experiment) -> None:
-    """It depends on whether the query waits on a server that dies. The times are a quarter too short."""
+    """A holder steps down if its query waits on a server that dies. The times are 25 % too short."""
     assert {bool(row["step_down_ms"]) for row in EXPERIMENTS[experiment]} == {False, True}
     assert {bool(simulated(experiment, seed)[1]) for seed in range(SEEDS)} == {False, True}

@@ -77,14 +77,12 @@ def test_a_bad_setting_is_refused_with_its_rule(protocol: str, settings: dict[st
 
 
 @pytest.mark.parametrize(("protocol", "settings", "rule"), REFUSED)
-def test_unsafe_accepts_it(protocol: str, settings: dict[str, Any], rule: str) -> None:
-    """`unsafe` lets a run show what then happens."""
+def test_unsafe_settings_are_accepted_with_unsafe(protocol: str, settings: dict[str, Any], rule: str) -> None:
     assert broken(protocol, {**settings, "unsafe": True}) == []
 
 
 @pytest.mark.parametrize(("protocol", "settings"), ALWAYS)
 def test_nonsense_is_refused_even_if_unsafe(protocol: str, settings: dict[str, Any]) -> None:
-    """Such a value has no meaning."""
     assert len(broken(protocol, {**settings, "unsafe": True})) == 1
 
 

@@ -23,7 +23,7 @@ def led_by_n1(announce: bool) -> Bench:
 
 @pytest.mark.parametrize(("announce", "totals"), [(True, [5, 5, 5]), (False, [5, 0, 0])])
 def test_followers_apply_without_waiting_for_a_heartbeat(announce: bool, totals: list[int]) -> None:
-    """Both that which made the majority and that which came late."""
+    """The follower that completed the majority and the one that answered late are both told."""
     bench = led_by_n1(announce)
     bench.tell("c1", "n1", request(1, "add", 5))
     bench.settle()

@@ -129,7 +129,7 @@ def test_only_vault_hands_over_on_sigterm(name: str, hands_over: bool) -> None:
     ],
 )
 def test_pre_vote_can_be_turned_off(name: str, settings: dict[str, Any]) -> None:
-    """Only Consul has a setting for it. For the others it selects an older release."""
+    """Consul has a setting for pre-vote. For the other products, the parameter selects an older release."""
     assert scenario(name).protocol.parameters.raft.pre_vote
     assert not scenario(name, **settings).protocol.parameters.raft.pre_vote
 

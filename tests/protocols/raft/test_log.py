@@ -92,7 +92,6 @@ def test_the_first_index_of_a_term_stops_at_the_snapshot() -> None:
 
 
 def test_a_copy_is_independent() -> None:
-    """Neither side sees what the other does afterwards."""
     first = log(1, 2)
     first.compact(1, 1)
     second = first.copy()

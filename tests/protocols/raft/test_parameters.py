@@ -113,7 +113,7 @@ def test_a_snapshot_has_the_size_of_its_state() -> None:
 
 
 def test_a_steady_leader_is_promised_unless_removed_servers_can_depose_it() -> None:
-    """They campaign on, and only voters that ignore them help (Raft §6)."""
+    """Removed servers keep campaigning, and only sticky voters ignore them (Raft §6)."""
     fixed, open_, sticky = (
         conditions(RaftParameters(membership=membership, voter_stickiness=sticks))
         for membership, sticks in (("fixed", False), ("single", False), ("single", True))

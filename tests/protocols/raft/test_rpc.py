@@ -167,7 +167,7 @@ def test_even_an_ignored_candidate_and_a_deposed_leader_get_a_response(leader: S
 
 
 def test_heartbeats_find_a_connection_while_the_disk_is_stalled() -> None:
-    """They have a goroutine of their own, whose dialling does not wait for the log. This uses real TCP."""
+    """Heartbeats have their own goroutine, which dials without waiting for the log. The test uses TCP."""
     faults = [{"at": "6s", "disk": {"of": "leader", "stall": True}, "for": "6s"}]
     faults.append({"at": "8s", "reset_connections": "leader"})
     result = run(

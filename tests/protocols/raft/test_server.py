@@ -23,7 +23,7 @@ from tests.support.raft import (
 
 
 def test_followers_with_equal_needs_get_the_very_same_message() -> None:
-    """It is built once; nobody changes a message that was sent."""
+    """Sharing is safe, because a message is never changed after it was sent."""
     raft, host = leader()
     tell(raft, "n5", AppendEntriesReply(1, True, 1, 0, 0))
     host.take()
@@ -36,7 +36,7 @@ def test_followers_with_equal_needs_get_the_very_same_message() -> None:
 
 
 def test_every_answer_to_a_heartbeat_is_the_same_until_something_changes() -> None:
-    """It is built once per match index and term."""
+    """The reply is built once for each match index and term."""
     raft, host = server()
     beat = append(1, (0, 0))
     answers = [sent(effects_of(raft, host, "n2", beat), AppendEntriesReply)[0][1] for _ in range(2)]
@@ -75,7 +75,7 @@ def test_belief_begins_with_the_election_and_ends_with_stepping_down() -> None:
 
 
 def test_a_candidate_that_steps_down_keeps_its_timer() -> None:
-    """Only a leader, or a vote that is granted, puts an election off (Raft Figure 2, followers 2)."""
+    """An election is postponed only by a leader or a granted vote (Raft Figure 2, followers 2)."""
     raft, host = server(storage(1))
     host.timers["election"].fire()
     before = host.timers["election"].after_ns
@@ -89,7 +89,7 @@ def test_a_candidate_that_steps_down_keeps_its_timer() -> None:
 
 
 def test_a_second_leader_of_the_same_term_gets_no_help() -> None:
-    """It cannot be unless a disk lied; a leader that acknowledged it would hide the damage."""
+    """Two leaders of one term need a disk that lost synced writes. An acknowledgement would hide that."""
     raft, host = leader()
 
     assert effects_of(raft, host, "n2", append(1, (0, 0), commit=5)) == []
@@ -97,7 +97,7 @@ def test_a_second_leader_of_the_same_term_gets_no_help() -> None:
 
 
 def test_an_answer_beyond_the_log_commits_no_more_than_the_log_has() -> None:
-    """It answers an incarnation that led in this term too, and that a lying disk has forgotten."""
+    """Such a reply is for an earlier incarnation that led in this term, whose writes the disk lost."""
     raft, _ = leader()
     for follower in ("n2", "n3", "n4"):
         tell(raft, follower, AppendEntriesReply(1, True, 40, 0, 0))

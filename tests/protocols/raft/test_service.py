@@ -72,7 +72,7 @@ def test_messages_of_the_service_reach_it_and_it_can_push_from_any_server() -> N
 
 
 def test_the_leaders_service_proposes() -> None:
-    """It is told when its own server applied the command."""
+    """The service is told when its own server has applied the command."""
     bench = cluster()
     told = propose(bench, "n1", 4)
     assert told == []
@@ -166,7 +166,7 @@ def test_an_earlier_incarnations_proposal_is_not_taken_for_a_new_one() -> None:
 
 
 def test_a_server_that_does_not_lead_ignores_proposals() -> None:
-    """It would have to hand them on and on."""
+    """Forwarding a proposal again could pass it around forever."""
     bench = cluster()
     bench.tell("n3", "n2", Propose(Proposal("n3", 1, ("add", 1)), 1))
 

@@ -56,7 +56,7 @@ def test_a_master_does_not_depend_on_the_sentinels(fault: dict[str, Any]) -> Non
 
 
 def test_lost_writes_are_not_called_failed() -> None:
-    """They were confirmed at once, and count among the failed requests only because they were lost later."""
+    """Lost writes were confirmed at once, and count as failed requests only because they were lost later."""
     found = summary({"partition": [["n1"], ["others"]]})
     (share,) = found.values("failed_writes").values()
 

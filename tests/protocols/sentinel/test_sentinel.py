@@ -206,7 +206,7 @@ def test_parallel_syncs(parallel_syncs: int, is_together: bool) -> None:
 
 
 def test_the_old_master_takes_writes_until_the_second_info_and_loses_them() -> None:
-    """It must be seen as a master for 8 s, and INFO is sent every 10 s."""
+    """The old master must be seen as a master for 8 s, and INFO is sent every 10 s."""
     redis = Deployment()
     redis.separate(["n1"])
     redis.wait(8)

@@ -137,7 +137,7 @@ def test_a_follower_touches_sessions_at_the_leader_with_its_pings() -> None:
 
 
 def test_a_client_that_has_seen_more_is_sent_away() -> None:
-    """Or it would see the past: the server's newest zxid is older than the client's."""
+    """The client would read stale data from a server whose newest zxid is older than its own."""
     bench = Service()
     bench.lose()
     bench.client.last_zxid = 1 << 60
@@ -212,7 +212,6 @@ def test_an_event_comes_before_the_news() -> None:
 
 
 def test_a_watch_fires_once() -> None:
-    """It is gone when it has fired."""
     bench = Service()
     events: list[WatchedEvent] = []
     bench.client._event = events.append
@@ -265,7 +264,7 @@ def test_a_sync_brings_a_server_up_to_date() -> None:
 
 
 def test_a_full_trace_shows_what_connections_carry() -> None:
-    """Not the segments, of which a reader learns nothing."""
+    """The trace shows the payloads, and not the TCP segments."""
     result = run("zk-client-crash", trace="full")
     names = {record.type for record in result.details if isinstance(record, Message)}
 

@@ -49,7 +49,6 @@ def test_votes_of_those_who_have_a_leader_agree_across_rounds() -> None:
 
 
 def test_supporters_are_counted() -> None:
-    """As the tracker of a quorum does."""
     vote = Vote(2, 10, 5, 1)
 
     assert supporters([vote, Vote(2, 10, 5, 1), Vote(3, 10, 5, 1)], vote) == 2
@@ -77,7 +76,7 @@ def test_a_better_vote_is_adopted_and_told() -> None:
 
 
 def test_a_worse_vote_is_counted_and_not_answered() -> None:
-    """It is put into recvset all the same."""
+    """A worse vote is still put into recvset."""
     server = Looking()
     server.take()
     server.hear(1, Vote(1, 10, 5, 1))
@@ -101,7 +100,7 @@ def test_with_a_quorum_the_server_waits_for_a_better_vote() -> None:
 
 
 def test_a_better_vote_opens_the_election_again() -> None:
-    """It is put back and looked at: no quorum any more, no result (ZOOKEEPER-3109)."""
+    """The better vote removes the quorum, so the election has no result yet (ZOOKEEPER-3109)."""
     server = Looking(voters=5)
     server.hear(1, own())
     server.hear(4, own())
@@ -174,7 +173,7 @@ def test_silence_is_answered_by_repetition_with_growing_pauses() -> None:
 
 
 def test_a_vote_that_is_sent_again_does_not_put_off_the_own_one() -> None:
-    """Else a server with a fast clock silences all others, and never hears of a better vote that was lost."""
+    """A server with a fast clock would otherwise keep the others from resending a lost, better vote."""
     server, worse = Looking(voters=5), Vote(1, 10, 5, 1)
     server.hear(1, worse)
     waiting = server.host.timers["notification"]
@@ -187,7 +186,6 @@ def test_a_vote_that_is_sent_again_does_not_put_off_the_own_one() -> None:
 
 
 def test_a_server_alone_elects_itself() -> None:
-    """It is a quorum."""
     server = Looking(voters=1)
     server.fire("finalize")
     # Its number is 2 here, which is all the same to it.
@@ -203,7 +201,7 @@ def test_votes_sent_again_must_leave_time_to_finish() -> None:
 
 
 def test_followers_must_wait_for_a_leader_that_is_not_ready() -> None:
-    """They may finish the election before it does, and would look again, and again."""
+    """Followers may finish the election before the leader, and would otherwise keep restarting it."""
     (sentence,) = check_ensemble(ZabParameters(connect_tries=2))
 
     assert "followers give up" in sentence

@@ -36,7 +36,7 @@ def test_the_first_candidate_leads_under_the_czxid_of_its_node(recipe: type[Reci
 
 @pytest.mark.parametrize("recipe", ALL)
 def test_the_next_candidate_leads_when_the_one_before_it_is_gone(recipe: type[Recipe]) -> None:
-    """It watches that node, or all of them."""
+    """The candidate watches its predecessor's node, or all nodes."""
     desk = Desk(recipe)
     first = desk.other()
     desk.settle()
@@ -48,7 +48,7 @@ def test_the_next_candidate_leads_when_the_one_before_it_is_gone(recipe: type[Re
 
 
 def test_a_candidate_watches_the_largest_number_below_its_own() -> None:
-    """And nothing else: one change wakes one candidate (ZOOKEEPER-1483)."""
+    """A candidate has no other watch, so one change wakes one candidate (ZOOKEEPER-1483)."""
     desk = Desk(Sequential)
     desk.other()
     desk.other()
@@ -58,7 +58,7 @@ def test_a_candidate_watches_the_largest_number_below_its_own() -> None:
 
 
 def test_a_candidate_whose_node_is_gone_enters_again() -> None:
-    """It was deleted, or its session ended."""
+    """A node is gone when it was deleted, or when its session has ended."""
     desk = Desk(Sequential)
     desk.other()
     desk.settle()
@@ -72,7 +72,7 @@ def test_a_candidate_whose_node_is_gone_enters_again() -> None:
 
 @pytest.mark.parametrize("recipe", ALL)
 def test_a_create_that_is_still_under_way_is_waited_for(recipe: type[Recipe]) -> None:
-    """Its answer is lost and it is not committed yet: a second node would wait for the first for ever."""
+    """The reply is lost before the create is committed. A second node would wait for the first forever."""
     desk = Desk(recipe)
     desk.step()
     (create, _), *_ = desk.client.asked
@@ -165,10 +165,7 @@ def test_only_the_naive_version_leads_without_a_node(recipe: type[Recipe], leads
 
 
 def test_a_leader_gives_up_before_its_session_ends_whatever_the_clocks_do() -> None:
-    """Its slow clock measures two thirds of the session, a fast one at the server all of it.
-
-    That is so where it watches nothing. A herd's leader does (`test_zookeeper_herd.py`).
-    """
+    """The leader's slow clock measures two thirds of the session. A herd's leader has no such guarantee."""
     sequential, herd = (
         conditions(ZooKeeperParameters(session_timeout=40_000 * MS, recipe=recipe))
         for recipe in ("sequential", "herd")

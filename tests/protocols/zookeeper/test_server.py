@@ -87,7 +87,7 @@ def entry(epoch: int, counter: int) -> Entry:
 
 
 def test_a_server_that_comes_late_joins_the_leader_there_is() -> None:
-    """It is told by both others, FOLLOWING and LEADING, and does not disturb them (ZOOKEEPER-975)."""
+    """The late server hears FOLLOWING and LEADING, and does not disturb the others (ZOOKEEPER-975)."""
     bench = Ensemble()
     bench.elect("n1", "n2")
     assert bench.led("n2") == [1]
@@ -145,7 +145,7 @@ def test_a_follower_far_behind_gets_a_snapshot() -> None:
 
 
 def test_a_leader_is_one_when_a_quorum_has_its_history() -> None:
-    """Not before NEWLEADER is acknowledged, which is not before all of it is durable."""
+    """A follower acknowledges NEWLEADER only when the whole history is durable."""
     bench = Ensemble()
     bench.disk("n2", 1, (1, 1))
     bench.disk("n3", 1, (1, 1))
@@ -162,7 +162,7 @@ def test_a_leader_is_one_when_a_quorum_has_its_history() -> None:
 
 
 def test_a_transaction_is_acknowledged_when_it_is_durable() -> None:
-    """And committed when a quorum has acknowledged it: the leader's own disk counts as one."""
+    """A transaction is committed when a quorum has acknowledged it. The leader's own disk counts."""
     bench = Ensemble()
     bench.elect(*ALL)
     bench.stall_disk("n1")
@@ -181,7 +181,7 @@ def test_a_transaction_is_acknowledged_when_it_is_durable() -> None:
 
 
 def test_a_leader_that_lost_its_followers_looks_again_at_a_full_tick() -> None:
-    """It counts ticks, two halves each, and the followers that it heard from within syncLimit of them."""
+    """The leader checks every second half tick which followers it has heard within syncLimit."""
     bench = Ensemble(sync_limit=1)
     bench.elect(*ALL)
     bench.fire("n3", "beat")
@@ -244,8 +244,8 @@ def test_a_leader_that_does_not_listen_yet_is_tried_again() -> None:
     assert bench.led("n3") == [1]
 
 
-def test_a_late_word_to_an_earlier_leadership_does_not_keep_the_next_from_starting() -> None:
-    """It comes between the election and the start. A leader that never starts would never give up."""
+def test_a_late_message_for_an_earlier_leadership_does_not_keep_the_next_from_starting() -> None:
+    """The message arrives between the election and the start. A leader that never starts never gives up."""
     bench = Ensemble(warm_step=(1, 2), cold_step=(1, 2))
     bench.disk("n2", 1)
     bench.elect("n1", "n2")
@@ -266,7 +266,7 @@ def test_a_late_word_to_an_earlier_leadership_does_not_keep_the_next_from_starti
 
 
 def test_a_leader_whose_followers_have_left_is_an_outage_without_a_workload() -> None:
-    """It still says that it leads, as ZooKeeper 3.8.0 does. Losing one follower of two changes nothing."""
+    """The server still claims to lead, as in ZooKeeper 3.8.0. Losing one follower of two is harmless."""
 
     def downtime(seed: int, **keys: str) -> Any:
         faults = [{"at": "10s..12s", "reset_connections": "leader", **keys}]

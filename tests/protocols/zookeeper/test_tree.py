@@ -131,14 +131,14 @@ def test_expiry_is_rounded_up_to_the_next_tick() -> None:
 
 
 def test_the_grid_has_a_phase_of_its_own() -> None:
-    """It is that of the machine's clock, whenever the process was started."""
+    """The phase is that of the machine's clock, and does not depend on when the process was started."""
     sessions = Clock(phase=500).sessions
 
     assert [sessions.round_up(time) for time in (0, 1_499, 1_500)] == [1_500, 1_500, 3_500]
 
 
 def test_a_touch_begins_the_timeout_anew() -> None:
-    """And one look expires all sessions of a tick, in the order in which they were last moved to it."""
+    """One check expires all sessions of a tick, in the order in which they were last moved to that tick."""
     clock = Clock()
     for session in (1, 2, 3):
         clock.sessions.open(session, 4_000)
@@ -159,7 +159,6 @@ def test_a_session_that_is_being_closed_cannot_be_touched() -> None:
 
 
 def test_a_closed_session_does_not_expire() -> None:
-    """It is forgotten when it is closed."""
     clock = Clock()
     clock.sessions.open(1, 4_000)
     clock.sessions.close(1)
