@@ -247,3 +247,25 @@ def test_a_loading_master_is_alive_unless_a_reboot_period_is_set(period: int, ma
     redis.wait(15)
     assert redis.masters == masters
     assert redis.write("n1") == "not_leader"
+
+
+@pytest.mark.parametrize(
+    ("epochs_of_votes", "own_vote_epoch", "is_elected"),
+    [((2, 2), 0, True), ((2,), 0, False), ((2, 1), 0, False), ((2, 2), 3, False)],
+)
+def test_a_candidate_needs_a_majority_of_votes_from_its_own_epoch(
+    epochs_of_votes: tuple[int, ...], own_vote_epoch: int, is_elected: bool
+) -> None:
+    """Three of five sentinels are needed although the quorum is two. The candidate's own vote is one."""
+    candidate = Deployment(sentinels=5, quorum=2)["s1"]
+    candidate.current_epoch = candidate._failover_epoch = 2
+    candidate.leader, candidate.leader_epoch = "s1", own_vote_epoch
+    for voter, epoch in zip(candidate.sentinels, epochs_of_votes, strict=False):
+        voter.leader, voter.leader_epoch = "s1", epoch
+    assert candidate._is_elected(0) == is_elected
+
+
+@pytest.mark.parametrize(("master", "wants_vote"), [("n1", False), ("n2", True)])
+def test_a_sentinel_votes_only_on_request_and_about_its_own_master(master: str, wants_vote: bool) -> None:
+    voter = Deployment()["s1"]
+    assert voter._execute("s2", IsMasterDown(master, 1, wants_vote), 0).leader is None
