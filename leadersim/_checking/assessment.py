@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from typing import Literal
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Literal
 
-from analysis.answers import say
+from analysis.formatting import listed
 from leadersim._checking import rules
-from leadersim._checking.deployment import Deployment, deployment_of
-from leadersim._checking.election import Configuration, Diagnostic, Election, Location, Options
+from leadersim._checking.deployment import Deployment, deployments_of
+from leadersim._checking.election import Configuration, Election, FileFinding, Location, Options
 from leadersim._checking.measurements import TIMES, LimitKey, Measurement, measure
 from leadersim._checking.requirements import Requirement, figures_of, recommend
 from leadersim._checking.runner import Runner
@@ -31,14 +31,14 @@ _USERS_OF_OPTIONS = {
 }
 
 
-@dataclass(frozen=True)
+@dataclass
 class Assessment:
-    """One election, and what was found about it.
+    """One election, and what was found about it. `lint` creates it, and `assess` adds what is measured.
 
     Attributes:
         election: The election as it was read.
-        deployment: What stands for it, if its status is `ok`.
-        diagnostics: Its findings, including those that the user ignores.
+        deployment: The election with what the files leave open, if its status is `ok`.
+        findings: Its findings, including those that the user ignores.
         verdicts: Whether it meets each requirement that applies to it, or None if that is unknown.
         pending: The requirements that the simulation is to decide.
         detail: What was measured beyond the requirements.
@@ -50,19 +50,24 @@ class Assessment:
 
     election: Election
     deployment: Deployment | None
-    diagnostics: tuple[Diagnostic, ...]
-    verdicts: Mapping[Requirement, bool | None]
-    pending: tuple[Requirement, ...]
+    findings: list[FileFinding]
+    verdicts: dict[Requirement, bool | None] = field(default_factory=dict)
+    pending: list[Requirement] = field(default_factory=list)
     detail: Detail = "findings"
     measured: Measurement | None = None
     proposal: Measurement | None = None
-    alternatives: Mapping[str, Measurement] = field(default_factory=dict)
+    alternatives: dict[str, Measurement] = field(default_factory=dict)
     before: Measurement | None = None
 
+    def report(self, code: str, **fields: Any) -> None:
+        """Add a finding at the beginning of the election."""
+        election = self.election
+        self.findings.append(FileFinding(code, fields, location=election.location, election=election.name))
+
     @property
-    def reported(self) -> list[Diagnostic]:
+    def reported(self) -> list[FileFinding]:
         """The findings that the user does not ignore."""
-        return [each for each in self.diagnostics if each.code not in self.election.options.ignore]
+        return [each for each in self.findings if each.code not in self.election.options.ignore]
 
     @property
     def recommended(self) -> list[str]:
@@ -85,17 +90,18 @@ def lint(files: Configuration, given: Options) -> list[Assessment]:
     shared = [Requirement.parse(text) for text in files.options.require]
     has_election = any(each.status != "disabled" for each in files.elections)
     found = []
-    for election in files.elections:
-        requirements = [Requirement.parse(text) for text in dict.fromkeys(election.options.require)]
+    for election, deployment in zip(files.elections, deployments_of(files), strict=True):
+        requirements = [Requirement.parse(text) for text in election.options.require]
         own = [each for each in requirements if each not in shared]
-        if election.status == "ok":
-            found.append(_linted(deployment_of(election, files.metrics), requirements))
-            _refuse_inapplicable(own, found[-1:])
-        else:
-            # A requirement for all elections is not about a client or a proxy beside them.
-            found.append(
-                _unchecked(election, own if election.status == "disabled" and has_election else requirements)
-            )
+        assessment = Assessment(election, deployment, list(election.findings))
+        found.append(assessment)
+        if deployment:
+            _apply_rules(assessment, deployment, requirements)
+            _refuse_inapplicable(own, [assessment])
+        # A requirement for all elections is not about a client or a proxy beside them.
+        elif unchecked := own if election.status == "disabled" and has_election else requirements:
+            assessment.verdicts = dict.fromkeys(unchecked)
+            assessment.report("requirement-not-checked", requirements=list(map(str, unchecked)))
     _refuse_inapplicable(map(Requirement.parse, given.require), found)
     return found
 
@@ -106,7 +112,7 @@ def _refuse_unused(files: Configuration, given: Options) -> None:
             if value and not 1000 <= value <= LATENCY_MAX_NS:
                 raise UserError(f"{name}: found {value / SECOND:g}s, expected 1us to 10s")
     systems = {election.system for election in files.elections}
-    if files.metrics and "etcd" not in systems and not files.diagnostics:
+    if files.metrics and "etcd" not in systems and not files.findings:
         raise UserError(f"{files.metrics[0].location}: these are metrics of etcd; pass its configuration too")
     for name, (users, title) in _USERS_OF_OPTIONS.items():
         if getattr(given, name) and systems and systems.isdisjoint(users):
@@ -123,58 +129,52 @@ def _refuse_inapplicable(requirements: Iterable[Requirement], found: Sequence[As
             raise UserError(f"no election here has {requirement.figure}{nearest(requirement.figure, known)}")
 
 
-def unapplied(files: Configuration, found: Sequence[Assessment]) -> Iterator[Diagnostic]:
+def unapplied(files: Configuration, found: Sequence[Assessment]) -> Iterator[FileFinding]:
     """Yield a finding for each requirement for all elections that applies to none."""
-    if any(each.finding.verdict != "pass" for each in files.diagnostics):
+    if any(each.verdict != "pass" for each in files.findings):
         return  # that finding says why, and cannot be ignored
     for requirement in map(Requirement.parse, files.options.require):
         if not any(requirement in each.verdicts for each in found):
             fields = {"requirement": str(requirement)}
-            yield Diagnostic("requirement-without-election", Location(files.paths[0]), fields)
+            yield FileFinding("requirement-without-election", fields, location=Location(files.paths[0]))
 
 
-def _unchecked(election: Election, requirements: Sequence[Requirement]) -> Assessment:
-    diagnostics = election.diagnostics
-    if requirements:
-        fields = {"requirements": list(map(str, requirements))}
-        diagnostics += (Diagnostic("requirement-not-checked", election.location, fields, election.name),)
-    return Assessment(election, None, diagnostics, dict.fromkeys(requirements), ())
-
-
-def _linted(deployment: Deployment, requirements: Sequence[Requirement]) -> Assessment:
-    election, system = deployment.election, deployment.system
-    diagnostics = [*election.diagnostics, *rules.lint(deployment)]
-    verdicts: dict[Requirement, bool | None] = {}
-    pending = []
+def _apply_rules(found: Assessment, deployment: Deployment, requirements: Sequence[Requirement]) -> None:
+    """Add the findings of the rules, and sort out the requirements that a simulation cannot decide."""
+    system = deployment.system
+    found.findings += rules.lint(deployment)
     for requirement in requirements:
         if requirement.group not in TIMES and requirement.figure not in system.figure_names():
-            fields = {"requirement": str(requirement)}
-            diagnostics.append(Diagnostic("figure-not-applicable", election.location, fields, election.name))
+            found.report("figure-not-applicable", requirement=str(requirement))
             continue
-        verdicts[requirement] = None if system.can_fail_over else False
-        if hindrance := _hindrance(deployment, requirement):
-            diagnostics.append(replace(hindrance, election=election.name))
+        found.verdicts[requirement] = None if system.can_fail_over else False
+        if reason := _why_not_simulated(deployment, requirement):
+            found.findings.append(reason)
         else:
-            pending.append(requirement)
-    if isinstance(system, Lease) and not system.has_standby and any(each.group in TIMES for each in pending):
-        diagnostics.append(Diagnostic("no-standby", election.location, {}, election.name))
-    return Assessment(election, deployment, tuple(diagnostics), verdicts, tuple(pending))
+            found.pending.append(requirement)
+    is_timed = any(each.group in TIMES for each in found.pending)
+    if is_timed and isinstance(system, Lease) and not system.has_standby:
+        found.report("no-standby")
 
 
-def _hindrance(deployment: Deployment, requirement: Requirement) -> Diagnostic | None:
-    """Return why a simulation cannot decide a requirement, if it cannot."""
-    system, where, fields = deployment.system, deployment.location(), {"requirement": str(requirement)}
+def _why_not_simulated(deployment: Deployment, requirement: Requirement) -> FileFinding | None:
+    """Return the reason why a simulation cannot decide a requirement, or None if it can."""
+    system, text = deployment.system, str(requirement)
     if not system.can_fail_over:
-        return Diagnostic("requirement-needs-failover", where, {**fields, "reason": system.prerequisites()})
-    if deployment.obstacle:
-        return Diagnostic("requirement-not-checked", where, {"requirements": [str(requirement)]})
-    reason = system.doubt(requirement.figure)
+        return deployment.finding(
+            "requirement-needs-failover", requirement=text, reason=system.prerequisites()
+        )
+    if deployment.skip_reason:
+        return deployment.finding("requirement-not-checked", requirements=[text])
+    reason = system.inconclusive_reason(requirement.figure)
     if not reason and requirement.figure not in system.figure_names():
-        reason = say("check-too-few-runs", figure=f"{requirement.group}.max")
+        reason = f"This system has too few runs for that percentile; require {requirement.group}.max."
     if reason:
-        return Diagnostic("requirement-undecided", where, {**fields, "reason": reason})
+        return deployment.finding("requirement-undecided", requirement=text, reason=reason)
     if keys := deployment.guesses_behind(requirement.figure):
-        return Diagnostic("requirement-rests-on-guess", where, {**fields, "keys": list(keys)}, missing=keys)
+        return deployment.finding(
+            "requirement-rests-on-guess", requirement=text, keys=list(keys), missing=keys
+        )
     return None
 
 
@@ -183,18 +183,15 @@ def _hindrance(deployment: Deployment, requirement: Requirement) -> Diagnostic |
 
 def assess(
     runner: Runner, linted: Sequence[Assessment], earlier: Sequence[Deployment] | None, detail: Detail
-) -> Iterator[Assessment]:
-    """Yield the elections with their figures and verdicts. `earlier` has those to compare with."""
+) -> None:
+    """Add the figures and the verdicts to each election. `earlier` has the elections to compare with."""
     for each in linted:
-        deployment = each.deployment
-        if deployment is None or not deployment.is_simulated:
-            yield each
-            continue
-        is_gate = detail == "summary" and each.election.options.require and earlier is None
-        found = _measured(
-            runner, replace(each, detail="findings" if is_gate else detail), deployment, detail != "findings"
-        )
-        yield found if earlier is None else _compared(runner, found, _counterpart(each, linted, earlier))
+        if each.deployment and each.deployment.is_simulated:
+            is_gate = detail == "summary" and each.election.options.require and earlier is None
+            each.detail = "findings" if is_gate else detail
+            _measure(runner, each, each.deployment, has_screen=detail != "findings")
+            if earlier is not None:
+                _compare(runner, each, _counterpart(each, linted, earlier))
 
 
 def _plan(system: System, detail: Detail) -> tuple[list[str], list[Case], list[LimitKey]]:
@@ -216,48 +213,48 @@ def _verdicts(requirements: Iterable[Requirement], measured: Measurement) -> dic
     return {each: each.is_met_by(measured.figures.get(each.figure)) for each in requirements}
 
 
-def _measured(runner: Runner, found: Assessment, deployment: Deployment, has_screen: bool) -> Assessment:
+def _measure(runner: Runner, found: Assessment, deployment: Deployment, has_screen: bool) -> None:
     system, required = deployment.system, figures_of(found.pending)
     names, cases, limits = _plan(system, found.detail)
     wanted = {name: () for name in names if not deployment.is_unknown(name)} | required
     limits = [limit for limit in limits if not deployment.is_unknown(f"survives.{limit[0]}")]
     measured = measure(runner, system, wanted, cases, limits)
-    verdicts = _verdicts(found.pending, measured)
-    found = replace(found, verdicts={**found.verdicts, **verdicts})
+    found.verdicts |= _verdicts(found.pending, measured)
     if not measured.is_stable:
-        unstable = Diagnostic(
-            "no-stable-leader", deployment.location(*system.timers), {}, found.election.name
-        )
-        return replace(found, diagnostics=(*found.diagnostics, unstable))
-    if not all(verdicts.values()) and (best := recommend(runner, system, found.pending)):
+        found.findings.append(deployment.finding("no-stable-leader", *system.timers))
+        return
+    unmet = [each for each in dict.fromkeys(found.pending) if not found.verdicts[each]]
+    if unmet and (best := recommend(runner, system, found.pending)):
         # What a change costs is shown even if no requirement asks for it.
         shown = dict.fromkeys(_trade_off(deployment, best) if has_screen else (), ()) | required
-        found = replace(found, proposal=measure(runner, best, shown))
+        found.proposal = measure(runner, best, shown)
         measured = measure(runner, system, shown | wanted, cases, limits)
-    alternatives = {
+    found.measured = measured
+    found.findings += [_unmet(found, deployment, each, measured) for each in unmet]
+    found.alternatives = {
         other.name: measure(runner, other.system, dict.fromkeys(other.figures, ()), like=system)
-        for other in _alternatives(deployment, measured, found.detail)
+        for other in _alternatives(deployment, found.detail)
     }
-    unmet = [_unmet(found, deployment, each, measured) for each, ok in verdicts.items() if not ok]
-    return replace(
-        found, measured=measured, alternatives=alternatives, diagnostics=(*found.diagnostics, *unmet)
-    )
 
 
 def _unmet(
     found: Assessment, deployment: Deployment, requirement: Requirement, measured: Measurement
-) -> Diagnostic:
-    fix = say("check-set", changes=found.recommended) if found.recommended else say("check-no-solution")
-    best = found.proposal and found.proposal.system
-    if found.recommended and isinstance(best, Lease) and best.margin_ns is None:
-        fix = f"{fix} {say('check-then-no-guarantee')} {best.explanation('no_split_brain.partition')}".strip()
-    fields = {
-        "requirement": str(requirement),
-        "value": measured.figures[requirement.figure].text,
-        "reason": f"{fix} {deployment.system.explanation(requirement.figure)}".strip(),
-    }
-    code = "requirement-not-guaranteed" if requirement.group == "no_split_brain" else "requirement-unmet"
-    return Diagnostic(code, deployment.location(*deployment.system.timers), fields, found.election.name)
+) -> FileFinding:
+    system, best = deployment.system, found.proposal and found.proposal.system
+    if not found.recommended:
+        fix = "None of the settings that were tried meets all requirements."
+    elif isinstance(best, Lease) and best.margin_ns is None:
+        why = best.explanation("no_split_brain.partition")
+        fix = f"Set {listed(found.recommended)}. With that, a partition can leave a stale leader. {why}"
+    else:
+        fix = f"Set {listed(found.recommended)}."
+    return deployment.finding(
+        "requirement-not-guaranteed" if requirement.group == "no_split_brain" else "requirement-unmet",
+        *system.timers,
+        requirement=str(requirement),
+        value=measured.figures[requirement.figure].text,
+        reason=f"{fix.strip()} {system.explanation(requirement.figure)}".strip(),
+    )
 
 
 def _trade_off(deployment: Deployment, other: System) -> tuple[str, ...]:
@@ -272,9 +269,9 @@ def _trade_off(deployment: Deployment, other: System) -> tuple[str, ...]:
     return tuple(name for name in names if name in system.figure_names() and not deployment.is_unknown(name))
 
 
-def _alternatives(deployment: Deployment, measured: Measurement, detail: Detail) -> Iterator[Alternative]:
+def _alternatives(deployment: Deployment, detail: Detail) -> Iterator[Alternative]:
     """Yield the safeguards that are off and, for the full screen, about half and twice the timeout."""
-    system = measured.system
+    system = deployment.system
     if detail == "summary":
         yield from (each._replace(figures=each.figures[:1]) for each in system.safeguards())
     if detail != "full":
@@ -301,22 +298,20 @@ def _counterpart(
     return old[new.index(election)] if len(old) == len(new) else None
 
 
-def removed(now: Sequence[Assessment], earlier: Sequence[Deployment]) -> Iterator[Diagnostic]:
+def removed(now: Sequence[Assessment], earlier: Sequence[Deployment]) -> Iterator[FileFinding]:
     """Yield a finding for each earlier election to which none corresponds."""
     kept = [_counterpart(each, now, earlier) for each in now if each.deployment]
     for each in earlier:
         if each not in kept:
-            yield Diagnostic("election-removed", each.election.location, {}, each.election.name)
+            yield each.finding("election-removed")
 
 
-def _compared(runner: Runner, found: Assessment, old: Deployment | None) -> Assessment:
-    if found.measured is None:
-        return found
-    if old is None or not old.is_simulated:
-        missing = Diagnostic("no-earlier-figures", found.election.location, {}, found.election.name)
-        return replace(found, diagnostics=(*found.diagnostics, missing))
-    wanted = dict.fromkeys(found.measured.figures, ()) | figures_of(found.pending)
-    known = {
-        n: sizes for n, sizes in wanted.items() if n in old.system.figure_names() and not old.is_unknown(n)
-    }
-    return replace(found, before=measure(runner, old.system, known, like=found.measured.system))
+def _compare(runner: Runner, found: Assessment, old: Deployment | None) -> None:
+    """Measure the figures of an election in its earlier form too."""
+    if found.measured and old and old.is_simulated:
+        wanted = dict.fromkeys(found.measured.figures, ()) | figures_of(found.pending)
+        names = old.system.figure_names()
+        known = {name: sizes for name, sizes in wanted.items() if name in names and not old.is_unknown(name)}
+        found.before = measure(runner, old.system, known, like=found.measured.system)
+    elif found.measured:
+        found.report("no-earlier-figures")

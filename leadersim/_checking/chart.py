@@ -5,16 +5,18 @@ from __future__ import annotations
 from io import BytesIO
 from typing import TYPE_CHECKING
 
-from analysis.answers import Plot, say
+from analysis.answers import Plot
 from analysis.plots.style import axes_or_new, legend_below, line_style, save, styled
-from leadersim._checking.measurements import Measurement, Sample
+from leadersim._checking.assessment import Assessment
+from leadersim._checking.measurements import Sample
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 
-def charts(measurements: dict[str, Measurement | None]) -> list[Plot]:
-    """Return one chart of the configurations, which are given by their labels, or none without failovers."""
+def charts(found: Assessment) -> list[Plot]:
+    """Return one chart of the present, earlier and proposed configuration, or none without failovers."""
+    measurements = {"now": found.measured, "before": found.before, "proposed": found.proposal}
     samples = {
         f"{measured.system.label(case)} ({label}, {len(sample.outcomes)} runs)": sample
         for label, measured in measurements.items()
@@ -26,7 +28,7 @@ def charts(measurements: dict[str, Measurement | None]) -> list[Plot]:
         return []
     file = BytesIO()
     save(_draw(samples), file, kind="svg")
-    return [Plot(say("check-chart"), file.getvalue())]
+    return [Plot("Failover time", file.getvalue())]
 
 
 @styled

@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from typing import Any
 
-from analysis.answers import say
-from analysis.formatting import format_duration
-from leadersim._checking.election import Election, Location, Metrics, Setting
+from analysis.formatting import counted, format_duration
+from leadersim._checking.election import Configuration, Election, FileFinding, Metrics, Setting
 from leadersim._checking.measurements import LIMITS
-from leadersim._checking.systems import PROGRAMS, SYSTEMS
+from leadersim._checking.systems import system_of
 from leadersim._checking.systems.base import PERIODS_MAX, System
 from leadersim._checking.systems.database import Database
 from leadersim._checking.systems.kubernetes import Kubernetes
@@ -22,16 +22,16 @@ MEMBERS_MAX = 15
 
 @dataclass(frozen=True)
 class Deployment:
-    """An election that could be read, and the configuration that stands for it.
+    """An election that could be read, completed with usual values so that it can be simulated.
 
     Attributes:
         election: The election as it was read.
-        system: The configuration.
+        system: The configuration that is simulated.
         settings: The election's settings, and those of its clients.
         guessed: The keys of the settings that are guessed, and "members" and "replicas" if their number is.
         assumed: What else the simulation takes for granted.
         notes: What else the user should know.
-        obstacle: Why it cannot be simulated, or "".
+        skip_reason: Why it cannot be simulated, or "".
     """
 
     election: Election
@@ -40,12 +40,12 @@ class Deployment:
     guessed: tuple[str, ...]
     assumed: tuple[str, ...]
     notes: tuple[str, ...]
-    obstacle: str = ""
+    skip_reason: str = ""
 
     @property
     def is_simulated(self) -> bool:
         """Whether it has figures."""
-        return self.system.can_fail_over and not self.obstacle
+        return self.system.can_fail_over and not self.skip_reason
 
     def guesses_behind(self, *figures: str) -> tuple[str, ...]:
         """Return the guessed keys on which some figures depend."""
@@ -59,10 +59,11 @@ class Deployment:
         is_guessed = set(self.system.settings_behind(figure)) <= set(self.guessed)
         return is_guessed and not set(self.system.timers) <= set(self.guessed)
 
-    def location(self, *keys: str) -> Location:
-        """Return the line of the first of some settings that is written, or else that of the election."""
-        written = (self.settings[key].location for key in keys if key in self.settings)
-        return next(filter(None, written), self.election.location)
+    def finding(self, code: str, *at: str, missing: tuple[str, ...] = (), **fields: Any) -> FileFinding:
+        """Return a finding at the line of the first written setting among `at`, or else of the election."""
+        written = (self.settings[key].location for key in at if key in self.settings)
+        location = next(filter(None, written), self.election.location)
+        return FileFinding(code, fields, location=location, election=self.election.name, missing=missing)
 
     def changes(self, other: System) -> list[str]:
         """Return the settings that turn this configuration into another, in the syntax of the user's file."""
@@ -78,9 +79,14 @@ class Deployment:
         return re.sub(r"\w+", lambda word: names.get(word[0], word[0]), text)
 
 
+def deployments_of(files: Configuration) -> list[Deployment | None]:
+    """Return the deployment of each election in the files, or None where the status is not `ok`."""
+    return [deployment_of(each, files.metrics) if each.status == "ok" else None for each in files.elections]
+
+
 def deployment_of(election: Election, metrics: Sequence[Metrics]) -> Deployment:
     """Complete an election of the status `ok` with its options, etcd's metrics, and usual values."""
-    product, options = PROGRAMS.get(election.program, SYSTEMS[election.system]), election.options
+    product, options = system_of(election), election.options
     metrics = metrics if election.system == "etcd" else ()
     settings, notes = dict(election.settings), [*election.notes, *(n for m in metrics for n in m.notes)]
     for key, usual in product.client_settings.items():
@@ -105,7 +111,7 @@ def deployment_of(election: Election, metrics: Sequence[Metrics]) -> Deployment:
         system = system.changed({"replicas": replicas})
         if election.replicas is None:
             guessed.append("replicas")
-        assumed.append(say("check-replicas", count=replicas))
+        assumed.append(f"{counted(replicas, 'replica')} of the master (--replicas)")
     return _validated(Deployment(election, system, settings, tuple(guessed), tuple(assumed), tuple(notes)))
 
 
@@ -133,13 +139,14 @@ def _validated(deployment: Deployment) -> Deployment:
     if not system.can_fail_over:
         return deployment
     if lack := system.unavailable():
-        return replace(deployment, obstacle=lack)
+        return replace(deployment, skip_reason=lack)
     try:
         notices = list(system.spec.notices(system.parameters))
     except ScenarioError as error:
-        return replace(deployment, obstacle=deployment.translated(error.problems[0].message))
+        return replace(deployment, skip_reason=deployment.translated(error.problems[0].message))
     if system.timeout_ns > PERIODS_MAX * system.period_ns:
-        return replace(deployment, obstacle=say("check-too-many-heartbeats", count=PERIODS_MAX))
+        reason = f"a timeout of over {PERIODS_MAX:,} heartbeats takes too long to check; write a scenario"
+        return replace(deployment, skip_reason=reason)
     # The rules make findings of the hazards, with a line and a fix.
     notes = [deployment.translated(each) for each in notices if not isinstance(each, Hazard | Remark)]
     assumed = (*deployment.assumed, *system.assumptions())

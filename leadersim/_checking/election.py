@@ -24,8 +24,8 @@ No field contains text from a file other than the names of objects and settings,
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Literal
 
@@ -41,6 +41,15 @@ Status = Literal["ok", "unresolved", "disabled", "invalid", "unsupported", "skip
 """`unresolved`: a value is not in the files. `disabled`: there is no election. `invalid`: the program would
 not start. `unsupported`: the system or one of its settings cannot be simulated. `skipped`: a workload may
 elect a leader, but the files do not show it."""
+
+CODES: dict[Status, tuple[str, ...]] = {
+    "invalid": ("would-not-start",),
+    "unresolved": ("value-unresolved",),
+    "unsupported": ("not-supported", "cluster-paused"),
+    "skipped": ("workload-skipped",),
+    "disabled": ("no-election", "election-off"),
+}
+"""The codes of the findings that give an election each status. The first of each is the general one."""
 
 Unit = Literal["duration", "ms", "s", "count", "flag"]
 """How a file writes a value: as a Go duration (1m30s), in bare milliseconds or seconds, or as it is."""
@@ -70,28 +79,27 @@ class Location:
         return f"{self}: {self.short_name(election)}".removesuffix(": ")
 
 
-@dataclass(frozen=True, slots=True)
-class Diagnostic:
-    """A finding at a place in the user's files.
+@dataclass(frozen=True, kw_only=True)
+class FileFinding(Finding):
+    """A finding whose `place` is a line in the user's files.
 
     Attributes:
-        code: Its code in the catalogue, which has its severity and its sentences.
         location: The line to change.
-        fields: The values for its sentences.
-        election: The name of the election, or "" if it is about a whole file.
+        election: The name of the election, or "" if the finding is about a whole file.
         missing: The keys of the project file that would answer it.
     """
 
-    code: str
     location: Location
-    fields: Mapping[str, Any] = field(default_factory=dict)
     election: str = ""
     missing: tuple[str, ...] = ()
 
-    @property
-    def finding(self) -> Finding:
-        """It as the renderer takes it."""
-        return Finding(self.code, self.fields, place=self.location.with_name(self.election))
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "place", self.location.with_name(self.election))
+
+    def as_dict(self) -> dict[str, Any]:
+        """Add the file, the line and the election."""
+        where = {"file": self.location.file, "line": self.location.line, "election": self.election}
+        return super().as_dict() | where
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,21 +125,25 @@ class Setting:
             not written, this is the name that it would have there. It is empty if that is not known.
         value: The configured value, which is what the protocol takes. Durations are nanoseconds.
         unit: How the file writes it.
+        template: The syntax of the file, with `{name}` and `{value}`.
         origin: Where the value comes from.
         location: Where it is written, if it is.
         adjusted: The value that the program uses instead, if it rounds the configured one.
-        template: The syntax of the file, with `{name}` and `{value}`.
         words: If it is a choice, how the file writes each value.
     """
 
     name: str
     value: int
     unit: Unit
-    origin: Origin
+    template: str = "{name}={value}"
+    origin: Origin = "default"
     location: Location | None = None
     adjusted: int | None = None
-    template: str = "{name}={value}"
     words: tuple[str, ...] = ()
+
+    def as_guess(self, is_guess: bool = True) -> Setting:
+        """Return this default as a guess, or unchanged if it is none."""
+        return replace(self, origin="guessed") if is_guess else self
 
     def text(self, value: int | None = None) -> str:
         """Return this or another value in the unit of the file, such as `15s`, `1000` or `true`."""
@@ -155,7 +167,12 @@ class Setting:
         return origin if self.adjusted is None else f"{origin}, adjusted to {self.text(self.adjusted)}"
 
 
-@dataclass(frozen=True, slots=True)
+def status_of(findings: Iterable[FileFinding]) -> Status:
+    """Return the status that the first refusal among some findings gives, or `ok` if there is none."""
+    return next((status for each in findings for status, codes in CODES.items() if each.code in codes), "ok")
+
+
+@dataclass
 class Election:
     """One election that the files configure. The members of a cluster are one election.
 
@@ -163,17 +180,15 @@ class Election:
         system: A system of the table above.
         name: Its name in the project file, such as `namespace/deployment/container` or the path of its file.
         location: Where its configuration begins.
-        program: The program, such as `kube-scheduler` or `k3s`. It is empty if that is not known.
         variant: The preset of the protocol that describes the program. It is empty if there is none.
         settings: The settings by key. Unless the status is `ok`, some may be missing.
         members: The number of voters or candidates, or None if neither the files nor the options say.
         members_at_least: A lower bound, for when `members` is None. 0 if there is none.
-        status: Whether it can be simulated.
         notes: Background that asks for no action.
         replicas: For Sentinel, whose members are the sentinels, the number of replicas, if the files say.
         config: For Patroni, the other settings that the simulation uses, as JSON. All are numbers, flags or
             words that the reader knows.
-        diagnostics: What the reader found, including the reason for a status other than `ok`.
+        findings: What the reader found. If the status is not `ok`, the first gives the reason.
         options: Those of the command line over those of the project file. Their lists are joined.
         only_timer: The key of the timer to which the program keeps the others in proportion, if it does.
         is_lease_fixed: Whether the program is known to have no setting for its lease duration.
@@ -183,24 +198,27 @@ class Election:
     system: str
     name: str
     location: Location
-    program: str = ""
     variant: str = ""
-    settings: Mapping[str, Setting] = field(default_factory=dict)
+    settings: dict[str, Setting] = field(default_factory=dict)
     members: int | None = None
     members_at_least: int = 0
-    status: Status = "ok"
-    notes: tuple[str, ...] = ()
+    notes: list[str] = field(default_factory=list)
     replicas: int | None = None
     config: str = ""
-    diagnostics: tuple[Diagnostic, ...] = ()
+    findings: list[FileFinding] = field(default_factory=list)
     options: Options = Options()
     qualified_name: str = ""
     only_timer: str = ""
     is_lease_fixed: bool = False
 
     @property
-    def values(self) -> dict[str, int]:
-        """The configured values by key."""
+    def status(self) -> Status:
+        """Whether it can be simulated."""
+        return status_of(self.findings)
+
+    @property
+    def values(self) -> dict[str, Any]:
+        """The configured values by key, which are arguments for the protocol's parameters."""
         return {key: setting.value for key, setting in self.settings.items()}
 
     @property
@@ -244,7 +262,7 @@ class Configuration:
     Attributes:
         elections: The elections of every status, in the order of the files.
         metrics: One entry for each file of etcd's metrics.
-        diagnostics: The findings about whole files, and about entries of the project file.
+        findings: The findings about whole files, and about entries of the project file.
         options: Those of the command line over those at the top level of the project file.
         project: The path of the project file, which may not exist yet.
         paths: The files and directories that were named.
@@ -252,7 +270,7 @@ class Configuration:
 
     elections: tuple[Election, ...] = ()
     metrics: tuple[Metrics, ...] = ()
-    diagnostics: tuple[Diagnostic, ...] = ()
+    findings: tuple[FileFinding, ...] = ()
     options: Options = Options()
     project: str = ""
     paths: tuple[str, ...] = ()

@@ -1,4 +1,4 @@
-"""Findings as a linter writes them: one line each, SARIF 2.1.0, or annotations for GitHub Actions."""
+"""What programs read: findings as lines, SARIF 2.1.0 or annotations for GitHub, and elections as JSON."""
 
 from __future__ import annotations
 
@@ -10,8 +10,13 @@ from urllib.parse import quote
 
 from analysis.answers import Answer, Code, Severity, terminal
 from analysis.answers.catalogue import catalogue
-from leadersim._checking.election import Diagnostic
+from leadersim._checking.assessment import Assessment
+from leadersim._checking.deployment import Deployment
+from leadersim._checking.election import FileFinding
+from leadersim._checking.measurements import HARMS, Measurement
+from leadersim._checking.systems.database import WITHOUT_LAG, Database
 from leadersim._sweeps.worker import CODE
+from protocols.api import SECOND
 from sim.escaping import escape, without_ci_commands
 
 _LEVELS = {Severity.ERROR: "error", Severity.INCONCLUSIVE: "error", Severity.WARNING: "warning"}
@@ -20,32 +25,28 @@ _IN_MESSAGE = {"%": "%25"}
 _IN_PROPERTY = _IN_MESSAGE | {":": "%3A", ",": "%2C"}
 
 
-def _message(diagnostic: Diagnostic) -> str:
+def _message(finding: FileFinding) -> str:
     """Return the name of the election, if there is one, and the sentences."""
-    return f"{diagnostic.location.short_name(diagnostic.election)}: {diagnostic.finding.text}".removeprefix(
-        ": "
-    )
+    return f"{finding.location.short_name(finding.election)}: {finding.text}".removeprefix(": ")
 
 
-def lines(diagnostics: Sequence[Diagnostic], look: terminal.Look | None = None) -> str:
+def lines(findings: Sequence[FileFinding], look: terminal.Look | None = None) -> str:
     """Return a line for each finding, in the form that editors can follow. Only a terminal wraps it."""
-    texts = [
-        f"{each.location}: {each.finding.severity} [{each.code}] {_message(each)}" for each in diagnostics
-    ]
+    texts = [f"{each.location}: {each.severity} [{each.code}] {_message(each)}" for each in findings]
     return terminal.render(Answer(blocks=[Code("\n".join(map(escape, texts)))]), look)
 
 
-def _path(diagnostic: Diagnostic) -> Path:
+def _path(finding: FileFinding) -> Path:
     """Return the file relative to the current folder, which in CI is the root of the repository."""
-    path = Path(diagnostic.location.file)
+    path = Path(finding.location.file)
     with suppress(ValueError):
         path = path.relative_to(Path.cwd())
     return path
 
 
-def sarif(diagnostics: Sequence[Diagnostic]) -> dict[str, Any]:
+def sarif(findings: Sequence[FileFinding]) -> dict[str, Any]:
     """Return a log with one run, as JSON values."""
-    entries = {each.code: catalogue().findings[each.code] for each in diagnostics}
+    entries = {each.code: catalogue().findings[each.code] for each in findings}
     rules = [
         {
             "id": code,
@@ -56,13 +57,13 @@ def sarif(diagnostics: Sequence[Diagnostic]) -> dict[str, Any]:
         for code, entry in entries.items()
     ]
     results = []
-    for each in diagnostics:
+    for each in findings:
         path = _path(each)
         uri = path.as_uri() if path.is_absolute() else quote(path.as_posix(), errors="surrogateescape")
         place = {"artifactLocation": {"uri": uri}, "region": {"startLine": each.location.line or 1}}
         results.append({
             "ruleId": each.code,
-            "level": _LEVELS.get(each.finding.severity, "note"),
+            "level": _LEVELS.get(each.severity, "note"),
             "message": {"text": _message(each)},
             "locations": [{"physicalLocation": place}],
         })  # fmt: skip
@@ -74,10 +75,72 @@ def sarif(diagnostics: Sequence[Diagnostic]) -> dict[str, Any]:
     }
 
 
-def github(diagnostic: Diagnostic) -> str:
+def github(finding: FileFinding) -> str:
     """Return the workflow command that shows a finding in a pull request, as one line."""
-    level = _LEVELS.get(diagnostic.finding.severity, "notice")
-    file = escape(_path(diagnostic).as_posix()).translate(str.maketrans(_IN_PROPERTY))
-    text = escape(_message(diagnostic)).translate(str.maketrans(_IN_MESSAGE))
-    command = f"{level} file={file},line={diagnostic.location.line or 1},title={diagnostic.code}::{text}"
+    level = _LEVELS.get(finding.severity, "notice")
+    file = escape(_path(finding).as_posix()).translate(str.maketrans(_IN_PROPERTY))
+    text = escape(_message(finding)).translate(str.maketrans(_IN_MESSAGE))
+    command = f"{level} file={file},line={finding.location.line or 1},title={finding.code}::{text}"
     return f"::{without_ci_commands(command)}\n"
+
+
+def election_as_dict(found: Assessment) -> dict[str, Any]:
+    """Return an election with its settings, verdicts and figures, as JSON values."""
+    election, deployment = found.election, found.deployment
+    values = {
+        "system": election.system,
+        "name": election.name,
+        "location": str(election.location),
+        "status": election.status,
+        "requirements": [{"requirement": str(each), "ok": ok} for each, ok in found.verdicts.items()],
+    }
+    if deployment is None:
+        return values
+    return {
+        **values,
+        "members": deployment.system.members,
+        "settings": {
+            key: {"name": each.name, "value": each.text(), "origin": each.origin, "source": each.source}
+            for key, each in deployment.settings.items()
+        },
+        "guessed": list(deployment.guessed),
+        "text": {"assumed": list(deployment.assumed), "notes": list(deployment.notes)},
+        **_measurement_as_dict(deployment, found.measured or Measurement(deployment.system)),
+        "recommended": found.recommended or None,
+        "before": found.before and _measurement_as_dict(deployment, found.before),
+        "alternatives": {
+            name: {"changes": deployment.changes(each.system), **_measurement_as_dict(deployment, each)}
+            for name, each in found.alternatives.items()
+        },
+    }
+
+
+def _measurement_as_dict(deployment: Deployment, measured: Measurement) -> dict[str, Any]:
+    faults, limits = [], dict[str, Any]()
+    for case, sample in measured.samples.items():
+        measures: Sequence[str] = ["failover"]
+        if isinstance(measured.system, Database):
+            measures = ["outage"] if case.fault in WITHOUT_LAG else HARMS
+        faults.append({
+            "fault": case.fault,
+            "size": case.size / SECOND or None,
+            "runs": len(sample.outcomes),
+            "demoted": sum(each.is_demoted for each in sample.outcomes),
+            "replaced": sum(each.is_replaced for each in sample.outcomes),
+            **{measure: sample.distribution(measure).as_dict() for measure in measures},
+        })  # fmt: skip
+    for (fault, kind), (size, beyond, number) in measured.limits.items():
+        unit = 100 if fault == "clock_drift" else SECOND
+        limits.setdefault(fault, {})[kind] = {
+            "held_at": size / unit if size or kind != "always" else None,
+            "crossed_at": None if number is None else beyond / unit,
+        }
+    figures = {
+        name: {
+            "value": each.value,
+            "censored": each.censored,
+            "guessed": list(deployment.guesses_behind(name)),
+        }
+        for name, each in measured.figures.items()
+    }
+    return {"figures": figures, "faults": faults, "limits": limits}

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from itertools import chain
 from typing import NamedTuple
 
-from analysis.answers import say
 from analysis.measures.distribution import Distribution, Observed
 from leadersim._checking.battery import Limit, Outcome, Search, Trials
 from leadersim._checking.runner import Runner
@@ -190,15 +189,15 @@ def _figure(system: System, name: str, samples: Sequence[Sample], limits: Mappin
     size, beyond, number = limits[subject, "survives"]
     text = Case(subject, size).size_text
     if number is None:
-        text = say("check-at-least", size=text)
+        text = f"at least {text}"
     elif not size:
-        text = say("check-under", size=Case(subject, beyond).size_text)
+        text = f"under {Case(subject, beyond).size_text}"
     return Figure(size / SECOND, number is None, text)
 
 
 def _guaranteed(system: Lease, fault: str) -> Figure:
     """Return the largest fault under which there is one leader. Runs could miss a rare case."""
     if system.margin_ns is not None and fault not in DELAYS:
-        return Figure(BOUND_MAX_NS / SECOND, True, say("check-unlimited"))
+        return Figure(BOUND_MAX_NS / SECOND, True, "unlimited")
     margin_ns = (system.margin_ns or 0) // (100 * MS) * 100 * MS
     return Figure(margin_ns / SECOND, False, Case(fault, margin_ns).size_text)

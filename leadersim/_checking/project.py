@@ -18,12 +18,13 @@ from typing import Annotated, Any, Literal, Self
 from pydantic import AfterValidator, Field, ValidationError, model_validator
 
 from analysis.answers.catalogue import catalogue
-from leadersim._checking.election import Diagnostic, Election, Location, Options
+from leadersim._checking.election import Election, FileFinding, Location, Options
 from leadersim._checking.requirements import Requirement
 from leadersim._checking.systems import SYSTEMS
 from protocols.api import SECOND
 from protocols.sentinel.parameters import PERSISTENCE
 from sim.errors import Problem, ScenarioError, UserError
+from sim.escaping import escape
 from sim.files import GIT, is_folder, read_file
 from sim.schema import yaml_document
 from sim.schema.base import Duration, Model, PositiveDuration, nearest
@@ -183,7 +184,7 @@ class Project:
     options: Options = Options()  # noqa: RUF009
     exclude: tuple[str, ...] = ()
     statements: tuple[Statement, ...] = ()
-    diagnostics: tuple[Diagnostic, ...] = ()
+    findings: tuple[FileFinding, ...] = ()
 
     def relative(self, file: str | Path) -> str:
         """Return a path as the project file writes it. Of one outside its folder, that is the last part."""
@@ -239,7 +240,7 @@ def find(paths: Sequence[str], named: str | Path | None) -> Project:
 
 def passed_over(
     project: Project, paths: Sequence[str], inside: Iterable[Path], is_chosen: bool
-) -> Iterator[Diagnostic]:
+) -> Iterator[FileFinding]:
     """Report the other project files `inside` the paths, and those around them unless the user has chosen."""
     around: set[Path] = set()
     for path in (Path(os.path.abspath(each)) for each in paths if not project.excludes(each)):
@@ -250,8 +251,8 @@ def passed_over(
     for file in sorted(set(inside) - around if is_chosen else around.union(inside)):
         if os.path.lexists(file) and os.path.realpath(file) != os.path.realpath(project.path):
             code = "requirement-not-read" if _may_require(file) else "unused-project-file"
-            yield Diagnostic(
-                code, Location(os.path.relpath(file)), {"project": str(Location(str(project.path)))}
+            yield FileFinding(
+                code, {"project": escape(str(project.path))}, location=Location(os.path.relpath(file))
             )
 
 
@@ -268,7 +269,7 @@ def _load(path: Path) -> Project:
         text = yaml_document.decode(read_file(path, yaml_document.SIZE_MAX), str(path))
     except OSError as error:
         raise UserError(f"cannot read the project file {path}: {error.strerror}") from None
-    project = Project(path, diagnostics=tuple(_pasted_guesses(path, text)))
+    project = Project(path, findings=tuple(_pasted_guesses(path, text)))
     for document in _documents(path, text):
         try:
             content = _File.model_validate(document.values)
@@ -286,10 +287,10 @@ def _load(path: Path) -> Project:
     return project
 
 
-def _pasted_guesses(path: Path, text: str) -> Iterator[Diagnostic]:
+def _pasted_guesses(path: Path, text: str) -> Iterator[FileFinding]:
     lines = enumerate(map(str.strip, text.split("\n")), 1)
     if marked := [number for number, line in lines if _GUESS in line and not line.startswith("#")]:
-        yield Diagnostic("guess-stated", Location(str(path), marked[0]), {"lines": len(marked)})
+        yield FileFinding("guess-stated", {"lines": len(marked)}, location=Location(str(path), marked[0]))
 
 
 def _documents(path: Path, text: str) -> Iterator[yaml_document.Document]:

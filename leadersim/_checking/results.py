@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -16,26 +16,22 @@ from analysis.answers import (
     Block,
     Code,
     Conclusion,
-    Finding,
     Paragraph,
     Severity,
     html,
     markdown,
-    say,
     terminal,
 )
+from analysis.formatting import counted, listed
 from analysis.verdict import decide
 from leadersim._arguments import checked
 from leadersim._checking import formats, replays, screen
 from leadersim._checking.assessment import Assessment, Detail, assess, lint, removed, unapplied
-from leadersim._checking.deployment import Deployment, deployment_of
-from leadersim._checking.election import Configuration, Diagnostic, Options
-from leadersim._checking.measurements import HARMS, Measurement
+from leadersim._checking.deployment import Deployment, deployments_of
+from leadersim._checking.election import Configuration, FileFinding, Options
 from leadersim._checking.project import snippet
 from leadersim._checking.readers import read
 from leadersim._checking.runner import Runner
-from leadersim._checking.systems.database import WITHOUT_LAG, Database
-from protocols.api import SECOND
 from sim.errors import UserError
 from sim.files import write_text
 from sim.schema.quantities import positive_duration
@@ -68,33 +64,30 @@ class Check:
             raise UserError("a comparison with earlier files shows figures, which this output leaves out")
         files = read(paths, options, project)
         linted = tuple(lint(files, options))
-        files = replace(files, diagnostics=(*files.diagnostics, *unapplied(files, linted)))
+        files = replace(files, findings=(*files.findings, *unapplied(files, linted)))
         if not before:
             return cls(files, linted, None, detail)
         old = read(before, options, project, may_be_empty=True)
-        metrics = old.metrics or files.metrics
-        earlier = [deployment_of(each, metrics) for each in old.elections if each.status == "ok"]
-        unreadable = (each for each in old.diagnostics if each.code in UNREADABLE)
-        diagnostics = (*files.diagnostics, *unreadable, *removed(linted, earlier))
-        return cls(replace(files, diagnostics=diagnostics), linted, earlier, detail)
+        earlier = list(filter(None, deployments_of(replace(old, metrics=old.metrics or files.metrics))))
+        unreadable = (each for each in old.findings if each.code in UNREADABLE)
+        findings = (*files.findings, *unreadable, *removed(linted, earlier))
+        return cls(replace(files, findings=findings), linted, earlier, detail)
 
-    def _simulated(self, runner: Runner) -> Check:
-        """Return it with its figures, and the verdicts on its requirements."""
-        return replace(
-            self, _assessments=tuple(assess(runner, self._assessments, self._earlier, self._detail))
-        )
+    def _simulate(self, runner: Runner) -> None:
+        """Add the figures, and the verdicts on the requirements."""
+        assess(runner, self._assessments, self._earlier, self._detail)
 
     @property
-    def _diagnostics(self) -> list[Diagnostic]:
-        """The findings that the user does not ignore, in the order of the files."""
-        found = [each for each in self._files.diagnostics if each.code not in self._files.options.ignore]
+    def findings(self) -> list[FileFinding]:
+        """The findings that the project file does not ignore. The `place` has the file, line and election."""
+        found = [each for each in self._files.findings if each.code not in self._files.options.ignore]
         found += [each for assessment in self._assessments for each in assessment.reported]
         return list({repr(each): each for each in found}.values())  # several overlays may share a line
 
     @property
-    def findings(self) -> list[Finding]:
-        """The findings that the project file does not ignore. The `place` has the file, line and election."""
-        return [each.finding for each in self._diagnostics]
+    def _verdicts(self) -> list[bool | None]:
+        """Whether each election meets each of its requirements."""
+        return [ok for each in self._assessments for ok in each.verdicts.values()]
 
     @property
     def status(self) -> str:
@@ -106,10 +99,9 @@ class Check:
         """
         if any(each.code in UNREADABLE for each in self.findings):
             return "error"
-        requirements = [ok for each in self._assessments for ok in each.verdicts.values()]
         # Without findings, the search for mistakes has passed, even if the files have no election.
         of_findings = [each.verdict for each in self.findings] or ["pass"]
-        return decide([*of_findings, *requirements])
+        return decide([*of_findings, *self._verdicts])
 
     @property
     def ok(self) -> bool:
@@ -138,25 +130,24 @@ class Check:
 
     def as_dict(self) -> dict[str, Any]:
         """Return what `--json` prints: `status`, `findings`, `elections`, and the lines to `paste`."""
-        findings = [
-            each.finding.as_dict()
-            | {"file": each.location.file, "line": each.location.line, "election": each.election}
-            for each in self._diagnostics
-        ]
-        elections = list(map(_election_as_dict, self._assessments))
-        return {"status": self.status, "findings": findings, "elections": elections, "paste": self._snippet()}
+        return {
+            "status": self.status,
+            "findings": [each.as_dict() for each in self.findings],
+            "elections": list(map(formats.election_as_dict, self._assessments)),
+            "paste": self._snippet(),
+        }
 
     def as_sarif(self) -> dict[str, Any]:
         """Return the findings as a log in SARIF 2.1.0, as JSON values."""
-        return formats.sarif(self._diagnostics)
+        return formats.sarif(self.findings)
 
     def as_markdown(self) -> str:
         """Return what `print` shows as Markdown, for a pull request."""
-        return "\n".join(map(markdown.render, [self._overview(), *(answer for answer, _ in self._screens())]))
+        return "\n".join(map(markdown.render, [self._overview(), *self._screens()]))
 
     def as_html(self) -> str:
         """Return what `print` shows as a self-contained HTML page, with a chart of the failover times."""
-        return html.page([self._overview()], list(self._with_charts()))
+        return html.page([self._overview()], self._screens(with_charts=True))
 
     def save(self, out: str | Path) -> list[Path]:
         """Write the scenarios that replay the figures, and one for `year`, in a directory for each election.
@@ -191,45 +182,37 @@ class Check:
         ]
         return snippet(wanted)
 
-    def _screens(self) -> Iterator[tuple[Answer, Assessment]]:
-        return screen.screens(() if self._detail == "findings" else self._assessments)
-
-    def _with_charts(self) -> Iterator[Answer]:
-        from leadersim._checking.chart import charts  # imported late: it needs matplotlib
-
-        for answer, found in self._screens():
-            plots = charts({"now": found.measured, "before": found.before, "proposed": found.proposal})
-            yield replace(answer, figures=[*answer.figures, *plots])
+    def _screens(self, with_charts: bool = False) -> list[Answer]:
+        return [] if self._detail == "findings" else list(screen.screens(self._assessments, with_charts))
 
     def _ending(self) -> Answer:
         """Return the lines to paste, and the verdict."""
         blocks: list[Block] = []
         if lines := self._snippet():
-            blocks = [Paragraph(say("check-paste", file=self._files.project)), Code(lines)]
+            blocks = [
+                Paragraph(f"To state what the files do not say, add this to {self._files.project}:"),
+                Code(lines),
+            ]
         counts = Counter(each.severity for each in self.findings)
-        verdicts = [ok for each in self._assessments for ok in each.verdicts.values()]
         elections = sum(each.election.status not in ("disabled", "skipped") for each in self._assessments)
-        sentences = [
-            say(
-                "check-counts",
-                elections=elections,
-                errors=counts[Severity.ERROR],
-                warnings=counts[Severity.WARNING],
-            )
-        ]
+        errors, warnings = (
+            counted(counts[Severity.ERROR], "error"),
+            counted(counts[Severity.WARNING], "warning"),
+        )
+        sentences = [f"Found {counted(elections, 'election')}, {errors} and {warnings}."]
         if skipped := sum(each.code == "workload-skipped" for each in self.findings):
-            sentences.append(say("check-skipped", count=skipped))
-        if verdicts:
-            met, unmet, unknown = map(verdicts.count, (True, False, None))
-            sentences.append(say("check-verdicts", met=met, unmet=unmet, unknown=unknown))
+            sentences.append(f"Skipped {counted(skipped, 'workload')}.")
+        if self._verdicts:
+            met, unmet, unknown = map(self._verdicts.count, (True, False, None))
+            sentences.append(f"Requirements: {met} met, {unmet} not met, {unknown} unknown.")
         elif self._files.options.require:
-            sentences.append(say("check-nothing-required"))
-        found = [*self._files.diagnostics, *(d for each in self._assessments for d in each.diagnostics)]
-        if ignored := len({*map(repr, found)}) - len(self._diagnostics):
-            sentences.append(say("check-ignored", count=ignored))
+            sentences.append("No requirement was checked.")
+        found = [*self._files.findings, *(d for each in self._assessments for d in each.findings)]
+        if ignored := len({*map(repr, found)}) - len(self.findings):
+            sentences.append(f"The project file ignores {counted(ignored, 'finding')}.")
         if self.status == "inconclusive":
             titles = dict.fromkeys(each.title for each in self.findings if each.verdict == "inconclusive")
-            sentences.append(say("check-undecided-because", titles=list(titles)))
+            sentences.append(f"See the findings on {listed(list(titles))}.")
         status = self.status if self.status in LABELS else "fail"
         return Answer(
             blocks=blocks,
@@ -241,76 +224,15 @@ class Check:
 
     def _after_findings(self, look: terminal.Look | None = None) -> str:
         """Return what a terminal shows below the findings."""
-        answers = [*(answer for answer, _ in self._screens()), self._ending()]
+        answers = [*self._screens(), self._ending()]
         text = "\n".join(terminal.render(answer, look) for answer in answers)
-        return f"\n{text}" if self._diagnostics else text
+        return f"\n{text}" if self.findings else text
 
     def __repr__(self) -> str:
-        return formats.lines(self._diagnostics) + self._after_findings().rstrip("\n")
+        return formats.lines(self.findings) + self._after_findings().rstrip("\n")
 
     def _repr_html_(self) -> str:
-        return "\n".join(map(html.card, [self._overview(), *(answer for answer, _ in self._screens())]))
-
-
-def _election_as_dict(found: Assessment) -> dict[str, Any]:
-    election, deployment = found.election, found.deployment
-    values = {
-        "system": election.system,
-        "name": election.name,
-        "location": str(election.location),
-        "status": election.status,
-        "requirements": [{"requirement": str(each), "ok": ok} for each, ok in found.verdicts.items()],
-    }
-    if deployment is None:
-        return values
-    return {
-        **values,
-        "members": deployment.system.members,
-        "settings": {
-            key: {"name": each.name, "value": each.text(), "origin": each.origin, "source": each.source}
-            for key, each in deployment.settings.items()
-        },
-        "guessed": list(deployment.guessed),
-        "text": {"assumed": list(deployment.assumed), "notes": list(deployment.notes)},
-        **_measurement_as_dict(deployment, found.measured or Measurement(deployment.system)),
-        "recommended": found.recommended or None,
-        "before": found.before and _measurement_as_dict(deployment, found.before),
-        "alternatives": {
-            name: {"changes": deployment.changes(each.system), **_measurement_as_dict(deployment, each)}
-            for name, each in found.alternatives.items()
-        },
-    }
-
-
-def _measurement_as_dict(deployment: Deployment, measured: Measurement) -> dict[str, Any]:
-    faults, limits = [], dict[str, Any]()
-    for case, sample in measured.samples.items():
-        measures: Sequence[str] = ["failover"]
-        if isinstance(measured.system, Database):
-            measures = ["outage"] if case.fault in WITHOUT_LAG else HARMS
-        faults.append({
-            "fault": case.fault,
-            "size": case.size / SECOND or None,
-            "runs": len(sample.outcomes),
-            "demoted": sum(each.is_demoted for each in sample.outcomes),
-            "replaced": sum(each.is_replaced for each in sample.outcomes),
-            **{measure: sample.distribution(measure).as_dict() for measure in measures},
-        })  # fmt: skip
-    for (fault, kind), (size, beyond, number) in measured.limits.items():
-        unit = 100 if fault == "clock_drift" else SECOND
-        limits.setdefault(fault, {})[kind] = {
-            "held_at": size / unit if size or kind != "always" else None,
-            "crossed_at": None if number is None else beyond / unit,
-        }
-    figures = {
-        name: {
-            "value": each.value,
-            "censored": each.censored,
-            "guessed": list(deployment.guesses_behind(name)),
-        }
-        for name, each in measured.figures.items()
-    }
-    return {"figures": figures, "faults": faults, "limits": limits}
+        return "\n".join(map(html.card, [self._overview(), *self._screens()]))
 
 
 @checked
@@ -373,5 +295,7 @@ def check(
     durations = {"rtt": rtt, "fsync": fsync, "session_timeout": session_timeout, "health_check": health_check}
     given: dict[str, Any] = {name: positive_duration(text) for name, text in durations.items() if text}
     options = Options(members, replicas, require=tuple(require), **given)
+    result = Check._of(files, before, options, project, detail)
     with closing(Runner(jobs)) as runner:
-        return Check._of(files, before, options, project, detail)._simulated(runner)
+        result._simulate(runner)
+    return result

@@ -6,7 +6,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 
-from analysis.answers import Answer, Block, Column, Paragraph, Section, Table, say
+from analysis.answers import Answer, Block, Column, Paragraph, Section, Table
+from analysis.formatting import counted, listed
 from leadersim._checking.assessment import Assessment
 from leadersim._checking.deployment import Deployment
 from leadersim._checking.measurements import HARMS, LIMITS, Figure, Measurement
@@ -17,17 +18,11 @@ from leadersim._checking.systems.database import WITHOUT_LAG, WRITES_PER_SECOND,
 SAME = 0.05
 """A smaller relative change is within the sampling error."""
 _COLUMNS: dict[LimitKind, str] = {"survives": "survives", "always": "always lost", "stale": "stale leader"}
-_LOSSES = {
-    "replication_lag": "check-loses-lag",
-    "partition": "check-loses-partition",
-    "patroni_paused": "check-loses-paused",
-    "process_killed": "check-loses-killed",
-}
 _VERDICTS = {True: "met", False: "not met", None: "unknown"}
 
 
-def screens(assessments: Iterable[Assessment]) -> Iterator[tuple[Answer, Assessment]]:
-    """Yield each screen with its first election. Those with the same settings and results share one."""
+def screens(assessments: Iterable[Assessment], with_charts: bool) -> Iterator[Answer]:
+    """Yield a screen for each election. Elections with the same settings and results share one."""
     groups: dict[object, tuple[Answer, Assessment, list[Deployment]]] = {}
     for found in assessments:
         if deployment := found.deployment:
@@ -37,19 +32,25 @@ def screens(assessments: Iterable[Assessment]) -> Iterator[tuple[Answer, Assessm
         places = [
             Paragraph(each.election.location.with_name(each.election.name), minor=True) for each in group
         ]
-        yield replace(answer, subject=places, blocks=[*answer.blocks, _notes(group, found)]), found
+        if with_charts:
+            from leadersim._checking.chart import charts  # imported late: it needs matplotlib
+
+            answer = replace(answer, figures=[*answer.figures, *charts(found)])
+        yield replace(answer, subject=places, blocks=[*answer.blocks, _notes(group, found)])
 
 
 def _results(found: Assessment, deployment: Deployment) -> Answer:
     system, measured = deployment.system, found.measured
-    key = "check-title-guessed" if "members" in deployment.guessed else "check-title"
+    title = f"{system.title}, {system.size_text}"
+    if "members" in deployment.guessed:
+        title += " (guessed)"
     sentences, blocks = [], list[Block]()
     if measured and found.detail != "findings":
         sentences = list(_summary(found, deployment, measured))
     if measured:
         blocks = list(_tables(found, deployment, measured))
     paragraphs = [Paragraph(text.strip()) for text in (*sentences, system.prerequisites()) if text.strip()]
-    return Answer(say(key, product=system.title, members=system.size_text), figures=paragraphs, blocks=blocks)
+    return Answer(title, figures=paragraphs, blocks=blocks)
 
 
 # Sentences --------------------------------------------------------------------------------------------
@@ -58,14 +59,14 @@ def _results(found: Assessment, deployment: Deployment) -> Answer:
 def _summary(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[str]:
     """Yield paragraphs on the failover time, what the leader survives, and split brain or lost writes."""
     system = deployment.system
-    yield system.doubt(system.failover_figures[0])
+    yield system.inconclusive_reason(system.failover_figures[0])
     yield " ".join(_failover(deployment, measured))
     yield " ".join(_tolerance(found, deployment, measured))
     for name in system.concerns:
         if name.startswith("lost_writes."):
             yield " ".join(_loss(found, deployment, measured, name))
     if isinstance(system, Consensus):
-        yield say("check-no-split-brain")
+        yield "There is no split brain: a stale leader cannot commit without a majority."
     if isinstance(system, Lease) and system.has_standby:
         yield " ".join(_split_brain(deployment, system, measured))
 
@@ -74,69 +75,56 @@ def _proviso(deployment: Deployment, *figures: str) -> str:
     """Return the end of a sentence with figures that rest on guesses."""
     keys = deployment.guesses_behind(*figures)
     if keys == ("members",):
-        return say("check-proviso-one", guess=deployment.system.size_text)
+        return f", assuming {deployment.system.size_text} (a guess)"
     if len(keys) == 1 and keys[0] in deployment.settings:
-        return say("check-proviso-one", guess=deployment.settings[keys[0]].spelled())
-    return say("check-proviso") if keys else ""
+        return f", assuming {deployment.settings[keys[0]].spelled()} (a guess)"
+    return ", if the guessed values are right" if keys else ""
 
 
 def _failover(deployment: Deployment, measured: Measurement) -> Iterator[str]:
     system = deployment.system
-    median, slow = system.failover_figures
-    if median not in measured.figures:
-        yield say("check-failover-unknown", keys=deployment.guesses_behind(median))
+    typical, slow = system.failover_figures
+    if typical not in measured.figures:
+        yield f"The failover time is unknown without {listed(deployment.guesses_behind(typical))}."
         return
-    key = "check-failover"
-    if measured.figures[median].censored:
-        key = "check-failover-never"
+    leader, median, proviso = system.leader_noun, measured.figures[typical], _proviso(deployment, typical)
+    tail = f"{slow.partition('.')[2]} {measured.figures[slow].text}"
+    if median.censored:
+        yield (
+            f"When the {leader}'s machine dies, service does not resume: "
+            f"the outage is {median.text}{proviso}."
+        )
     elif isinstance(system, Database):
-        key = "check-failover-database"
+        yield f"When the {leader}'s machine dies, writes resume after {median.text} (RTO; {tail}){proviso}."
     elif isinstance(system, Lease) and not system.has_standby:
-        key = "check-failover-restart"
-    yield say(
-        key,
-        leader=system.leader_noun,
-        median=measured.figures[median].text,
-        statistic=slow.partition(".")[2],
-        slow=measured.figures[slow].text,
-        proviso=_proviso(deployment, median),
-    )
+        yield f"When the only replica is killed, it leads again after {median.text} ({tail}){proviso}."
+    else:
+        yield f"When the {leader} dies, failover takes {median.text} ({tail}){proviso}."
     if own := measured.samples.get(Case("server_dead")):
-        times = {"median": own.figure("failover", "p50").text, "slow": own.figure("failover", "p99").text}
-        yield say("check-failover-own", server=system.coordinator, **times)
+        p50, p99 = own.figure("failover", "p50").text, own.figure("failover", "p99").text
+        yield f"The failover among {system.coordinator}'s own servers takes {p50} (p99 {p99})."
 
 
 def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[str]:
     system, figures = deployment.system, measured.figures
     faults = {name: name.partition(".")[2] for name in system.concerns if name.startswith("survives.")}
     if not faults.keys() <= figures.keys():
-        yield say("check-survives-unknown", keys=deployment.guesses_behind(*faults))
+        yield f"What the leader survives is unknown without {listed(deployment.guesses_behind(*faults))}."
         return
-    limits = [
-        say("check-limit", size=figures[n].text, fault=system.noun(faults[n]))
-        for n in faults
-        if figures[n].value
-    ]
-    if limits:
-        yield say(
-            "check-survives", leader=system.leader_noun, limits=limits, proviso=_proviso(deployment, *faults)
-        )
+    survived = [name for name in faults if figures[name].value]
+    if limits := [f"{figures[name].text} of {system.noun(faults[name])}" for name in survived]:
+        yield f"The {system.leader_noun} survives {listed(limits)}{_proviso(deployment, *faults)}."
     for name, fault in faults.items():
         _, beyond, number = measured.limits[fault, "survives"]
         case = Case(fault, beyond)
         if not figures[name].value:
-            yield say(
-                "check-survives-none",
-                size=case.size_text,
-                fault=system.noun(fault),
-                leader=system.leader_noun,
-            )
+            yield f"Even {case.size_text} of {system.noun(fault)} can cost the {system.leader_noun} its role."
         elif number is not None and (sample := measured.samples.get(case)):
             demoted = sum(each.is_demoted for each in sample.outcomes)
-            yield say("check-demoted", size=case.size_text, runs=demoted, total=len(sample.outcomes))
+            yield f"At {case.size_text}, it lost its role in {demoted} of {len(sample.outcomes)} runs."
         yield system.explanation(name)
         for changes, figure in _safeguards(found, deployment, measured, name):
-            yield say("check-with-survives", changes=changes, size=figure.text)
+            yield f"With {listed(changes)}, it survives {figure.text}."
 
 
 def _safeguards(
@@ -156,35 +144,49 @@ def _safeguards(
 def _loss(found: Assessment, deployment: Deployment, measured: Measurement, name: str) -> Iterator[str]:
     system, fault = deployment.system, name.partition(".")[2]
     case = max(case for case in system.cases() if case.fault == fault)
-    lost, period = (measured.samples[case].figure(each) for each in ("lost_writes", "lost_write_period"))
-    words = {"leader": system.leader_noun, "size": case.size_text, "proviso": _proviso(deployment, name)}
-    yield say(_LOSSES[fault], lost=_writes(lost), **words)
+    sample, leader, size = measured.samples[case], system.leader_noun, case.size_text
+    lost, proviso = _writes(sample.figure("lost_writes")), _proviso(deployment, name)
+    yield {
+        "replication_lag": f"A failover to replicas that are {size} behind loses {lost}{proviso}.",
+        "partition": f"A partition of {size} that leaves a client with the {leader} loses {lost}{proviso}.",
+        "patroni_paused": f"A Patroni that hangs for {size} while PostgreSQL runs loses {lost}{proviso}.",
+        "process_killed": f"A {leader} that is killed and restarts after {size} loses {lost}{proviso}.",
+    }[fault]
+    period = sample.figure("lost_write_period")
     if period.value and fault != "replication_lag":
-        yield say("check-loses-period", period=period.text)
+        yield f"They span {period.text} (RPO)."
     yield system.explanation(name)
     for changes, figure in _safeguards(found, deployment, measured, name):
-        yield say("check-with-loses", changes=changes, lost=_writes(figure))
+        yield f"With {listed(changes)}, it loses {_writes(figure)}."
 
 
 def _writes(lost: Figure) -> str:
-    return say("check-writes", count=int(lost.value)) if lost.value else say("check-no-writes")
+    return f"up to {counted(int(lost.value), 'confirmed write')}" if lost.value else "no confirmed write"
 
 
 def _split_brain(deployment: Deployment, system: Lease, measured: Measurement) -> Iterator[str]:
-    name = "no_split_brain.pause"
     if deployment.is_unknown("survives.partition"):
         return
-    key = "check-guarantee" if system.margin_ns else "check-guarantee-without-pause"
+    name = "no_split_brain.pause"
+    proviso = _proviso(deployment, name)
     if system.margin_ns is None:
-        key = "check-no-guarantee"
-    yield say(key, margin=measured.figures[name].text, proviso=_proviso(deployment, name))
+        yield f"A single leader is not guaranteed, even without a pause{proviso}."
+    elif system.margin_ns:
+        yield (
+            "A partitioned leader stops before its successor starts, unless pauses, late replies and clock "
+            f"drift add up to more than {measured.figures[name].text}{proviso}."
+        )
+    else:
+        yield (
+            "A partitioned leader stops before its successor starts, unless it is paused, a reply is late "
+            f"or its clock is slow{proviso}."
+        )
     yield system.explanation(name)
-    _, beyond, number = measured.limits["pause", "stale"]
-    if number is not None:
-        yield say(
-            "check-stale",
-            size=Case("pause", beyond).size_text,
-            proviso=_proviso(deployment, "survives.pause"),
+    stale = measured.limits["pause", "stale"]
+    if stale.number is not None:
+        yield (
+            f"A pause of {Case('pause', stale.beyond).size_text} left a stale leader in some runs"
+            f"{_proviso(deployment, 'survives.pause')}. Only a fencing token makes that harmless."
         )
 
 
@@ -204,24 +206,27 @@ def _tables(found: Assessment, deployment: Deployment, measured: Measurement) ->
     if rows:
         yield Table([Column(), Column(kind="number"), Column()], rows)
     if found.proposal:
-        heading = say("check-recommended" if found.recommended else "check-closest")
+        heading = "Settings that meet only some of the requirements"
+        if found.recommended:
+            heading = "Settings that meet the requirements"
         yield _table(heading, ("now", "then", ""), _difference(deployment, measured, found.proposal))
     if found.before:
         yield _table(
-            say("check-change"), ("before", "now", ""), _difference(deployment, found.before, measured)
+            "Change since the earlier files",
+            ("before", "now", ""),
+            _difference(deployment, found.before, measured),
         )
     if found.detail != "full":
         return
     if keys := deployment.guesses_behind(*measured.figures):
-        yield Paragraph(say("check-tables-guessed", keys=keys))
+        yield Paragraph(f"Some of the following figures rest on guesses for {listed(keys)}.")
     if isinstance(deployment.system, Database):
         yield _harms(measured)
     else:
         yield _failovers(measured)
         yield _limits(measured)
     for name, other in found.alternatives.items():
-        heading = say("check-alternative", name=name)
-        yield _table(heading, ("now", "then", ""), _difference(deployment, measured, other))
+        yield _table(f"Other settings: {name}", ("now", "then", ""), _difference(deployment, measured, other))
 
 
 def _failovers(measured: Measurement) -> Section:
@@ -231,7 +236,7 @@ def _failovers(measured: Measurement) -> Section:
         [system.label(case), *(sample.figure("failover", name).text for name in system.statistics(first))]
         for case, sample in measured.samples.items()
     )
-    return _table(say("check-failovers", runs=system.runs(first)), system.statistics(first), rows)
+    return _table(f"Failover time ({system.runs(first)} runs)", system.statistics(first), rows)
 
 
 def _limits(measured: Measurement) -> Section:
@@ -240,8 +245,11 @@ def _limits(measured: Measurement) -> Section:
     rows = (
         [system.label(Case(fault)), *(_limit(measured, fault, kind) for kind in kinds)] for fault in faults
     )
-    legend = say("check-legend-limits", runs=system.runs(Case("pause")))
-    return _table(say("check-limits"), (_COLUMNS[kind] for kind in kinds), rows, legend)
+    legend = (
+        f"Each limit held in {system.runs(Case('pause'))} runs, so up to 3 % may not. "
+        "A leader that survives keeps its role, but may not serve during the fault."
+    )
+    return _table("Limits", (_COLUMNS[kind] for kind in kinds), rows, legend)
 
 
 def _limit(measured: Measurement, fault: str, kind: LimitKind) -> str:
@@ -252,7 +260,7 @@ def _limit(measured: Measurement, fault: str, kind: LimitKind) -> str:
     size, beyond, number = measured.limits[fault, kind]
     if kind == "stale":
         size = 0 if number is None else beyond
-    return say("check-from", size=Case(fault, size).size_text) if size else say("check-not-seen")
+    return f"from {Case(fault, size).size_text}" if size else "not seen"
 
 
 def _harms(measured: Measurement) -> Section:
@@ -264,8 +272,12 @@ def _harms(measured: Measurement) -> Section:
             worst[1:] = "", ""
         rows.append([measured.system.label(case), replaced, sample.figure("outage", "p50").text, *worst])
     titles = ("failovers", "outage\np50", "outage\nmax", "lost\nwrites", "their\nperiod")
-    legend = say("check-legend-harms", rate=WRITES_PER_SECOND, leader=measured.system.leader_noun)
-    return _table(say("check-harms"), titles, rows, legend)
+    legend = (
+        f"Lost writes are those of the worst run, at {WRITES_PER_SECOND} a second; a rarer case can be "
+        "worse. An outage lasts as long as any client cannot write. If a partition leads to a failover, it "
+        f"is the failover time, although one client stays with the old {measured.system.leader_noun}."
+    )
+    return _table("Outage (RTO) and lost writes (RPO)", titles, rows, legend)
 
 
 def _difference(deployment: Deployment, old: Measurement, new: Measurement) -> Iterator[list[str]]:
@@ -280,7 +292,7 @@ def _difference(deployment: Deployment, old: Measurement, new: Measurement) -> I
         yield ["stable leader", *("yes" if each.is_stable else "no" for each in (old, new)), ""]
     for name, figure in new.figures.items():
         if earlier := old.figures.get(name):
-            label = say("check-guessed", figure=name) if deployment.guesses_behind(name) else name
+            label = f"{name} (guessed)" if deployment.guesses_behind(name) else name
             yield [label, earlier.text, figure.text, _direction(name, earlier, figure)]
 
 

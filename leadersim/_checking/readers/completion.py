@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
-from dataclasses import replace
+from dataclasses import fields, replace
 
-from leadersim._checking.election import Diagnostic, Election, Location, Options, Status
+from leadersim._checking.election import Election, FileFinding, Location, Options, status_of
 from leadersim._checking.project import SKIP, Project, Statement, joined
 from leadersim._checking.readers.draft import SCALES, Draft
 from leadersim._checking.readers.processes import Process, running
@@ -19,7 +19,7 @@ def clusters(drafts: Iterable[Draft], processes: list[Process]) -> Iterator[list
     for number, draft in enumerate(drafts):
         draft.name = draft.name if draft.name.strip("./") else draft.document.path
         first = containers.setdefault((draft.system, draft.name, draft.location), draft)
-        if first is draft or not isinstance(draft.source, Process) or not draft.source.is_in_script:
+        if first is draft or not (draft.process and draft.process.is_in_script):
             key = (draft.system, draft.cluster, draft.status, draft.document.folder)
             found.setdefault(number if draft.cluster is None else key, []).append(draft)
         elif (first.values, first.status) != (draft.values, draft.status):
@@ -57,30 +57,21 @@ def completed(members: list[Draft], statements: list[Statement], top: Options, g
         _state_settings(member, stated)
         if member.verify and member.status not in ("invalid", "disabled"):
             member.verify(member)
-    draft, name = _representative(members), members[0].name
-    count = given.members or _stated_count(draft, "members", statements)
-    replicas = given.replicas or _stated_count(draft, "replicas", statements)
-    if count == 0 and draft.status != "invalid":
+    draft, first = _representative(members), members[0]
+    draft.members = given.members or _stated_count(draft, "members", statements)
+    draft.replicas = given.replicas or _stated_count(draft, "replicas", statements)
+    if draft.members == 0 and draft.status != "invalid":
         draft.refusals, draft.switch = [], ""
         draft.refuse("disabled", "it is scaled to zero replicas, so no leader is elected")
-    status, reasons = _outcome(draft, given.members or max(count or 0, draft.most_replicas))
-    return Election(
-        draft.system,
-        name,
-        members[0].location,
-        draft.program,
-        draft.variant,
-        draft.settings,
-        count,
-        draft.members_at_least,
-        status,
-        tuple(draft.notes),
-        replicas,
-        draft.config,
-        tuple(replace(each, election=name) for each in (*reasons, *draft.diagnostics)),
-        joined(top, *(statement.facts.options for statement in statements), given),
-        only_timer=draft.only_timer,
-        is_lease_fixed=draft.is_lease_fixed,
+    if draft.refusals:
+        most_replicas = given.members or max(draft.members or 0, draft.most_replicas)
+        draft.findings.insert(0, _deciding_refusal(draft, most_replicas))
+    return replace(
+        Election(**{each.name: getattr(draft, each.name) for each in fields(Election)}),
+        name=first.name,
+        location=first.location,
+        findings=[replace(each, election=first.name) for each in draft.findings],
+        options=joined(top, *(statement.facts.options for statement in statements), given),
     )
 
 
@@ -97,10 +88,10 @@ def _state_settings(draft: Draft, stated: dict[str, Statement]) -> None:
         elif value != setting.value:
             _conflict(draft, location, key, setting.text(), setting.location)
     unanswered = []
-    for status, reason in draft.refusals:
+    for reason in draft.refusals:
         missing = tuple(key for key in reason.missing if key not in stated)
         if missing or not reason.missing:
-            unanswered.append((status, replace(reason, missing=missing)))
+            unanswered.append(replace(reason, missing=missing))
     draft.refusals = unanswered
 
 
@@ -138,8 +129,8 @@ def _representative(members: list[Draft]) -> Draft:
         refused.refusals = [refusal for member in members for refusal in member.refusals]
         return refused
     for member in members:
-        known = [(each.code, each.fields) for each in usual.diagnostics]
-        usual.diagnostics += [each for each in member.diagnostics if (each.code, each.fields) not in known]
+        known = [(each.code, each.fields) for each in usual.findings]
+        usual.findings += [each for each in member.findings if (each.code, each.fields) not in known]
         for key, setting in member.settings.items():
             other = usual.settings.get(key, setting)
             if setting.value != other.value:
@@ -148,18 +139,17 @@ def _representative(members: list[Draft]) -> Draft:
     return usual
 
 
-def _outcome(draft: Draft, replicas: int) -> tuple[Status, list[Diagnostic]]:
-    """Return the status and its reason, which asks for all the keys that are missing."""
-    if not draft.refusals:
-        return "ok", []
-    invalid = [refusal for refusal in draft.refusals if refusal[0] == "invalid"]
-    status, reason = invalid[0] if invalid and draft.status != "disabled" else draft.refusals[0]
-    if status == "disabled" and draft.switch and replicas > 1:
-        return status, [Diagnostic("election-off", reason.location, {"switch": draft.switch})]
-    if not reason.missing:
-        return status, [reason]
-    missing = tuple(dict.fromkeys(key for _, each in draft.refusals for key in each.missing))
-    reason = replace(reason, missing=(SKIP,) if SKIP in missing else missing)
-    if status == "unresolved" and not draft.document.is_named:  # a sound repository may leave values open
-        return "skipped", [replace(reason, code="workload-skipped")]
-    return status, [reason]
+def _deciding_refusal(draft: Draft, replicas: int) -> FileFinding:
+    """Return the one refusal that is reported. It asks for the missing keys of all of them."""
+    reason = draft.refusals[0]
+    if draft.status != "disabled":
+        reason = next((each for each in draft.refusals if status_of([each]) == "invalid"), reason)
+    elif draft.switch and replicas > 1:
+        return FileFinding("election-off", {"switch": draft.switch}, location=reason.location)
+    if reason.missing:
+        missing = tuple(dict.fromkeys(key for each in draft.refusals for key in each.missing))
+        reason = replace(reason, missing=(SKIP,) if SKIP in missing else missing)
+        # A correct repository may leave values open, so that is an error only in a file that was named.
+        if reason.code == "value-unresolved" and not draft.document.is_named:
+            return replace(reason, code="workload-skipped")
+    return reason

@@ -111,11 +111,6 @@ class Node:
             text, self.location, source=self.source, problem=self.problem, is_expanded=self.is_expanded
         )
 
-    def place_of(self, word: str) -> Location:
-        """Return the last line of this scalar that has the word outside a comment."""
-        lines = [n for n, line in enumerate(self.source) if word in line.partition("#")[0]]
-        return replace(self.location, line=self.location.line + max(lines, default=0))
-
 
 Trail = tuple[tuple[str, Node], ...]
 """The keys and nodes from the root of a document down to a node. Items have the key of their list."""
@@ -141,7 +136,7 @@ class Document:
         is_named: Whether the user has named its file, and not only a directory.
         is_template: Whether its file has template expressions.
         overlay: The path of the kustomization that has built it, if any.
-        doubt: Why what is deployed may differ from it, with the fix.
+        skip_reason: Why what is deployed may differ from it, with the fix. Its elections are then skipped.
     """
 
     name: str
@@ -159,7 +154,7 @@ class Document:
     is_named: bool = True
     is_template: bool = False
     overlay: str = ""
-    doubt: str = ""
+    skip_reason: str = ""
 
     def at(self, index: int) -> Location:
         """Return the location of the line with this index."""
@@ -176,15 +171,13 @@ class Document:
         nodes = (self.root, *(node for _, node in self.outer))
         return next((name for node in nodes if (name := node["metadata"]["namespace"].text)), "")
 
-    @property
-    def label(self) -> str:
-        """The name of an election that it configures as a whole."""
-        return self.label_at(())
+    def label(self, trail: Trail = ()) -> str:
+        """Return the name of the election that a mapping configures, by default the whole document.
 
-    def label_at(self, trail: Trail) -> str:
-        """Return the name of the object around a mapping, or else the path of the file with its keys."""
+        That is the name of the object around it, or else the path of the file with the mapping's keys.
+        """
         names = (printable(node["metadata"]["name"].text) for _, node in reversed(self.outer + trail))
-        keys = dotted(self.outer + trail)
+        keys = ".".join(dict.fromkeys(printable(key) for key, _ in self.outer + trail if key))
         return next((name for name in names if name.strip(".")), f"{self.path}:{keys}".removesuffix(":"))
 
     def nearest(self, others: list[Document]) -> list[Document]:
@@ -201,11 +194,6 @@ class Document:
 def printable(name: str) -> str:
     """Return the name of an object or file without anything that could be a value, markup or an escape."""
     return name if re.fullmatch(r"[\w./-]{0,200}", name, re.ASCII) and UNKNOWN not in name else "..."
-
-
-def dotted(trail: Trail) -> str:
-    """Return the keys of a trail, such as `global.leaderElection`."""
-    return ".".join(dict.fromkeys(printable(key) for key, _ in trail if key))
 
 
 def replicas(trail: Trail) -> int | None:

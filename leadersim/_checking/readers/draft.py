@@ -10,20 +10,22 @@ from fractions import Fraction
 from itertools import product
 from typing import Any
 
-from leadersim._checking.election import Diagnostic, Location, Origin, Setting, Status, Unit
+from leadersim._checking.election import (
+    CODES,
+    Election,
+    FileFinding,
+    Location,
+    Setting,
+    Status,
+    Unit,
+    status_of,
+)
 from leadersim._checking.project import SKIP
 from leadersim._checking.readers.documents import RENDER, Document, Node, printable
 from leadersim._checking.readers.processes import Entry, Process
 from protocols.api import MS, SECOND
 
 SCALES = {"ms": MS, "s": SECOND, "count": 1}
-_CODES = {
-    "invalid": "would-not-start",
-    "unresolved": "value-unresolved",
-    "unsupported": "not-supported",
-    "skipped": "workload-skipped",
-    "disabled": "no-election",
-}
 _GO_UNITS = {"ns": 1, "us": 1000, "µs": 1000, "ms": MS, "s": SECOND, "m": 60 * SECOND, "h": 3600 * SECOND}
 _GO_PART = rf"([0-9]{{1,12}}(?:\.[0-9]{{0,9}})?|\.[0-9]{{1,9}})({'|'.join(_GO_UNITS)})"
 _FLAGS = dict.fromkeys(("true", "t", "1", "yes", "on"), 1) | dict.fromkeys(
@@ -61,14 +63,9 @@ def letters(name: str) -> str:
     return re.sub("[^a-z]", "", name[:100].lower())
 
 
-def place(entry: Entry) -> Location:
-    """Return the line of a setting."""
-    return entry.node.place_of(entry.name)
-
-
-@dataclass(slots=True)
-class Draft:
-    """An election while it is read. Most attributes are those of `Election`.
+@dataclass(kw_only=True)
+class Draft(Election):
+    """One member of an election while it is read.
 
     Attributes:
         source: What it is read from.
@@ -82,29 +79,29 @@ class Draft:
         is_latent: Whether it is an election only if the project file says so.
     """
 
-    system: str
     source: Document | Process
-    name: str
-    location: Location
-    program: str = ""
-    variant: str = ""
-    members: int | None = None
-    members_at_least: int = 0
-    replicas: int | None = None
-    config: str = ""
     cluster: Hashable = None
-    settings: dict[str, Setting] = field(default_factory=dict)
-    notes: list[str] = field(default_factory=list)
     optional: dict[str, Setting] = field(default_factory=dict)
-    diagnostics: list[Diagnostic] = field(default_factory=list)
-    refusals: list[tuple[Status, Diagnostic]] = field(default_factory=list)
+    refusals: list[FileFinding] = field(default_factory=list)
     verify: Callable[[Draft], None] | None = None
     may_have_more_members: bool = False
     most_replicas: int = 0
     switch: str = ""
     is_latent: bool = False
-    only_timer: str = ""
-    is_lease_fixed: bool = False
+
+    @classmethod
+    def of(
+        cls, system: str, source: Document | Process, name: str | None = None, at: Location | None = None
+    ) -> Draft:
+        """Return an empty draft, by default with the name and the location of its source."""
+        if name is None:
+            name = source.name if isinstance(source, Process) else source.label()
+        return cls(system, name, at or source.location, source=source)
+
+    @property
+    def process(self) -> Process | None:
+        """The process that it is read from, if it is not read from a document."""
+        return self.source if isinstance(self.source, Process) else None
 
     @property
     def document(self) -> Document:
@@ -118,13 +115,8 @@ class Draft:
 
     @property
     def status(self) -> Status:
-        """That of the first refusal."""
-        return self.refusals[0][0] if self.refusals else "ok"
-
-    @property
-    def values(self) -> dict[str, Any]:
-        """The values so far, as arguments for the protocol's parameters."""
-        return {key: setting.value for key, setting in self.settings.items()}
+        """The status so far, which is that of the first refusal."""
+        return status_of(self.refusals)
 
     def refuse(
         self, status: Status, reason: str, at: Location | None = None, missing: Iterable[str] = (SKIP,)
@@ -132,13 +124,13 @@ class Draft:
         """Record why it cannot be simulated, and the keys of the project file that would answer that."""
         keys = () if status in ("invalid", "disabled") else tuple(missing)
         self.refusals.append(
-            (status, Diagnostic(_CODES[status], at or self.location, {"reason": reason}, "", keys))
+            FileFinding(CODES[status][0], {"reason": reason}, location=at or self.location, missing=keys)
         )
         return self
 
     def report(self, code: str, at: Location, **fields: Any) -> None:
         """Record a finding that does not prevent a simulation."""
-        self.diagnostics.append(Diagnostic(code, at, fields))
+        self.findings.append(FileFinding(code, fields, location=at))
 
     def parsed(self, entry: Entry, unit: Unit, keys: Iterable[str], may_be_zero: bool = False) -> int | None:
         """Return a written value, or record why there is none, and that these keys can stand for it."""
@@ -148,12 +140,12 @@ class Draft:
         name, node = printable(entry.name), (entry.node.each or [entry.node])[-1]
         if is_placeholder(node):
             problem = node.problem or f"is a template or an undefined variable; write it out, or {RENDER}"
-            self.refuse("unresolved", f"{name} {problem}", place(entry), keys)
+            self.refuse("unresolved", f"{name} {problem}", entry.location, keys)
         elif "#" in node.text:
             reason = f"the comment after {name} is read as part of its value; move it to a line of its own"
-            self.refuse("invalid", reason, place(entry))
+            self.refuse("invalid", reason, entry.location)
         else:
-            self.refuse("invalid", f"{name} must be {_EXPECTED[unit]}", place(entry))
+            self.refuse("invalid", f"{name} must be {_EXPECTED[unit]}", entry.location)
         return None
 
     def take(
@@ -161,15 +153,16 @@ class Draft:
     ) -> None:
         """Add a setting as it is written, or else its default: a guess, if it may be set `elsewhere`."""
         if entry is None and elsewhere:
-            self.settings[key] = replace(default, origin="guessed")
+            self.settings[key] = default.as_guess()
             self.refuse("unresolved", f"{default.name} {elsewhere}", missing=[key])
         elif entry is None:
             self.settings[key] = default
         elif (value := self.parsed(entry, default.unit, [key], may_be_zero)) is not None:
             self.choose(key, entry, default, value)
         else:
-            name = printable(entry.name)
-            self.settings[key] = replace(default, name=name, origin="guessed", template=entry.template)
+            self.settings[key] = replace(
+                default, name=printable(entry.name), origin="guessed", template=entry.template
+            )
 
     def choose(self, key: str, entry: Entry, default: Setting, value: int) -> None:
         """Add a written setting whose value has been parsed."""
@@ -177,16 +170,15 @@ class Draft:
             printable(entry.name),
             value,
             default.unit,
-            "written",
-            place(entry),
-            None,
             entry.template,
-            default.words,
+            "written",
+            entry.location,
+            words=default.words,
         )
 
     def ignore(self, entry: Entry, why: str) -> None:
         """Report a setting that is written but not read."""
-        self.report("setting-without-effect", place(entry), setting=printable(entry.name), reason=why)
+        self.report("setting-without-effect", entry.location, setting=printable(entry.name), reason=why)
 
     def ignore_misspelled(self, entries: Iterable[Entry], names: Iterable[str]) -> list[Entry]:
         """Report and return the entries that have almost one of these names."""
@@ -231,9 +223,3 @@ class Draft:
         """Record the value that the program really uses."""
         if used != self.settings[key].value:
             self.settings[key] = replace(self.settings[key], adjusted=used)
-
-
-def unwritten(name: str, value: int, unit: Unit, template: str, is_known: bool = True) -> Setting:
-    """Return the setting that applies if the file has none."""
-    origin: Origin = "default" if is_known else "guessed"
-    return Setting(name, value, unit, origin, template=template)

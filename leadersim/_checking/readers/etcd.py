@@ -6,9 +6,9 @@ import re
 from bisect import bisect_left
 from collections.abc import Iterator
 
-from leadersim._checking.election import Location, Metrics, Unit
+from leadersim._checking.election import Location, Metrics, Setting, Unit
 from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Unreadable
-from leadersim._checking.readers.draft import Draft, place, unwritten
+from leadersim._checking.readers.draft import Draft
 from leadersim._checking.readers.processes import KEYED, Entry, Process, in_file
 from protocols.api import MS
 from protocols.etcd.cluster import SPEC, ClusterParameters
@@ -20,8 +20,10 @@ NAMES = (*UNITS, "initial-cluster", "initial-cluster-state")
 INSTALLERS = {
     "k3s": (500 * MS, 5000 * MS),  # k3s-io/k3s: pkg/etcd/etcd.go
     "rke": (500 * MS, 5000 * MS),  # rancher/rke: cluster/defaults.go
-    "ansible": (250 * MS, 5000 * MS),  # Kubespray: roles/etcd_defaults/defaults/main.yml
 }
+"""The heartbeat interval and the election timeout that each installer sets."""
+KUBESPRAY = (250 * MS, 5000 * MS)  # roles/etcd_defaults/defaults/main.yml
+"""The guess for Ansible variables, whose role may be another."""
 _FILE_KEYS = {*NAMES, "listen-peer-urls", "listen-client-urls", "advertise-client-urls"}
 
 
@@ -30,18 +32,17 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     files = [document for document in documents if document.root.keys.keys() & _FILE_KEYS]
     for process in processes:
         has_settings = process.flags or any(process.variable(_variable(n)) for n in (*UNITS, "config-file"))
-        if _is_member(process) and (
-            has_settings or not any(map(process.hosts, files))
-        ):  # else its file counts
+        # A member without settings of its own is read from the file that it mounts.
+        if _is_member(process) and (has_settings or not any(map(process.hosts, files))):
             yield _of_process(process, files)
     for document in files:
         if not document.used:
-            yield _of_file(Draft("etcd", document, document.label, document.location), document)
+            yield _of_file(Draft.of("etcd", document), document)
     for document in documents:
         for trail in document.trails:
             if entries := _ansible(trail[-1][1].keys):
-                draft = Draft("etcd", document, document.label, trail[-1][1].location, "ansible")
-                yield _read(draft, entries, "etcd_{}", KEYED)
+                draft = Draft.of("etcd", document, at=trail[-1][1].location)
+                yield _read(draft, entries, "etcd_{}", KEYED, is_ansible=True)
 
 
 def _is_member(process: Process) -> bool:
@@ -56,11 +57,11 @@ def _ansible(keys: dict[str, Node]) -> dict[str, Entry]:
     return {name: Entry(key, keys[key], KEYED) for name, key in spelled.items() if keys.get(key)}
 
 
-def _of_file(draft: Draft, document: Document, process: Process | None = None) -> Draft:
+def _of_file(draft: Draft, document: Document) -> Draft:
     # Go's decoder of JSON, through which etcd reads YAML, ignores case.
     entries = [Entry(name.lower(), node, KEYED) for name, node in document.root.keys.items() if node]
     draft.ignore_misspelled(entries, UNITS)
-    return _read(draft, {entry.name: entry for entry in entries}, "{}", KEYED, process)
+    return _read(draft, {entry.name: entry for entry in entries}, "{}", KEYED)
 
 
 def _variable(name: str) -> str:
@@ -68,8 +69,7 @@ def _variable(name: str) -> str:
 
 
 def _of_process(process: Process, files: list[Document]) -> Draft:
-    draft = Draft("etcd", process, process.name, process.location)
-    draft.program = process.installer if process.installer in INSTALLERS else ""
+    draft = Draft.of("etcd", process)
     flags = {name: entry for name in NAMES if (entry := process.flag(name))}
     variables = {name: entry for name in NAMES if (entry := process.variable(_variable(name)))}
     proxy = process.flag("proxy") or process.variable("ETCD_PROXY")
@@ -81,15 +81,15 @@ def _of_process(process: Process, files: list[Document]) -> Draft:
                 draft.ignore(entry, "etcd reads only its configuration file if it has one")
         for document in process.files(files, config.node.text):
             document.used = True
-            return _of_file(draft, document, process)
-        return _read(draft, {}, "{}", KEYED, process, in_file(config))
+            return _of_file(draft, document)
+        return _read(draft, {}, "{}", KEYED, in_file(config))
     for name in filter(variables.__contains__, flags):
-        both = " and ".join(f"{e.name} (line {place(e).line})" for e in (flags[name], variables[name]))
+        both = " and ".join(f"{e.name} (line {e.location.line})" for e in (flags[name], variables[name]))
         # Units for older releases have `--initial-cluster=${ETCD_INITIAL_CLUSTER}`, and
         # a script may not export its variables.
         is_certain = process.version >= (3, 4) if process.version else name in UNITS
         if is_certain and not process.is_in_script:
-            draft.refuse("invalid", f"both {both} are set; remove one", place(flags[name]))
+            draft.refuse("invalid", f"both {both} are set; remove one", flags[name].location)
         else:
             draft.notes.append(f"etcd 3.4 and later do not start with both {both}")
     draft.notes += process.notes
@@ -100,7 +100,7 @@ def _of_process(process: Process, files: list[Document]) -> Draft:
     ):
         pattern, template = "ETCD_{}", process.variable_template
     elsewhere = process.more_flags or process.more_variables
-    return _read(draft, variables | flags, pattern, template, process, elsewhere)
+    return _read(draft, variables | flags, pattern, template, elsewhere)
 
 
 def _read(
@@ -108,32 +108,32 @@ def _read(
     entries: dict[str, Entry],
     pattern: str,
     template: str,
-    process: Process | None = None,
     elsewhere: str = "",
+    is_ansible: bool = False,
 ) -> Draft:
+    """Read the entries. `pattern` and `template` say how the file would write a setting that it lacks."""
+    process = draft.process
     version = process.version if process and process.installer != "rke" else None
     releases = [preset for preset in SPEC.presets if _release(preset.name) <= (version or (3, 5))]
     preset = (releases or SPEC.presets[:1])[-1]
     stock = ClusterParameters(**preset.values())
-    timers = INSTALLERS.get(draft.program, (stock.heartbeat_interval, stock.election_timeout))
-    is_known = draft.program != "ansible"  # the role may be another than Kubespray's
-    draft.variant, draft.program = preset.name, draft.program if is_known and draft.program else "etcd"
+    timers = KUBESPRAY if is_ansible else (stock.heartbeat_interval, stock.election_timeout)
+    if process:
+        timers = INSTALLERS.get(process.installer, timers)
+    draft.variant = preset.name
     for (name, unit), value in zip(UNITS.items(), (*timers, stock.pre_vote), strict=True):
         key = name.replace("-", "_")
         spelled = pattern.format(key if "_" in pattern else name)
         if pattern.startswith("ETCD"):
             spelled = spelled.upper()
-        if unit == "flag":
-            draft.take(
-                key,
-                entries.get(name),
-                unwritten(spelled, value, unit, template, bool(version) and not elsewhere),
-            )
+        default = Setting(spelled, value, unit, template)
+        if unit == "flag":  # the default of pre-vote depends on the release
+            draft.take(key, entries.get(name), default.as_guess(not version or bool(elsewhere)))
         else:
-            draft.take(key, entries.get(name), unwritten(spelled, value, unit, template, is_known), elsewhere)
+            draft.take(key, entries.get(name), default.as_guess(is_ansible), elsewhere)
     if version and not releases:
         draft.notes.append("etcd {}.{} is simulated as {}".format(*version, preset.name))
-    _count_members(draft, entries, process)
+    _count_members(draft, entries)
     draft.verify = _verify
     return draft
 
@@ -150,17 +150,16 @@ def _release(preset: str) -> tuple[int, ...]:
     return tuple(map(int, preset.removeprefix("etcd-").split(".")))
 
 
-def _count_members(draft: Draft, entries: dict[str, Entry], process: Process | None) -> None:
+def _count_members(draft: Draft, entries: dict[str, Entry]) -> None:
     """Count the names in `initial-cluster`, which lists the members of the day on which this one joined."""
+    process = draft.process
     listed, state = (entries[name].node.text if name in entries else "" for name in NAMES[-2:])
     pairs = [part.strip().partition("=") for part in listed.split(",") if part.strip()]
     names = frozenset(name for name, _, _ in pairs)
     is_plain = all(
         equals and UNKNOWN not in name and not re.search("[${%]", name) for name, equals, _ in pairs
     )
-    is_static_pod = process is not None and process.name.startswith(
-        "kube-system/etcd"
-    )  # as kubeadm writes it
+    is_static_pod = process and process.name.startswith("kube-system/etcd")  # as kubeadm writes it
     if len(pairs) > 1:
         is_service = process and process.image and not process.workload  # each Compose file is a cluster
         draft.cluster = frozenset(pairs), draft.location.file if is_service else draft.document.namespace

@@ -6,8 +6,9 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
+from leadersim._checking.election import Setting
 from leadersim._checking.readers.documents import UNKNOWN, Document, replicas
-from leadersim._checking.readers.draft import Draft, place, unwritten, value_of
+from leadersim._checking.readers.draft import Draft, value_of
 from leadersim._checking.readers.processes import KEYED, Entry, Process, basename, in_file
 from protocols.lease import consul as lock
 from protocols.raft.hashicorp import CONSUL, NOMAD, VAULT
@@ -65,32 +66,34 @@ def _template(document: Document) -> str:
 
 
 def _read(draft: Draft, documents: list[Document], *block: str, elsewhere: str = "") -> Draft:
-    spec, draft.program = SPECS[draft.system], draft.system.title()
+    spec = SPECS[draft.system]
     key = "performance_multiplier" if draft.system == "vault" else "raft_multiplier"
     entry = _last(documents, *block, key)
     if entry and entry.node.text == "0" and draft.system == "nomad":
         entry = None
     if whole := _last(documents, *block):  # text in place of the block
-        elsewhere = f"may be set by the value of {whole.name} (line {place(whole).line}); write the block out"
+        elsewhere = (
+            f"may be set by the value of {whole.name} (line {whole.location.line}); write the block out"
+        )
     template = _template(documents[0]) if documents else _HCL
-    draft.take(key, entry, unwritten(key, getattr(spec.parameters(), key), "count", template), elsewhere)
+    draft.take(key, entry, Setting(key, getattr(spec.parameters(), key), "count", template), elsewhere)
     if draft.system == "consul":
-        draft.optional[_NO_PRE_VOTE] = unwritten(_NO_PRE_VOTE, False, "flag", template)
+        draft.optional[_NO_PRE_VOTE] = Setting(_NO_PRE_VOTE, False, "flag", template)
         if disabled := _last(documents, _NO_PRE_VOTE):
             draft.take(_NO_PRE_VOTE, disabled, draft.optional[_NO_PRE_VOTE])
     if (leaves := _last(documents, "leave_on_terminate")) and value_of(leaves, "flag"):
-        draft.report("leaves-on-terminate", place(leaves))
+        draft.report("leaves-on-terminate", leaves.location)
     if misplaced := _last(documents, key):
         draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
     site = _last(documents, "region" if draft.system == "nomad" else "datacenter")
-    if isinstance(draft.source, Process):
-        site = draft.source.flag("datacenter") or site
+    if draft.process:
+        site = draft.process.flag("datacenter") or site
     draft.cluster = (
         site and site.node.text,
         draft.members,
         draft.members_at_least,
         draft.document.owner,
-        draft.location.file if isinstance(draft.source, Process) else _folder(draft.source),
+        draft.location.file if draft.process else _folder(draft.document),
     )
     draft.verify = lambda draft: draft.validate(lambda **values: spec.check(spec.parameters(**values)))
     return draft
@@ -106,9 +109,8 @@ def _vault(document: Document, files: list[Document]) -> Iterator[Draft]:
     found = [(key, kind) for key in ("ha_storage", "ha_backend", "storage", "backend") for kind in kinds]
     for key, kind in [path for path in found if document.root.all(*path)][:1]:
         block = document.root.all(key, kind)[0]
-        draft = Draft(
-            "vault", document, document.label, block.location, "Vault", members=replicas(document.outer)
-        )
+        draft = Draft.of("vault", document, at=block.location)
+        draft.members = replicas(document.outer)
         for _, owner in document.outer[:1]:
             if owner["kind"].text == "Vault" and owner["spec"]["size"]:  # the operator of Bank-Vaults
                 _count(draft, Entry("size", owner["spec"]["size"]))
@@ -125,19 +127,17 @@ def _vault(document: Document, files: list[Document]) -> Iterator[Draft]:
 
 def _vault_on_consul(draft: Draft, document: Document, key: str, files: list[Document]) -> Draft:
     """Read the options of the lock, and the multiplier of Consul's servers if another file has it."""
-    draft.program, draft.variant = "Vault on Consul", "vault"
+    draft.variant = "vault"
     draft.cluster = draft.members, key, document.owner, _folder(document)
     usual, template = lock.ConsulLockParameters(), _template(document)
     for name in ("session_ttl", "lock_wait_time"):
         entry = _last([document], key, "consul", name)
         # Vault reads a bare number as seconds, but passes session_ttl on as text, and the lock refuses it.
         is_bare = name == "lock_wait_time" and entry and entry.node.text.isdigit()
-        draft.take(
-            name, entry, unwritten(name, getattr(usual, name), "s" if is_bare else "duration", template)
-        )
+        draft.take(name, entry, Setting(name, getattr(usual, name), "s" if is_bare else "duration", template))
         if misplaced := _last([document], name):
             draft.ignore(misplaced, f"it is outside the {key} consul block")
-    draft.optional["raft_multiplier"] = unwritten("raft_multiplier", usual.raft_multiplier, "count", template)
+    draft.optional["raft_multiplier"] = Setting("raft_multiplier", usual.raft_multiplier, "count", template)
     if multiplier := _last(files, "performance", "raft_multiplier"):
         draft.take("raft_multiplier", multiplier, draft.optional["raft_multiplier"])
     draft.verify = lambda draft: draft.validate(lambda **values: lock.check(replace(usual, **values)))
@@ -146,7 +146,7 @@ def _vault_on_consul(draft: Draft, document: Document, key: str, files: list[Doc
 
 def _nomad(document: Document) -> Draft:
     expected, enabled = (_last([document], "server", key) for key in ("bootstrap_expect", "enabled"))
-    draft = Draft("nomad", document, document.label, document.location, "Nomad")
+    draft = Draft.of("nomad", document)
     _count(draft, expected)
     if enabled and enabled.node.text == "false":
         return draft.refuse("disabled", _CLIENT)
@@ -163,7 +163,7 @@ def _consul(files: list[Document], processes: list[Process]) -> Iterator[Draft]:
         if is_agent or (process.executable == "agent" and "consul" in process.image):
             yield from _consul_process(process, files)
     for document in sorted(files, key=parts.__contains__):
-        draft = Draft("consul", document, document.label, document.location, "Consul")
+        draft = Draft.of("consul", document)
         role = _last([document], "server")
         if role and role.node.text == "false":
             if document.is_named and not document.used:
@@ -196,9 +196,7 @@ def _consul_process(process: Process, files: list[Document]) -> Iterator[Draft]:
         elsewhere = "is set by -hcl; pass that text as a file"
     is_server = process.flag("server") or expected or (role and role.node.text != "false")
     if is_server or (elsewhere and not process.image):
-        yield _consul_server(
-            Draft("consul", process, process.name, process.location), documents, expected, elsewhere
-        )
+        yield _consul_server(Draft.of("consul", process), documents, expected, elsewhere)
 
 
 def _consul_server(
@@ -210,7 +208,7 @@ def _consul_server(
     alone = _last(documents, "bootstrap")
     if alone and value_of(alone, "flag") and (draft.members or 0) > 1:  # agent/config/builder.go
         draft.refuse(
-            "invalid", "bootstrap and bootstrap_expect exclude each other; remove bootstrap", place(alone)
+            "invalid", "bootstrap and bootstrap_expect exclude each other; remove bootstrap", alone.location
         )
     return _read(draft, documents, "performance", elsewhere=elsewhere)
 

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from leadersim._checking.election import Setting, Unit
 from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, printable, replicas
-from leadersim._checking.readers.draft import Draft, letters, place, unwritten, value_of
+from leadersim._checking.readers.draft import Draft, letters, value_of
 from leadersim._checking.readers.processes import (
     KEYED,
     Entry,
@@ -96,10 +96,9 @@ def other_workloads(processes: list[Process], drafts: list[Draft]) -> list[Draft
 def _of_block(document: Document, trail: Trail, prefix: str, entries: list[Entry]) -> Draft:
     image = next(filter(None, (image_of(node) for _, node in reversed(trail))), "")
     program = known(image, version=_version(image), block=f"{prefix} {_kind(document)} {_map(trail)}")
-    name = f"{document.label_at(trail)}:{printable(prefix)}".removesuffix(":")
-    draft = Draft(
-        "kubernetes", document, name, trail[-1][1].location, members=replicas(document.outer + trail)
-    )
+    name = f"{document.label(trail)}:{printable(prefix)}".removesuffix(":")
+    draft = Draft.of("kubernetes", document, name, trail[-1][1].location)
+    draft.members = replicas(document.outer + trail)
     return _read(draft, program, entries, _version(image), has_block=not prefix)
 
 
@@ -217,8 +216,8 @@ def _program(process: Process) -> Program:
 
 
 def _draft(process: Process) -> Draft:
-    draft = Draft("kubernetes", process, process.name, process.location, members=process.replicas)
-    draft.notes += process.notes
+    draft = Draft.of("kubernetes", process)
+    draft.members, draft.notes = process.replicas, list(process.notes)
     if process.workload:
         draft.may_have_more_members = not process.workload.written_replicas
         draft.most_replicas = process.workload.autoscaler["maxReplicas"].count or 0
@@ -287,7 +286,7 @@ def _elsewhere(process: Process, program: Program, config: Entry | None, documen
 def _turn_off(draft: Draft, program: Program, switch: Entry) -> None:
     name, value = printable(switch.name), "false" if _last([switch], "off") else "true"
     draft.switch = switch.template.format(name=name, value=value)
-    workload = draft.source.workload if isinstance(draft.source, Process) else None
+    workload = draft.process and draft.process.workload
     if workload and workload.kind == "DaemonSet":
         # Most programs in a DaemonSet serve only their own node, but the control plane never does.
         if program.preset in ("kube-scheduler", "kube-controller-manager"):
@@ -295,7 +294,7 @@ def _turn_off(draft: Draft, program: Program, switch: Entry) -> None:
         else:
             draft.switch = ""
     fix = f"set {draft.switch} before you add replicas" if draft.switch else "each pod serves its own node"
-    draft.refuse("disabled", f"the election is off; {fix}", place(switch))
+    draft.refuse("disabled", f"the election is off; {fix}", switch.location)
 
 
 def _read(
@@ -307,7 +306,7 @@ def _read(
     elsewhere: str = "",
 ) -> Draft:
     """Read the entries. Only a known program is refused for what may be `elsewhere`: others are guesses."""
-    draft.program, draft.variant, draft.only_timer = program.name, program.preset, program.scales_with
+    draft.variant, draft.only_timer = program.preset, program.scales_with
     if program.name:
         draft.is_lease_fixed = not ("lease_duration" in program.names or program.has_config_file or has_block)
     if program.has_config_file and draft.document.root["kind"]:  # the values of a chart have their own names
@@ -318,16 +317,14 @@ def _read(
         _turn_off(draft, program, switch)
     written = _timers(entries) | {"release_on_cancel": _last(entries, "release_on_cancel")}
     for key, entry in written.items():
-        default = _default(draft, program, key, has_block)
-        if not program.covers(version):
-            default = replace(default, origin="guessed")
+        default = _default(draft, program, key, has_block).as_guess(not program.covers(version))
         if entry and key in TIMERS:
             default = replace(default, unit=_unit(draft, program, key, entry))
         can_be_set = key in TIMERS and (key in program.names or program.has_config_file)
         draft.take(key, entry, default, elsewhere if can_be_set else "")
     for entry in filter(_is_like_a_timer, entries):
         if entry not in written.values() and not any(_last([entry], key) for key in TIMERS):
-            what = f"{printable(entry.name)} (line {place(entry).line})"
+            what = f"{printable(entry.name)} (line {entry.location.line})"
             draft.notes.append(f"{what} is not read, because it is not known as a timer of this election")
     draft.verify = lambda draft: _verify(draft, program, elsewhere)
     return draft
@@ -339,18 +336,18 @@ def _default(draft: Draft, program: Program, key: str, has_block: bool) -> Setti
     unit: Unit = "duration" if key in TIMERS else "flag"
     if has_block and key in TIMERS:
         name = name[0].lower() + name[1:]
-    elif key in program.names and isinstance(draft.source, Process):
-        name, template = program.names[key][-1], draft.source.variable_template
+    elif key in program.names and draft.process:
+        name, template = program.names[key][-1], draft.process.variable_template
         unit = program.unit if key in TIMERS else unit
         if name.startswith("--"):
-            prefix, template = draft.source.flag_style
+            prefix, template = draft.process.flag_style
             name = prefix + name.removeprefix("--")
-    return unwritten(name, program.values[key], unit, template)
+    return Setting(name, program.values[key], unit, template)
 
 
 def _unit(draft: Draft, program: Program, key: str, entry: Entry) -> Unit:
     """Return the unit of a written timer: that of its program, of its value, or of the end of its name."""
-    if program.name and isinstance(draft.source, Process):
+    if program.name and draft.process:
         return program.unit
     count = value_of(entry, "count")
     if count is None:
@@ -363,7 +360,7 @@ def _unit(draft: Draft, program: Program, key: str, entry: Entry) -> Unit:
         draft.notes.append(f"{printable(entry.name)} has no unit, and is read as seconds")
         return "s"
     reason = f"{printable(entry.name)} has no unit, and may be milliseconds; write one, as in 15s"
-    draft.refuse("unresolved", reason, place(entry), [key])
+    draft.refuse("unresolved", reason, entry.location, [key])
     return "ms"
 
 
@@ -389,6 +386,8 @@ def _leases(document: Document) -> Iterator[Draft]:
         # Nodes and API servers hold Leases as heartbeats.
         is_heartbeat = namespace == "kube-node-lease" or re.match("(kube-)?apiserver-", name)
         if duration and node["kind"].text in ("Lease", "") and not is_heartbeat:
-            draft = Draft("kubernetes", document, printable(f"{namespace}/{name}".lstrip("/")), node.location)
+            draft = Draft.of(
+                "kubernetes", document, printable(f"{namespace}/{name}".lstrip("/")), node.location
+            )
             entries = [Entry("leaseDurationSeconds", duration, KEYED)]
             yield _read(draft, known(name).model_copy(update={"name": ""}), entries)

@@ -1,7 +1,7 @@
 """Applies the patches, replica counts and images of a kustomization, and keeps the line of each value.
 
 A base alone, or a patch alone, says something else than what is deployed. Objects keep the names that their
-files give them. What cannot be applied here makes the workloads skipped, with `Document.doubt`.
+files give them. What cannot be applied here makes the workloads skipped, with `Document.skip_reason`.
 
 Source: the reference of `kustomization.yaml` for Kustomize 5, and RFC 6902.
 """
@@ -21,7 +21,7 @@ from leadersim._checking.readers.files import File
 
 NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _LISTS_BY_NAME = ("containers", "initContainers", "env", "volumes", "volumeMounts")
-_DOUBT = "a kustomization changes it in a way that is not read; pass the output of `kustomize build`"
+_NOT_APPLIED = "a kustomization changes it in a way that is not read; pass the output of `kustomize build`"
 _CHANGES_ELECTION = re.compile(r"(?i)spec[./]replicas|\breplicas:|leader.?elect|[./]args\b")
 
 
@@ -108,7 +108,7 @@ class _Build:
         for each in objects:
             mounted = each.root.all("spec", "template", "spec", "volumes", "configMap", "name")
             if any(names["ConfigMap", each.namespace, name.text] > 1 for name in mounted):
-                each.doubt = _DOUBT
+                each.skip_reason = _NOT_APPLIED
         found = [each for built in objects for each in with_root(built)] + self.generated
         return [replace(each, folder=self.top.path.parent, overlay=self.top.whole.path) for each in found]
 
@@ -169,13 +169,13 @@ class _Build:
             own = Node(keys=part.root["metadata"].keys | {"kind": part.root["kind"]})
             targets = self._targets(patch["target"] or own, objects)
             if not targets and not self.is_partial:  # a missing base is reported only once
-                objects.append(replace(part, doubt=_DOUBT))
+                objects.append(replace(part, skip_reason=_NOT_APPLIED))
             is_selected = patch["target"]["labelSelector"] or patch["target"]["annotationSelector"]
             for target in targets:
                 if not is_selected:
                     _apply(part.root, target)
                 elif _CHANGES_ELECTION.search("\n".join(part.lines)):
-                    target.doubt = _DOUBT
+                    target.skip_reason = _NOT_APPLIED
 
     def _targets(self, target: Node, objects: list[Document]) -> list[Document]:
         """Return the objects with a kind and a name. Of a pattern, only `.*` and `|` are understood."""
@@ -209,7 +209,7 @@ class _Build:
             for entry in root["images"].items:
                 _set_image(workload, entry)
             if any(map(_CHANGES_ELECTION.search, texts)):
-                workload.doubt = _DOUBT
+                workload.skip_reason = _NOT_APPLIED
 
 
 def _set_image(workload: Document, entry: Node) -> None:
@@ -236,7 +236,7 @@ def _apply(patch: Node, target: Document) -> None:
             path = step["path"].text.split("/", 50)[1:]
             target.root = _edited(target.root, path, step["op"].text, step["value"])
         except (ValueError, IndexError):
-            target.doubt = _DOUBT
+            target.skip_reason = _NOT_APPLIED
 
 
 def _merged(base: Node, patch: Node, key: str = "") -> Node:

@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from leadersim._checking.election import Diagnostic, Setting
+from leadersim._checking.election import FileFinding, Setting
 from leadersim._checking.project import SKIP
 from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, printable, replicas
 from leadersim._checking.readers.draft import Draft, is_placeholder
@@ -21,27 +21,25 @@ from leadersim._checking.readers.processes import KEYED, Entry, Process
 from protocols.api import SECOND
 
 _BOOLEAN = ("false", "true")
-DEFAULTS = {setting.name: replace(setting, template=KEYED) for setting in (
-    Setting("ttl", 30 * SECOND, "s", "default"),
-    Setting("loop_wait", 10 * SECOND, "s", "default"),
-    Setting("retry_timeout", 10 * SECOND, "s", "default"),
-    Setting("primary_start_timeout", 300 * SECOND, "s", "default"),
-    Setting("maximum_lag_on_failover", 1 << 20, "count", "default"),
-    Setting("failsafe_mode", 0, "count", "default", words=_BOOLEAN),
-    Setting("synchronous_mode", 0, "count", "default", words=(*_BOOLEAN, "quorum")),
-    Setting("synchronous_mode_strict", 0, "count", "default", words=_BOOLEAN),
+DEFAULTS = {setting.name: setting for setting in (
+    Setting("ttl", 30 * SECOND, "s", KEYED),
+    Setting("loop_wait", 10 * SECOND, "s", KEYED),
+    Setting("retry_timeout", 10 * SECOND, "s", KEYED),
+    Setting("primary_start_timeout", 300 * SECOND, "s", KEYED),
+    Setting("maximum_lag_on_failover", 1 << 20, "count", KEYED),
+    Setting("failsafe_mode", 0, "count", KEYED, words=_BOOLEAN),
+    Setting("synchronous_mode", 0, "count", KEYED, words=(*_BOOLEAN, "quorum")),
+    Setting("synchronous_mode_strict", 0, "count", KEYED, words=_BOOLEAN),
 )}  # fmt: skip
 """The dynamic configuration, which all members share."""
-WATCHDOG = Setting(
-    "watchdog.mode", 1, "count", "default", template=KEYED, words=("off", "automatic", "required")
-)
+WATCHDOG = Setting("watchdog.mode", 1, "count", KEYED, words=("off", "automatic", "required"))
 STORES = ("consul", "etcd", "etcd3", "exhibitor", "kubernetes", "raft", "zookeeper")
 """The sections that choose a DCS. Of several, Patroni takes the first in this order."""
 
 _TIMERS = ("ttl", "loop_wait", "retry_timeout")
 _WORDS = dict.fromkeys(("on", "true", "yes", "1"), 1) | dict.fromkeys(("off", "false", "no", "0"), 0)
 _WATCHDOG_WORDS = {"auto": 1, "automatic": 1, "require": 2, "required": 2}
-_GUESSES = {key: replace(usual, origin="guessed") for key, usual in DEFAULTS.items()}
+_GUESSES = {key: usual.as_guess() for key, usual in DEFAULTS.items()}
 _WAL_SEGMENT = 16 << 20
 _STANDBY = Node(keys={"host": Node("primary")})
 _SHOW_CONFIG = "pass the output of `patronictl show-config`"
@@ -61,8 +59,8 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     store = next((name for name in STORES if any(f"PATRONI_{name.upper()}_" in v for v in variables)), "")
     for form, document, trail in forms:
         node = trail[-1][1]
-        draft = Draft("patroni", document, document.label_at(trail), node.location, "Patroni", store)
-        draft.members = replicas(document.outer + trail)
+        draft = Draft.of("patroni", document, document.label(trail), node.location)
+        draft.variant, draft.members = store, replicas(document.outer + trail)
         if form == "member":
             own = live if document in completed else None
             yield _of_member(draft, node, own, _strictly(draft, document) if len(trail) == 1 else {})
@@ -73,7 +71,7 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
             yield _completed(draft, node, _entries(node), DEFAULTS if len(trail) == 1 else _GUESSES)
     for process in processes if not forms else ():
         if process.runs(r"patroni|spilo.*") or process.variables.keys() & {"PATRONI_SCOPE", "PATRONI_NAME"}:
-            draft = Draft("patroni", process, process.name, process.location, "Patroni")
+            draft = Draft.of("patroni", process)
             group = (process.variables.get(f"PATRONI_{key}", Node()).text for key in ("SCOPE", "CITUS_GROUP"))
             draft.variant, draft.cluster = store, (process.location.file, process.workload, *group)
             draft.refuse(
@@ -198,7 +196,7 @@ def _of_ansible(draft: Draft, node: Node) -> Draft:
 
 
 def _watchdog(draft: Draft, mode: Node, is_known: bool = True, name: str = WATCHDOG.name) -> None:
-    usual = replace(WATCHDOG, name=name, origin="default" if is_known else "guessed")
+    usual = replace(WATCHDOG, name=name).as_guess(not is_known)
     if mode and not _is_template(mode):
         draft.choose("watchdog", Entry(name, mode, KEYED), usual, _WATCHDOG_WORDS.get(mode.text.lower(), 0))
     else:
@@ -232,8 +230,9 @@ def _completed(
     if any(_is_template(node) for node in dynamic["standby_cluster"].keys.values()):
         draft.refuse("unsupported", "a standby cluster is not simulated")
     if _WORDS.get(dynamic["pause"].text.lower()):
-        paused = Diagnostic("cluster-paused", dynamic["pause"].location, missing=(SKIP,))
-        draft.refusals.append(("unsupported", paused))
+        draft.refusals.append(
+            FileFinding("cluster-paused", location=dynamic["pause"].location, missing=(SKIP,))
+        )
     watchdog, draft.settings = draft.settings, {}
     for key, usual in defaults.items():
         _setting(draft, key, entries.get(key), usual)

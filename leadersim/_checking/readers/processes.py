@@ -66,6 +66,13 @@ class Entry(NamedTuple):
     template: str = ASSIGNED
     is_bare: bool = False
 
+    @property
+    def location(self) -> Location:
+        """The line of the setting. In a scalar of several lines, it is the last that has its name."""
+        node = self.node
+        lines = [n for n, line in enumerate(node.source) if self.name in line.partition("#")[0]]
+        return replace(node.location, line=node.location.line + max(lines, default=0))
+
 
 @dataclass(slots=True)
 class Process:
@@ -196,7 +203,7 @@ def processes(documents: list[Document], errors: dict[str, list[Unreadable]]) ->
     objects = Objects(documents)
     found: list[Process] = []
     for document in documents:
-        base, file = Process(document.label, document, document.location), document.location.file
+        base, file = Process(document.label(), document, document.location), document.location.file
         try:
             found += (
                 _of_text(base, documents) if document.syntax == "text" else _of_tree(base, documents, objects)
@@ -660,7 +667,7 @@ def _helm_values(process: Process, trail: Trail) -> Iterator[Process]:
         node["extraEnvVars"] or node["extraEnv"] or node["env"],
     )
     if arguments or variables:
-        process.name, process.installer = process.document.label_at(trail), "chart"
+        process.name, process.installer = process.document.label(trail), "chart"
         process.replicas, process.image = replicas(trail), image_of(node)
         process.variables, process.variable_template = _pairs(variables), QUOTED if variables.keys else LISTED
         yield _with_arguments(process, arguments)

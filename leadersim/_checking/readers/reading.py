@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from leadersim._checking.election import Configuration, Diagnostic, Election, Location, Metrics, Options
+from leadersim._checking.election import Configuration, Election, FileFinding, Location, Metrics, Options
 from leadersim._checking.project import Project, Statement, find, joined, passed_over
 from leadersim._checking.readers import etcd, hashicorp, kubernetes, patroni, sentinel, unread, zookeeper
 from leadersim._checking.readers.completion import clusters, completed, lines_in_use, statements_about
@@ -36,7 +36,7 @@ def read(
 ) -> Configuration:
     """Return the elections and metrics in these files and directories. The path `-` is standard input.
 
-    A bad configuration raises nothing: it is a diagnostic, of the whole or of an election. So is a named file
+    A bad configuration raises nothing: it is a finding, of the whole or of an election. So is a named file
     without an election, unless it `may_be_empty`.
 
     Raises:
@@ -50,15 +50,15 @@ def read(
     matches, useful = _matches(files, stated)
     _reject_foreign_settings(matches, stated)
     suspects = [file for file in files.values() if file.errors or not may_be_empty]
-    diagnostics = [each for file in suspects if (each := _unreadable(file, useful, matches))]
-    diagnostics += _unused_entries(matches, stated, names)
+    findings = [each for file in suspects if (each := _unreadable(file, useful, matches))]
+    findings += _unused_entries(matches, stated, names)
     if options.require and not may_be_empty:
-        diagnostics += _unused_paths(names, stated, files.values(), matches)
-    diagnostics += [*stated.diagnostics, *passed_over(stated, names, projects, is_chosen=project is not None)]
+        findings += _unused_paths(names, stated, files.values(), matches)
+    findings += [*stated.findings, *passed_over(stated, names, projects, is_chosen=project is not None)]
     return Configuration(
         tuple(_elections(matches, stated, options)),
         tuple(metrics.values()),
-        tuple(diagnostics),
+        tuple(findings),
         joined(stated.options, options),
         str(stated.path),
         tuple(names),
@@ -85,9 +85,9 @@ def _matches(files: dict[Path, File], project: Project) -> tuple[Matches, set[st
         drafts += kubernetes.other_workloads(started, drafts)
         drafts += unread.resources(documents, [each for each in drafts if not each.is_latent])
         for draft in drafts:
-            if draft.document.doubt and not draft.is_latent:
+            if draft.document.skip_reason and not draft.is_latent:
                 draft.refusals, draft.verify = [], None
-                draft.refuse("skipped", draft.document.doubt)
+                draft.refuse("skipped", draft.document.skip_reason)
         found += clusters(drafts, started)
         if not all(draft.is_latent for draft in drafts):
             # Any Kubernetes object may have contributed, as a role, a ConfigMap or a replica count.
@@ -113,15 +113,15 @@ def _elections(matches: Matches, project: Project, options: Options) -> Iterator
         election = _told_apart(
             election, draft, [other for other, _, _ in found if other.name == election.name]
         )
-        diagnostics = tuple(
+        findings = [
             each
-            for each in election.diagnostics
+            for each in election.findings
             if each.code != "entry-overridden" or (each.location, each.fields["key"]) not in used
-        )
+        ]
         if election not in seen:  # several overlays may leave a base as it is
             seen.append(election)
             notes = [f"this is what {draft.document.overlay} builds"] if draft.document.overlay else []
-            yield replace(election, notes=(*election.notes, *notes), diagnostics=diagnostics)
+            yield replace(election, notes=election.notes + notes, findings=findings)
 
 
 def _told_apart(election: Election, draft: Draft, namesakes: list[Election]) -> Election:
@@ -130,11 +130,11 @@ def _told_apart(election: Election, draft: Draft, namesakes: list[Election]) -> 
     if len({(other.system, other.status) for other in namesakes}) > 1:
         election = replace(election, qualified_name=name)
     builds = [other for other in namesakes if draft.document.overlay and other.location == election.location]
-    diagnostics = (
-        each if all(each in other.diagnostics for other in builds) else replace(each, election=name)
-        for each in election.diagnostics
-    )
-    return replace(election, diagnostics=tuple(diagnostics))
+    findings = [
+        each if all(each in other.findings for other in builds) else replace(each, election=name)
+        for each in election.findings
+    ]
+    return replace(election, findings=findings)
 
 
 def _reject_foreign_settings(matches: Matches, project: Project) -> None:
@@ -149,7 +149,7 @@ def _reject_foreign_settings(matches: Matches, project: Project) -> None:
 
 def _unused_paths(
     paths: list[str], project: Project, files: Iterable[File], matches: Matches
-) -> Iterator[Diagnostic]:
+) -> Iterator[FileFinding]:
     """Yield the paths that are named for a requirement, but are left out or have no election.
 
     A named file may lack one, because it may complete the others.
@@ -169,9 +169,11 @@ def _unused_paths(
         if any(each.is_relative_to(path) for each in checked) or name == "-":
             continue
         if project.excludes(name) or any(each.is_relative_to(path) for each in skipped):
-            yield Diagnostic("required-path-excluded", Location(name), {"project": str(project.path)})
+            yield FileFinding(
+                "required-path-excluded", {"project": str(project.path)}, location=Location(name)
+            )
         elif is_folder(Path(name)):
-            yield Diagnostic("required-path-empty", Location(name))
+            yield FileFinding("required-path-empty", location=Location(name))
 
 
 def _is_used(entry: Statement, matches: Matches) -> bool:
@@ -182,7 +184,7 @@ def _is_used(entry: Statement, matches: Matches) -> bool:
     )
 
 
-def _unused_entries(matches: Matches, project: Project, paths: list[str]) -> Iterator[Diagnostic]:
+def _unused_entries(matches: Matches, project: Project, paths: list[str]) -> Iterator[FileFinding]:
     """Yield the entries that match no election, neither in the paths nor in the rest of the project."""
     unused = [each for each in project.statements if not _is_used(each, matches)]
     names = [members[0].name for members, _ in matches if not members[0].is_latent]
@@ -199,10 +201,10 @@ def _unused_entries(matches: Matches, project: Project, paths: list[str]) -> Ite
         if not may_be_rendered and not _is_used(each, matches):
             code = "required-election-missing" if each.facts.require else "unused-entry"
             if code not in each.facts.ignore:
-                yield Diagnostic(code, each.location(), {"name": each.pattern})
+                yield FileFinding(code, {"name": each.pattern}, location=each.location())
 
 
-def _unreadable(file: File, useful: set[str], matches: Matches) -> Diagnostic | None:
+def _unreadable(file: File, useful: set[str], matches: Matches) -> FileFinding | None:
     is_kustomization = file.is_built and file.path.name in NAMES
     if file.errors and (file.is_named or is_kustomization or file.shows_election):
         location, reason = file.errors[0].args
@@ -211,8 +213,8 @@ def _unreadable(file: File, useful: set[str], matches: Matches) -> Diagnostic | 
     else:
         return None
     if file.is_named and file.name not in useful and (log := describe_log(file.name, file.text)):
-        return Diagnostic("unreadable-file", Location(file.name), {"reason": log})
-    return Diagnostic("unreadable-file", location, {"reason": f"{reason}."})
+        return FileFinding("unreadable-file", {"reason": log}, location=Location(file.name))
+    return FileFinding("unreadable-file", {"reason": f"{reason}."}, location=location)
 
 
 def _nothing_in(file: File, matches: Matches) -> str:

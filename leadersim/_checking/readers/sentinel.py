@@ -14,27 +14,26 @@ from dataclasses import replace
 
 from leadersim._checking.election import Setting
 from leadersim._checking.readers.documents import RENDER, UNKNOWN, Document, Node, Trail, printable
-from leadersim._checking.readers.draft import Draft, is_placeholder, place
+from leadersim._checking.readers.draft import Draft, is_placeholder
 from leadersim._checking.readers.processes import KEYED, Entry, Process, running
 from protocols.api import SECOND
 
 SPACED = "{name} {value}"
 OF_SENTINEL = {
-    "quorum": Setting("quorum", 2, "count", "default"),
-    "down_after_milliseconds": Setting("down-after-milliseconds", 30 * SECOND, "ms", "default"),
-    "failover_timeout": Setting("failover-timeout", 180 * SECOND, "ms", "default"),
-    "parallel_syncs": Setting("parallel-syncs", 1, "count", "default"),
+    "quorum": Setting("quorum", 2, "count"),
+    "down_after_milliseconds": Setting("down-after-milliseconds", 30 * SECOND, "ms"),
+    "failover_timeout": Setting("failover-timeout", 180 * SECOND, "ms"),
+    "parallel_syncs": Setting("parallel-syncs", 1, "count"),
 }
 OF_SERVER = {
-    "min_replicas_to_write": Setting("min-replicas-to-write", 0, "count", "default", template=SPACED),
-    "min_replicas_max_lag": Setting("min-replicas-max-lag", 10 * SECOND, "s", "default", template=SPACED),
+    "min_replicas_to_write": Setting("min-replicas-to-write", 0, "count", template=SPACED),
+    "min_replicas_max_lag": Setting("min-replicas-max-lag", 10 * SECOND, "s", template=SPACED),
 }
 PERSISTENCE = Setting(
     "appendonly",
     0,
     "count",
-    "default",
-    template=SPACED,
+    SPACED,
     words=("no", 'no, save ""', "yes", "yes, appendfsync always"),
 )
 """Its values are in the order of the protocol's: rdb, none, aof-everysec and aof-always."""
@@ -64,6 +63,7 @@ _SENTINEL = re.compile(
 )
 _END_OF_ARGUMENTS = re.compile(r"""["';>&|\n]|\\n| --""")
 _SERVER = re.compile(r"min-replicas-.*|appendonly|replicaof|masterauth|dbfilename|maxmemory.*|repl-\w+-?\w*")
+_NAMES = {key: usual.name for key, usual in OF_SENTINEL.items()}
 _DECISIVE = ("quorum", "down_after_milliseconds", "failover_timeout")
 _NOT_SIMULATED = {"replica-priority": "100", "repl-timeout": "60", "repl-ping-replica-period": "10"}
 
@@ -98,9 +98,8 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     for document, directives in files.items():
         document.used = document.used or bool(drafts)
         if document.is_named and not drafts and (not document.outer or "min-replicas-to-write" in directives):
-            draft = Draft(
-                "sentinel", document, document.label, document.location, "Redis", cluster="redis.conf"
-            )
+            draft = Draft.of("sentinel", document)
+            draft.cluster = "redis.conf"
             drafts.append(draft.refuse("unresolved", "Redis elects no master itself; pass sentinel.conf too"))
     return iter(drafts)
 
@@ -206,7 +205,7 @@ def _of_statements(
     masters, strays = _by_master(statements)
     for master, lines in masters.items():
         name = printable(master).strip(".")
-        draft = Draft("sentinel", document, name, lines[0][0].location, "Sentinel")
+        draft = Draft.of("sentinel", document, name, lines[0][0].location)
         is_embedded = document.outer or document.syntax == "tree"
         draft.cluster = (master, document.owner, document.namespace, document.path) if is_embedded else master
         entries, known = dict[str, Entry](), {"known-sentinel": set[str](), "known-replica": set[str]()}
@@ -254,10 +253,10 @@ def _of_values(document: Document, trail: Trail, files: Mapping[Document, Direct
     sentinel, redis = node["sentinel"], node["redis"]
     if not sentinel and trail[0][1]["kind"].text != "RedisFailover":
         return None
-    draft = Draft("sentinel", document, document.label_at(trail), sentinel.location, "Sentinel")
+    draft = Draft.of("sentinel", document, document.label(trail), sentinel.location)
     inner = [found for d, found in files.items() if any(each is node for _, each in d.outer)]
     inner = [{key: entry for found in inner for key, entry in found.items()}] if inner else []
-    names = {key: usual.name for key, usual in OF_SENTINEL.items()}
+    names = _NAMES
     if trail[0][1]["kind"].text == "RedisFailover" and trail[-1][0] == "spec":
         draft.location, draft.members = node.location, sentinel["replicas"].count or 3
         draft.replicas = (redis["replicas"].count or 3) - 1
@@ -299,13 +298,12 @@ def _of_values(document: Document, trail: Trail, files: Mapping[Document, Direct
 
 
 def _of_container(process: Process, servers: list[Directives]) -> Draft:
-    draft = Draft(
-        "sentinel", process, process.name, process.location, "Sentinel", cluster=process.location.file
-    )
+    draft = Draft.of("sentinel", process)
+    draft.cluster = process.location.file
     if not re.search(r"bitnami\w*/redis-sentinel", process.image) or "sentinel.conf" in process.mounts:
         reason = "the sentinel's settings are not in this file; pass sentinel.conf too"
         draft.refuse("unresolved", reason, missing=_DECISIVE)
-        return _read(draft, {}, {key: usual.name for key, usual in OF_SENTINEL.items()}, SPACED, servers)
+        return _read(draft, {}, _NAMES, SPACED, servers)
     names = {key: f"REDIS_SENTINEL_{key.upper()}" for key in OF_SENTINEL}
     entries = {key: entry for key, name in names.items() if (entry := process.variable(name))}
     if process.more_variables and len(entries) < 3:
@@ -328,25 +326,26 @@ def _read(
         entry = entries.get(key)
         if entry and (number := re.fullmatch(r"(\d+)([a-z]+)", entry.node.text)):
             if number[2] != "ms":
-                draft.report("unit-ignored", place(entry), setting=printable(entry.name))
+                draft.report("unit-ignored", entry.location, setting=printable(entry.name))
             entry = entry._replace(node=entry.node.saying(number[1]))
         draft.take(key, entry, usual)
         draft.settings[key] = replace(draft.settings[key], name=usual.name, template=template)
     server = {name: entry for found in reversed(servers) for name, entry in found.items()}
-    origin = {} if servers else {"origin": "guessed"}
     for key, usual in OF_SERVER.items():
-        usual = replace(usual, value=defaults.get(key, usual.value), **origin)  # type: ignore[arg-type]
+        usual = replace(usual, value=defaults.get(key, usual.value)).as_guess(not servers)
         draft.take(key, server.get(usual.name), usual, may_be_zero=True)
         for entry in (found[usual.name] for found in servers if usual.name in found):
             if entry.node.count is not None and entry.node.text != server[usual.name].node.text:
                 setting = f"{usual.name} {entry.node.count}"
                 draft.report(
-                    "members-differ", place(entry), setting=setting, usual=draft.settings[key].text()
+                    "members-differ", entry.location, setting=setting, usual=draft.settings[key].text()
                 )
-    _persistence(draft, server, replace(PERSISTENCE, value=defaults.get("persistence", 0), **origin))  # type: ignore[arg-type]
+    _persistence(
+        draft, server, replace(PERSISTENCE, value=defaults.get("persistence", 0)).as_guess(not servers)
+    )
     for name, stock in _NOT_SIMULATED.items():
         if name in server and server[name].node.text != stock:
-            draft.report("setting-not-simulated", place(server[name]), setting=name, value=stock)
+            draft.report("setting-not-simulated", server[name].location, setting=name, value=stock)
     return draft
 
 

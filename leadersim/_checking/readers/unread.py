@@ -46,7 +46,7 @@ def resources(documents: list[Document], drafts: list[Draft]) -> Iterator[Draft]
     read = {draft.document.root for draft in drafts}
     read |= {node for draft in drafts for _, node in draft.document.outer}
     for document in (each for each in documents if each.root["spec"] and each.root not in read):
-        kind, name = document.root["kind"].text, document.label_at((("", document.root),))
+        kind, name = document.root["kind"].text, document.label((("", document.root),))
         is_postgres = (document.root["apiVersion"].text, kind) == (CLOUD_NATIVE_PG, "Cluster")
         has_sentinels = kind.startswith(("Redis", "Valkey")) and document.root["spec"]["sentinel"]
         if kind in UNREAD_KINDS or is_postgres or has_sentinels:
@@ -62,4 +62,4 @@ def _content(document: Document) -> str:
 
 
 def _skipped(document: Document, name: str, reason: str, at: Location | None = None) -> Draft:
-    return Draft("kubernetes", document, name, at or document.location).refuse("skipped", reason)
+    return Draft.of("kubernetes", document, name, at).refuse("skipped", reason)

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from leadersim._checking.election import Unit
+from leadersim._checking.election import Setting, Unit
 from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, printable, replicas
-from leadersim._checking.readers.draft import Draft, unwritten
+from leadersim._checking.readers.draft import Draft
 from leadersim._checking.readers.processes import ASSIGNED, KEYED, Entry, Process, basename, in_file
 from protocols.api import MS
 from protocols.zookeeper.parameters import ZooKeeperParameters, check, check_ensemble
@@ -58,7 +58,7 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     ]
     dynamic = [d for d, found in files.items() if d not in static and _servers(found)]
     for document in static:
-        found, draft = files[document], Draft("zookeeper", document, document.label, document.location)
+        found, draft = files[document], Draft.of("zookeeper", document)
         servers = _servers(found)
         if path := found.get("dynamicConfigFile"):
             near = document.nearest(dynamic)
@@ -77,7 +77,7 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
         yield _read(draft, entries, servers + inserted, _PROPERTIES, ASSIGNED, {}, elsewhere=elsewhere)
     for document in dynamic:
         if document.is_named and not document.used:
-            draft = Draft("zookeeper", document, document.label, document.location, "ZooKeeper")
+            draft = Draft.of("zookeeper", document)
             _count(draft, _servers(files[document]))
             yield draft.refuse("unresolved", "this file lists only the servers; pass zoo.cfg too")
     for process in processes:
@@ -104,12 +104,13 @@ def _of_values(document: Document, trail: Trail) -> Draft | None:
     entries = {key: Entry(name, node[name], KEYED) for key, (name, _) in SETTINGS.items() if node[name].text}
     if not entries.keys() & {"tick_time", "init_limit", "sync_limit"}:
         return None
-    draft = Draft("zookeeper", document, document.label_at(trail), node.location, members=replicas(trail))
+    draft = Draft.of("zookeeper", document, document.label(trail), node.location)
+    draft.members = replicas(trail)
     return _read(draft, entries, [UNKNOWN], _PROPERTIES, KEYED, SAMPLE, is_known=False)
 
 
 def _of_container(process: Process) -> Draft:
-    draft = Draft("zookeeper", process, process.name, process.location)
+    draft = Draft.of("zookeeper", process)
     image = next(
         (found for pattern, found in IMAGES.items() if re.search(pattern, process.image[:500])), None
     )
@@ -155,7 +156,6 @@ def _read(
     is_known: bool = True,
     elsewhere: str = "",
 ) -> Draft:
-    draft.program = "ZooKeeper"
     _count(draft, servers)
     for key, (_, unit) in SETTINGS.items():
         entry = entries.get(key)
@@ -167,7 +167,10 @@ def _read(
         if entry and entry.node.text == "-1" and "session" in key:
             entry = None
         draft.take(
-            key, entry, unwritten(names[key], value, unit, template, is_known and not is_missing), elsewhere
+            key,
+            entry,
+            Setting(names[key], value, unit, template).as_guess(is_missing or not is_known),
+            elsewhere,
         )
     draft.verify = lambda draft: _verify(draft, defaults)
     return draft

@@ -8,6 +8,7 @@ from dataclasses import dataclass, fields, replace
 from functools import cached_property
 from typing import Any, ClassVar, Literal, NamedTuple, Self
 
+from analysis.formatting import counted
 from leadersim._checking.election import Setting
 from leadersim._loading import from_dict
 from protocols import registry
@@ -132,12 +133,17 @@ class System(ABC):
     @property
     def size_text(self) -> str:
         """The number of members in the product's words, such as "2 replicas"."""
-        return f"1 {self.member_noun}" if self.members == 1 else f"{self.members} {self.member_noun}s"
+        return counted(self.members, self.member_noun)
 
     @property
     def quorum(self) -> int | None:
         """The number of members whose votes a failover needs, or None if they do not vote."""
         return None
+
+    @property
+    def spare(self) -> int:
+        """The number of members that may be down during a failover."""
+        return self.members - (self.quorum or 1)
 
     @property
     def can_fail_over(self) -> bool:
@@ -258,7 +264,7 @@ class System(ABC):
         """Return the keys of the settings on which a figure depends."""
         return self.values
 
-    def doubt(self, figure: str) -> str:
+    def inconclusive_reason(self, figure: str) -> str:
         """Return a sentence on why a figure may not be that of the real system, if there is a reason."""
         return ""
 

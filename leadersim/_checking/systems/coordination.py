@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from analysis.answers import say
 from leadersim._checking.systems.base import Case, FaultRow, LimitKind, System
 from protocols.api import SECOND
 from sim.schema.quantities import written_duration
@@ -13,6 +12,7 @@ from sim.trace.expectation import PERCENTILES
 
 FAILOVER_RUNS = PERCENTILES["p99"][1]
 LIMIT_RUNS = 100
+NO_STANDBY = "There is no standby. If the machine dies, nobody leads until the replica is started on another."
 
 _CUT_OFF = {"partition": [["leader"], ["others"]]}
 # A stalled disk matters only once a write waits for it.
@@ -140,14 +140,19 @@ class Consensus(Coordination):
     @property
     def can_fail_over(self) -> bool:
         """Whether a majority outlives the leader."""
-        return self.members > self.quorum
+        return self.spare > 0
 
     def prerequisites(self) -> str:
-        """Return the majority."""
+        """Return how many members a majority needs."""
         if not self.can_fail_over:
-            return say("check-needs-three", members=self.size_text)
-        spare = self.members - self.quorum
-        return say("check-needs-majority", quorum=self.quorum, members=self.size_text, spare=spare)
+            return (
+                f"There is no failover with {self.size_text}, because no majority outlives the leader. "
+                "It takes three."
+            )
+        return (
+            f"A failover needs {self.quorum} of the {self.size_text}, so {self.spare} may be down, "
+            "including the failed leader."
+        )
 
     def scenario(self, case: Case, number: int) -> dict[str, Any]:
         """Return a scenario that skips the wait for the first election."""

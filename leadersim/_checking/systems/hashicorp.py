@@ -4,9 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from analysis.answers import say
 from leadersim._checking.systems.base import FaultRow, Values
-from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_ENSEMBLE, OF_LEADER, Consensus, Lease
+from leadersim._checking.systems.coordination import (
+    NO_STANDBY,
+    OF_COORDINATOR,
+    OF_ENSEMBLE,
+    OF_LEADER,
+    Consensus,
+    Lease,
+)
 from protocols.api import SECOND
 from protocols.lease.consul import TTL_MIN, TTL_MULTIPLIER
 from protocols.lease.consul_rpc import KEEP_ALIVE_INTERVAL
@@ -82,14 +88,19 @@ class VaultOnConsul(Lease):
         return self.faults_named("process_killed", *OF_LEADER, *OF_ENSEMBLE, *OF_COORDINATOR)
 
     def prerequisites(self) -> str:
-        """Return the standby and Consul."""
+        """Return that a failover needs a standby and Consul."""
         if not self.has_standby:
-            return say("check-needs-restart")
-        return say("check-needs-consul", members=self.size_text, spare=self.members - 1)
+            return NO_STANDBY
+        return (
+            f"A failover needs a majority of Consul's servers, and one of Vault's {self.size_text} unsealed, "
+            f"so {self.spare} of those may be down."
+        )
 
     def explanation(self, figure: str) -> str:
         """Return why there is no guarantee."""
-        return say("check-why-vault") if figure.startswith("no_split_brain.") else ""
+        if figure.startswith("no_split_brain."):
+            return "The old active node does not step down until it hears of its loss."
+        return ""
 
     @property
     def timeout_ns(self) -> int:

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from analysis.answers import say
 from leadersim._checking.systems.base import FINE_TIMEOUTS_NS, ROUND_TIMEOUTS_NS, FaultRow, System, Values
-from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_LEADER, Lease
+from leadersim._checking.systems.coordination import NO_STANDBY, OF_COORDINATOR, OF_LEADER, Lease
 from protocols.api import SECOND
 from protocols.lease.kubernetes import READ_IDLE_TIMEOUT, KubernetesParameters
 
@@ -60,18 +59,20 @@ class Kubernetes(Lease):
         return 4 * self.values["retry_period"], 10 * self.values["retry_period"]
 
     def prerequisites(self) -> str:
-        """Return the standby and the API server."""
+        """Return that a failover needs a standby and the API server."""
         if not self.has_standby:
-            return say("check-needs-restart")
-        return say("check-needs-api-server", members=self.size_text, spare=self.members - 1)
+            return NO_STANDBY
+        return (
+            f"A failover needs the API server and one of the {self.size_text}, so {self.spare} may be down."
+        )
 
     def assumptions(self) -> list[str]:
-        """Return what the faults are."""
+        """Return how the API server fails, and how a single replica comes back."""
         lines = ["an API server that is down refuses connections, and one that hangs accepts them"]
         return lines if self.has_standby else [*lines, "the only replica is restarted after 1 s"]
 
     def settings_behind(self, figure: str) -> Iterable[str]:
-        """A standby waits for the lease, and a leader gives up at its deadline."""
+        """Return the lease for a failover, and the renew deadline for what a leader survives."""
         group, _, fault = figure.partition(".")
         if group == "failover_time":
             return "lease_duration", "retry_period"
@@ -84,7 +85,9 @@ class Kubernetes(Lease):
     def explanation(self, figure: str) -> str:
         """Return the option that shortens a graceful stop, unless it is on."""
         if figure.startswith("graceful_stop.") and not self.parameters.release_on_cancel:
-            return say("check-why-release")
+            return (
+                "With ReleaseOnCancel, a successor need not wait for the Lease of a stopped leader to expire."
+            )
         return ""
 
     def retimed(self, timeout_ns: int) -> Values | None:
@@ -93,7 +96,10 @@ class Kubernetes(Lease):
         return self._timers(timeout_ns, self.values["retry_period"], margin_ns)
 
     def candidates(self, margin_ns: int) -> Iterator[list[System]]:
-        """Then give up the margin and the retry period, since both lengthen a failover for no tolerance."""
+        """Yield timers with the present safety margin and retry period, and then timers that reduce them.
+
+        Both make a failover slower, and neither helps to survive a fault.
+        """
         yield self.recommendable(map(self.retimed, ROUND_TIMEOUTS_NS))
         usual_ns = min(self.values["retry_period"], KubernetesParameters().retry_period)
         yield self.recommendable(self._timers(lease, usual_ns, margin_ns) for lease in ROUND_TIMEOUTS_NS)

@@ -6,9 +6,9 @@ import json
 from collections.abc import Iterable
 from typing import Any
 
-from analysis.answers import say
+from analysis.formatting import counted
 from leadersim._checking.systems.base import Alternative, Case, FaultRow, Values
-from leadersim._checking.systems.database import FAULTS, LAGGING, Database
+from leadersim._checking.systems.database import FAULTS, LAGGING, NO_REPLICA, Database
 from protocols.api import SECOND
 from sim.errors import UserError, install_command
 from sim.schema.quantities import written_duration
@@ -60,7 +60,7 @@ class Patroni(Database):
         return "ZooKeeper" if self.variant == "zookeeper" else "etcd"
 
     def runs(self, case: Case) -> int:
-        """Return fewer for a short cycle, whose phase matters less and whose runs take longer."""
+        """Return fewer runs for a short loop, because its phase matters less and its runs take longer."""
         count = 5 if self.period_ns > 5 * SECOND else 3
         return 2 * count if case.fault == "machine_dead" else count
 
@@ -76,7 +76,7 @@ class Patroni(Database):
 
     @property
     def horizon_ns(self) -> int:
-        """Enough for a lease that a new leader of etcd has renewed."""
+        """Three TTLs, because a new leader of etcd renews the lease of the leader key."""
         return 3 * self.timeout_ns
 
     @property
@@ -141,16 +141,22 @@ class Patroni(Database):
         ]
 
     def prerequisites(self) -> str:
-        """Return the DCS and the standby."""
+        """Return that a failover needs the DCS and a suitable standby."""
         if not self.can_fail_over:
-            return say("check-needs-replica")
+            return NO_REPLICA
         if self.values["synchronous_mode"]:
-            return say("check-needs-synchronous-standby")
-        lag, spare = self.values["maximum_lag_on_failover"], self.members - 1
-        return say("check-needs-standby", lag=lag, members=self.size_text, spare=spare)
+            return (
+                "A failover needs a majority of the DCS (2 of 3 servers), and a synchronous standby. "
+                "No other standby is promoted."
+            )
+        lag = counted(self.values["maximum_lag_on_failover"], "byte")
+        return (
+            f"A failover needs a majority of the DCS (2 of 3 servers), and one standby within {lag} of the "
+            f"primary, so {self.spare} of the {self.size_text} may be down."
+        )
 
     def settings_behind(self, figure: str) -> Iterable[str]:
-        """The watchdog matters only while Patroni does not run."""
+        """Return all settings, but the watchdog only for the faults that stop Patroni from running."""
         is_watched = figure.partition(".")[2] in ("patroni_paused", "machine_frozen", "any")
         return [key for key in self.values if is_watched or key != "watchdog"]
 
@@ -163,14 +169,12 @@ class Patroni(Database):
             check_platform()
         except UserError as error:
             return str(error)
-        return (
-            ""
-            if patroni.is_installed()
-            else f"this check runs Patroni, which is not installed: {install_command('patroni')}"
-        )
+        if patroni.is_installed():
+            return ""
+        return f"this check runs Patroni, which is not installed: {install_command('patroni')}"
 
-    def doubt(self, figure: str) -> str:
-        """Return the DCS that is not simulated, unless the figure is independent of it.
+    def inconclusive_reason(self, figure: str) -> str:
+        """Return a sentence if the DCS is not simulated and the figure depends on it.
 
         Each DCS expires, renews and watches the leader key in its own way. That has no part in what lagging
         replicas lack, or in a restart of PostgreSQL, unless `primary_start_timeout: 0` makes it a failover.
@@ -183,21 +187,30 @@ class Patroni(Database):
             or (fault == LAGGING.fault and measure != "outage")
         ):
             return ""
-        return say("check-other-dcs", store=_OTHER_STORES[self.variant])
+        return (
+            f"The DCS is {_OTHER_STORES[self.variant]}, which is not simulated. "
+            "The same settings were run on etcd v3, and most figures may differ."
+        )
 
     def explanation(self, figure: str) -> str:
         """Return why an outage that is shorter than the TTL demotes the primary."""
         if figure != "survives.coordinator_outage" or self.values["failsafe_mode"]:
             return ""
         _, loop_wait_ns, retry_ns = self._timers_ns
-        return say("check-why-demoted", loop_wait=loop_wait_ns // SECOND, retry=retry_ns // SECOND)
+        return (
+            f"Patroni renews its leader key every {loop_wait_ns // SECOND} s, and demotes the primary if it "
+            f"cannot within retry_timeout ({retry_ns // SECOND} s), without waiting for the TTL."
+        )
 
     def assumptions(self) -> list[str]:
         """Return the release, the DCS, and whether there is a watchdog."""
         from importlib.metadata import version
 
-        found = [f"Patroni {version('patroni')}", f"3 {self.coordinator} servers on machines of their own"]
-        found += ["a promotion or a crash recovery takes under a second"]
+        found = [
+            f"Patroni {version('patroni')}",
+            f"3 {self.coordinator} servers on machines of their own",
+            "a promotion or a crash recovery takes under a second",
+        ]
         if self.values.get("watchdog") == 1:
             found.append("no watchdog device unless its mode is required")
         return [*super().assumptions(), *found]

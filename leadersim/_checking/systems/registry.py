@@ -1,5 +1,6 @@
 """The systems that `check` can simulate, by the name that their reader gives them."""
 
+from leadersim._checking.election import Election
 from leadersim._checking.systems import coordination, patroni, sentinel
 from leadersim._checking.systems.base import System
 from leadersim._checking.systems.etcd import Etcd
@@ -10,9 +11,20 @@ from leadersim._checking.systems.sentinel import Sentinel
 from leadersim._checking.systems.zookeeper import ZooKeeper
 
 SYSTEMS: dict[str, type[System]] = {
-    system.__name__.lower(): system
-    for system in (Kubernetes, Etcd, ZooKeeper, Consul, Nomad, Vault, Patroni, Sentinel)
+    "kubernetes": Kubernetes,
+    "etcd": Etcd,
+    "zookeeper": ZooKeeper,
+    "consul": Consul,
+    "nomad": Nomad,
+    "vault": Vault,
+    "patroni": Patroni,
+    "sentinel": Sentinel,
 }
-PROGRAMS: dict[str, type[System]] = {"Vault on Consul": VaultOnConsul}
-"""The programs that differ from the rest of their system."""
 FAULT_NAMES = tuple(coordination.FAULTS | patroni.ALL_FAULTS | sentinel.ALL_FAULTS)
+
+
+def system_of(election: Election) -> type[System]:
+    """Return the class that simulates an election."""
+    if election.system == "vault" and "session_ttl" in election.settings:
+        return VaultOnConsul
+    return SYSTEMS[election.system]

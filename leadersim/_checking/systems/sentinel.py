@@ -6,9 +6,8 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
-from analysis.answers import say
 from leadersim._checking.systems.base import Alternative, Case, FaultRow, Values
-from leadersim._checking.systems.database import FAULTS, LAGGING, Database
+from leadersim._checking.systems.database import FAULTS, LAGGING, NO_REPLICA, Database
 from protocols.api import MS, SECOND
 from protocols.sentinel.parameters import PERSISTENCE
 
@@ -59,7 +58,7 @@ class Sentinel(Database):
 
     @property
     def horizon_ns(self) -> int:
-        """Enough for a second attempt after a split vote."""
+        """The time that a second attempt takes after a split vote."""
         return self.timeout_ns + 2 * self.values["failover_timeout"] + 30 * SECOND
 
     @property
@@ -122,18 +121,21 @@ class Sentinel(Database):
         return found
 
     def prerequisites(self) -> str:
-        """Return the votes and the replica."""
+        """Return that a failover needs the votes of sentinels, and a replica."""
         if not self.values["replicas"]:
-            return say("check-needs-replica")
+            return NO_REPLICA
         if self.values["replicas"] <= self.replicas_to_write:
-            return say("check-needs-more-replicas")
+            return "Writes do not resume after a failover, because the new master has too few replicas."
         if self.quorum > self.members:
-            return say("check-needs-more-sentinels", quorum=self.quorum, members=self.size_text)
-        spare = self.members - self.quorum
-        return say("check-needs-sentinels", quorum=self.quorum, members=self.size_text, spare=spare)
+            return f"There is no failover, because {self.size_text} cannot reach a quorum of {self.quorum}."
+        return (
+            f"A failover needs {self.quorum} of the {self.size_text}, so {self.spare} may be down. "
+            "All are assumed to be running, but those that no longer exist still count. "
+            "It also needs a replica that has had its master within ten times down-after-milliseconds."
+        )
 
     def settings_behind(self, figure: str) -> Iterable[str]:
-        """The sentinels decide on a failover, and the servers on what it loses."""
+        """Return the sentinels' settings, and those of the servers for outages and lost writes."""
         group, _, fault = figure.partition(".")
         keys = ["quorum", *self.timers]
         if group in ("outage", "lost_writes", "lost_write_period"):
@@ -148,7 +150,12 @@ class Sentinel(Database):
         """Return why a quick restart loses more than a run of a few seconds can show."""
         if figure != "lost_writes.process_killed" or self.values["persistence"] >= _APPEND_ONLY:
             return ""
-        return say("check-why-empty" if self.values["persistence"] else "check-why-snapshot")
+        if self.values["persistence"] == PERSISTENCE.index("none"):
+            return "Unless it is replaced first, it returns without any data, and the replicas copy that."
+        return (
+            "Unless it is replaced first, it returns with its last snapshot, however old, "
+            "and the replicas copy that."
+        )
 
     def assumptions(self) -> list[str]:
         """Add where the processes run, and how much data there is."""

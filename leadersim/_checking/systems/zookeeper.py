@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, ClassVar
 
-from analysis.answers import say
+from analysis.formatting import counted
 from leadersim._checking.election import Setting
 from leadersim._checking.systems.base import Case, FaultRow, Values
 from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_ENSEMBLE, OF_LEADER, Lease
@@ -26,12 +26,14 @@ class ZooKeeper(Lease):
     timers = ("session_timeout", "max_session_timeout")
     concerns = ("survives.pause", "survives.coordinator_outage")
     client_settings: ClassVar[Mapping[str, Setting]] = {
-        "session_timeout": Setting("sessionTimeout", CURATOR.values()["session_timeout"], "ms", "guessed")
+        "session_timeout": Setting(
+            "sessionTimeout", CURATOR.values()["session_timeout"], "ms", origin="guessed"
+        )
     }
 
     @property
     def has_standby(self) -> bool:
-        """The candidates are the clients."""
+        """True, because the candidates are the clients, whatever the number of servers."""
         return True
 
     @property
@@ -42,7 +44,7 @@ class ZooKeeper(Lease):
     @property
     def faults(self) -> Mapping[str, FaultRow]:
         """Those of the elected client and of the service, and of single servers if it tolerates them."""
-        partial = (*_OF_SERVERS, *OF_ENSEMBLE) if self.members > self.quorum else ()
+        partial = (*_OF_SERVERS, *OF_ENSEMBLE) if self.spare else ()
         return self.faults_named(*OF_LEADER, *partial, *OF_COORDINATOR, "clock_drift")
 
     @property
@@ -72,18 +74,20 @@ class ZooKeeper(Lease):
         return [f"{CLIENTS} clients with Curator's LeaderLatch, which close their session when they stop"]
 
     def prerequisites(self) -> str:
-        """Return the majority."""
-        spare = self.members - self.quorum
-        return say("check-needs-ensemble", quorum=self.quorum, members=self.size_text, spare=spare)
+        """Return that a failover needs another client and a majority of the servers."""
+        return (
+            f"A failover needs another client and {self.quorum} of the {self.size_text}, "
+            f"so {counted(self.spare, 'server')} may be down."
+        )
 
     def settings_behind(self, figure: str) -> Iterable[str]:
-        """The limits concern only the traffic between servers, so one server needs none."""
+        """Return all settings, except that a single server does not use initLimit and syncLimit."""
         return [key for key in self.values if self.members > 1 or key not in ("init_limit", "sync_limit")]
 
     def explanation(self, figure: str) -> str:
         """Return what a guarantee needs, if there is none."""
         if figure.startswith("no_split_brain.") and self.margin_ns is None:
-            return say("check-why-session")
+            return "A guarantee needs a session of at least (max(2 x syncLimit, initLimit) + 3) x tickTime."
         return ""
 
     def block(self) -> dict[str, Any]:

@@ -25,7 +25,7 @@ from sim.errors import UserError
 from sim.files import check_writable, write_text
 
 if TYPE_CHECKING:
-    from leadersim._checking.election import Diagnostic
+    from leadersim._checking.election import FileFinding
     from leadersim._checking.results import Check
 
 
@@ -123,8 +123,8 @@ def check(
     if findings_only or (form in ("sarif", "github") and not (full or out)):
         detail = "findings"
 
-    linted = Check._of(files, before, Options(**options), project, detail)
-    shown = linted._diagnostics if form == "text" else []
+    result = Check._of(files, before, Options(**options), project, detail)
+    shown = result.findings if form == "text" else []
     sys.stdout.write(formats.lines(shown, current_look()))
     sys.stdout.flush()
     runner = Runner(jobs)
@@ -133,15 +133,15 @@ def check(
         return f"checking: {len(runner.results)}/{runner.asked} measurements, {elapsed_s:.0f}s"
 
     with closing(runner), Line(progress, quiet):
-        result = linted._simulated(runner)
-    sys.stdout.write(_text(result, form, [each for each in result._diagnostics if each not in shown]))
+        result._simulate(runner)
+    sys.stdout.write(_text(result, form, [each for each in result.findings if each not in shown]))
     sys.stdout.flush()
     if out:
         _write(result, out)
     return OF_VERDICT.get(result.status, Exit.BAD_INPUT)
 
 
-def _text(result: Check, form: str, unseen: list[Diagnostic]) -> str:
+def _text(result: Check, form: str, unseen: list[FileFinding]) -> str:
     from leadersim._checking import formats
 
     match form:
@@ -152,7 +152,7 @@ def _text(result: Check, form: str, unseen: list[Diagnostic]) -> str:
         case "markdown":
             return result.as_markdown()
         case "github":
-            return "".join(map(formats.github, result._diagnostics)) + result._after_findings()
+            return "".join(map(formats.github, result.findings)) + result._after_findings()
     return formats.lines(unseen, current_look()) + result._after_findings(current_look())
 
 

@@ -125,7 +125,10 @@ def test_every_phrase_that_is_said_exists_and_gets_its_slots() -> None:
 
 @pytest.mark.slow
 def test_every_code_that_is_found_exists() -> None:
-    found = {code for code, _ in calls("Finding", "Diagnostic", "self._found", "self._largest")}
+    found = {
+        code
+        for code, _ in calls("Finding", "FileFinding", "deployment.finding", "self._found", "self._largest")
+    }
 
     assert len(found) > len(catalogue().findings) / 2
     assert found - catalogue().findings.keys() == set()

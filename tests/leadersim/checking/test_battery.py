@@ -10,9 +10,10 @@ import leadersim
 from leadersim._checking import battery, replays
 from leadersim._checking.measurements import measure
 from leadersim._checking.runner import Runner
-from leadersim._checking.systems import PROGRAMS, SYSTEMS
+from leadersim._checking.systems import SYSTEMS
 from leadersim._checking.systems.base import Case, LimitKind, System
 from leadersim._checking.systems.coordination import Lease
+from leadersim._checking.systems.hashicorp import VaultOnConsul
 from protocols.api import MS, SECOND
 
 
@@ -192,7 +193,7 @@ def test_nine_limits_in_ten_hold_on_fresh_seeds_and_all_replay(name: str) -> Non
 
 def test_vault_on_consul_is_judged_by_its_slowest_failover() -> None:
     """A killed process costs 1.5 to 2 TTLs and the lock-delay, which is far longer than a dead machine."""
-    vault = PROGRAMS["Vault on Consul"]((("session_ttl", 20 * SECOND),), "vault", 2)
+    vault = VaultOnConsul((("session_ttl", 20 * SECOND),), "vault", 2)
     metrics = battery.trial(vault, vault.cases()[0], 1)
 
     assert 30 + 15 <= (metrics["longest_outage"] or 0) <= 40 + 15.1

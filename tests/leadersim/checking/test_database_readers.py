@@ -112,7 +112,7 @@ def test_show_config_replaces_bootstrap_and_keeps_the_members_own_settings() -> 
 def test_a_file_that_patroni_rejects_gets_its_reason(tmp_path: Path) -> None:
     (election,) = written(tmp_path, FORMS["a unit"][0]).elections
 
-    assert "invalid literal for int() with base 10: '60s'" in election.diagnostics[0].finding.text
+    assert "invalid literal for int() with base 10: '60s'" in election.findings[0].text
 
 
 def test_settings_beyond_the_screen_reach_the_simulation(tmp_path: Path) -> None:

@@ -140,9 +140,9 @@ def test_without_patroni_one_line_says_how_to_install_it(run: Run, monkeypatch: 
 
 def test_a_dcs_that_is_not_simulated_is_named() -> None:
     stores = ("etcd3", "zookeeper", "etcd", "kubernetes", "consul")
-    doubts = [Patroni((), store, 3).doubt("failover_time.max") for store in stores]
+    reasons = [Patroni((), store, 3).inconclusive_reason("failover_time.max") for store in stores]
 
-    assert list(map(bool, doubts)) == [False, False, True, True, True]
+    assert list(map(bool, reasons)) == [False, False, True, True, True]
 
 
 @pytest.mark.slow

@@ -195,7 +195,7 @@ def test_skipping_one_overlay_leaves_another_with_the_same_name() -> None:
     write(BASE)
     for name in ("replicas", "selector"):
         write({f"{name}/kustomization.yaml": f"resources: [../base]\n{OVERLAYS[name][0]}"})
-    write({FILE_NAME: snippet([(each, each.diagnostics[0].missing) for each in read(["."]).elections])})
+    write({FILE_NAME: snippet([(each, each.findings[0].missing) for each in read(["."]).elections])})
     assert codes(read(["."])) == ["election-off"]
 
 
@@ -248,7 +248,7 @@ def test_no_election_is_invented_or_lost(name: str) -> None:
     found = read(["."])
 
     assert [each.status for each in found.elections] == statuses
-    assert "unreadable-file" not in [each.code for each in found.diagnostics]
+    assert "unreadable-file" not in [each.code for each in found.findings]
 
 
 @pytest.mark.parametrize(("name", "version"), [("registry:5000/etcd", ":v3.5.1"), ("etcd", "@sha256:ab")])
@@ -265,7 +265,7 @@ def test_the_kind_of_a_resource_cannot_control_the_terminal() -> None:
     Path("a.yaml").write_text('kind: "Redis\\e[2J"\nspec: {sentinel: {size: 3}}')
     (election,) = read(["a.yaml"]).elections
 
-    assert election.diagnostics[0].fields["reason"].isprintable()
+    assert election.findings[0].fields["reason"].isprintable()
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,6 @@ import pytest
 import yaml
 
 import leadersim
-from analysis.answers import say
 from tests.leadersim.checking.test_check import CASES, Run, deployment
 from tests.leadersim.checking.test_check import run as run
 from tests.support.paths import ROOT
@@ -268,4 +267,4 @@ def test_an_ignored_finding_that_belongs_to_no_election_is_counted(run: Run) -> 
     Path(".leadersim.yaml").write_text("ignore: [unused-entry]\nelections: {gone: {members: 3}}")
     Path("a.yaml").write_text("election-timeout: 400")  # it would not start, so nothing is simulated
 
-    assert say("check-ignored", count=1) in " ".join(run(".")[1].split())
+    assert "ignores 1 finding." in " ".join(run(".")[1].split())

@@ -48,7 +48,7 @@ CASES = {
     "file without timers": (
         operator("--config=/c.yaml", MOUNT) + "\n---\nkind: ConfigMap\nmetadata: {name: c}",
         GUESSED,
-        "notes=()",
+        "notes=[]",
     ),
     "not the program's": (
         pod("image: kube-scheduler, env: [{name: LEASE_DURATION, value: 60s}]"),

@@ -124,7 +124,7 @@ def test_a_missing_base_is_named_once() -> None:
 def test_the_overlay_that_causes_a_finding_is_named() -> None:
     for name, text in {"a": THREE, "b": TURN_ON}.items():
         write(BASE | {f"{name}/kustomization.yaml": f"resources: [../base]\n{text}"})
-    names = [each.election for election in read(["."]).elections for each in election.diagnostics]
+    names = [each.election for election in read(["."]).elections for each in election.findings]
     assert names == ["a/kustomization.yaml:shop/manager"]
 
 
@@ -187,7 +187,7 @@ def test_an_entry_that_one_election_uses_is_not_outdated() -> None:
 
 def test_one_paste_suffices_and_its_guesses_are_reported_once() -> None:
     write({"zoo.cfg.j2": "tickTime={{ a }}\ninitLimit=10\nsyncLimit=5\nserver.{{ n }}=a:1:2"})
-    write({FILE_NAME: snippet([(each, each.diagnostics[0].missing) for each in read(["."]).elections])})
+    write({FILE_NAME: snippet([(each, each.findings[0].missing) for each in read(["."]).elections])})
     found = read(["."])
     assert found.elections[0].members == 3
     assert found.elections[0].options.session_timeout
@@ -209,4 +209,4 @@ def test_stated_timers_need_no_note_about_a_secret() -> None:
 def test_files_that_may_be_empty_must_still_be_readable() -> None:
     texts = {"a.yml": "", "b.yml": "a: b", "c.yml": "a: b: c"}
     write(texts)
-    assert [each.location.file for each in read(texts, may_be_empty=True).diagnostics] == ["c.yml"]
+    assert [each.location.file for each in read(texts, may_be_empty=True).findings] == ["c.yml"]

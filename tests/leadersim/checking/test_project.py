@@ -42,9 +42,7 @@ def deployment(args: str = "--leader-elect", replicas: int = 2, name: str = "sho
 
 
 def codes(found: Configuration) -> list[str]:
-    return [
-        each.code for part in (found.diagnostics, *(e.diagnostics for e in found.elections)) for each in part
-    ]
+    return [each.code for part in (found.findings, *(e.findings for e in found.elections)) for each in part]
 
 
 def with_project(text: str, project: str) -> Configuration:
@@ -67,7 +65,7 @@ def test_pasting_snippets_answers_every_refusal_and_then_every_guess(path: str) 
     for text in ALL_TEXTS:
         write({"a.conf": text, FILE_NAME: "rtt: 2ms\n"})
         before = read([path])
-        first = snippet([(e, each.missing) for e in before.elections for each in e.diagnostics])
+        first = snippet([(e, each.missing) for e in before.elections for each in e.findings])
         write({FILE_NAME: f"rtt: 2ms\n{first}"})
         answered = read([path])
         faults = [e.status for e in before.elections if e.status in ("invalid", "disabled")]

@@ -45,14 +45,14 @@ def summary(found: Configuration) -> list[str]:
     assert SECRET not in repr(found)
     assert "\n" not in told(found)
     assert all(election.name for election in found.elections)
-    return [*map(brief, found.elections), *("error" for _ in found.diagnostics)]
+    return [*map(brief, found.elections), *("error" for _ in found.findings)]
 
 
 def told(found: Configuration) -> str:
     """Return the findings, each after its place, and the notes."""
-    diagnostics = [*found.diagnostics, *(each for e in found.elections for each in e.diagnostics)]
+    findings = [*found.findings, *(each for e in found.elections for each in e.findings)]
     notes = (note for election in found.elections for note in election.notes)
-    return " ".join([*(f"{each.location}: {each.finding.text}" for each in diagnostics), *notes])
+    return " ".join([*(f"{each.location}: {each.text}" for each in findings), *notes])
 
 
 def sample(*names: str) -> Configuration:
@@ -426,7 +426,7 @@ def test_consul_passes_on_raft_prevote_disabled_and_notes_leave_on_terminate(tmp
 
     (election,) = found.elections
     assert election.settings["raft_prevote_disabled"].value
-    assert [(each.code, each.location.line) for each in election.diagnostics] == [("leaves-on-terminate", 2)]
+    assert [(each.code, each.location.line) for each in election.findings] == [("leaves-on-terminate", 2)]
 
 
 def test_etcd_3_10_is_newer_than_3_6(tmp_path: Path) -> None:
