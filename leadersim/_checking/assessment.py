@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Literal
+from typing import Literal
 
 from analysis.formatting import listed
 from leadersim._checking import rules
@@ -36,9 +36,8 @@ class Assessment:
     """One election, and what was found about it. `lint` creates it, and `assess` adds what is measured.
 
     Attributes:
-        election: The election as it was read.
+        election: The election as it was read. Both phases add to its findings.
         deployment: The election with what the files leave open, if its status is `ok`.
-        findings: Its findings, including those that the user ignores.
         verdicts: Whether it meets each requirement that applies to it, or None if that is unknown.
         pending: The requirements that the simulation is to decide.
         detail: What was measured beyond the requirements.
@@ -50,7 +49,6 @@ class Assessment:
 
     election: Election
     deployment: Deployment | None
-    findings: list[FileFinding]
     verdicts: dict[Requirement, bool | None] = field(default_factory=dict)
     pending: list[Requirement] = field(default_factory=list)
     detail: Detail = "findings"
@@ -58,16 +56,6 @@ class Assessment:
     proposal: Measurement | None = None
     alternatives: dict[str, Measurement] = field(default_factory=dict)
     before: Measurement | None = None
-
-    def report(self, code: str, **fields: Any) -> None:
-        """Add a finding at the beginning of the election."""
-        election = self.election
-        self.findings.append(FileFinding(code, fields, location=election.location, election=election.name))
-
-    @property
-    def reported(self) -> list[FileFinding]:
-        """The findings that the user does not ignore."""
-        return [each for each in self.findings if each.code not in self.election.options.ignore]
 
     @property
     def recommended(self) -> list[str]:
@@ -93,7 +81,7 @@ def lint(files: Configuration, given: Options) -> list[Assessment]:
     for election, deployment in zip(files.elections, deployments_of(files), strict=True):
         requirements = [Requirement.parse(text) for text in election.options.require]
         own = [each for each in requirements if each not in shared]
-        assessment = Assessment(election, deployment, list(election.findings))
+        assessment = Assessment(election, deployment)
         found.append(assessment)
         if deployment:
             _apply_rules(assessment, deployment, requirements)
@@ -101,7 +89,7 @@ def lint(files: Configuration, given: Options) -> list[Assessment]:
         # A requirement for all elections is not about a client or a proxy beside them.
         elif unchecked := own if election.status == "disabled" and has_election else requirements:
             assessment.verdicts = dict.fromkeys(unchecked)
-            assessment.report("requirement-not-checked", requirements=list(map(str, unchecked)))
+            election.report("requirement-not-checked", requirements=list(map(str, unchecked)))
     _refuse_inapplicable(map(Requirement.parse, given.require), found)
     return found
 
@@ -141,20 +129,20 @@ def unapplied(files: Configuration, found: Sequence[Assessment]) -> Iterator[Fil
 
 def _apply_rules(found: Assessment, deployment: Deployment, requirements: Sequence[Requirement]) -> None:
     """Add the findings of the rules, and sort out the requirements that a simulation cannot decide."""
-    system = deployment.system
-    found.findings += rules.lint(deployment)
+    system, election = deployment.system, found.election
+    election.findings += rules.lint(deployment)
     for requirement in requirements:
         if requirement.group not in TIMES and requirement.figure not in system.figure_names():
-            found.report("figure-not-applicable", requirement=str(requirement))
+            election.report("figure-not-applicable", requirement=str(requirement))
             continue
         found.verdicts[requirement] = None if system.can_fail_over else False
         if reason := _why_not_simulated(deployment, requirement):
-            found.findings.append(reason)
+            election.findings.append(reason)
         else:
             found.pending.append(requirement)
     is_timed = any(each.group in TIMES for each in found.pending)
     if is_timed and isinstance(system, Lease) and not system.has_standby:
-        found.report("no-standby")
+        election.report("no-standby")
 
 
 def _why_not_simulated(deployment: Deployment, requirement: Requirement) -> FileFinding | None:
@@ -221,7 +209,7 @@ def _measure(runner: Runner, found: Assessment, deployment: Deployment, has_scre
     measured = measure(runner, system, wanted, cases, limits)
     found.verdicts |= _verdicts(found.pending, measured)
     if not measured.is_stable:
-        found.findings.append(deployment.finding("no-stable-leader", *system.timers))
+        found.election.findings.append(deployment.finding("no-stable-leader", *system.timers))
         return
     unmet = [each for each in dict.fromkeys(found.pending) if not found.verdicts[each]]
     if unmet and (best := recommend(runner, system, found.pending)):
@@ -230,7 +218,7 @@ def _measure(runner: Runner, found: Assessment, deployment: Deployment, has_scre
         found.proposal = measure(runner, best, shown)
         measured = measure(runner, system, shown | wanted, cases, limits)
     found.measured = measured
-    found.findings += [_unmet(found, deployment, each, measured) for each in unmet]
+    found.election.findings += [_unmet(found, deployment, each, measured) for each in unmet]
     found.alternatives = {
         other.name: measure(runner, other.system, dict.fromkeys(other.figures, ()), like=system)
         for other in _alternatives(deployment, found.detail)
@@ -314,4 +302,4 @@ def _compare(runner: Runner, found: Assessment, old: Deployment | None) -> None:
         known = {name: sizes for name, sizes in wanted.items() if name in names and not old.is_unknown(name)}
         found.before = measure(runner, old.system, known, like=found.measured.system)
     elif found.measured:
-        found.report("no-earlier-figures")
+        found.election.report("no-earlier-figures")

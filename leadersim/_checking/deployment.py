@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
 from analysis.formatting import counted, format_duration
-from leadersim._checking.election import Configuration, Election, FileFinding, Metrics, Setting
+from leadersim._checking.election import Configuration, Election, FileFinding, Metrics, Setting, translated
 from leadersim._checking.measurements import LIMITS
-from leadersim._checking.systems import system_of
 from leadersim._checking.systems.base import PERIODS_MAX, System
 from leadersim._checking.systems.database import Database
 from leadersim._checking.systems.kubernetes import Kubernetes
+from leadersim._checking.systems.registry import system_of
 from protocols.api import Hazard, Remark
 from sim.errors import ScenarioError
 
@@ -73,11 +72,6 @@ class Deployment:
             if new != self.system.values[key] and key not in other.derived
         ]
 
-    def translated(self, text: str) -> str:
-        """Return a text of the simulator with the names that the user's file has for the settings."""
-        names = {key: setting.name for key, setting in self.settings.items() if setting.name}
-        return re.sub(r"\w+", lambda word: names.get(word[0], word[0]), text)
-
 
 def deployments_of(files: Configuration) -> list[Deployment | None]:
     """Return the deployment of each election in the files, or None where the status is not `ok`."""
@@ -135,7 +129,7 @@ def _on_its_network(
 
 def _validated(deployment: Deployment) -> Deployment:
     """Add the protocol's notices, or the reason why it cannot simulate this configuration."""
-    system = deployment.system
+    system, settings = deployment.system, deployment.settings
     if not system.can_fail_over:
         return deployment
     if lack := system.unavailable():
@@ -143,11 +137,11 @@ def _validated(deployment: Deployment) -> Deployment:
     try:
         notices = list(system.spec.notices(system.parameters))
     except ScenarioError as error:
-        return replace(deployment, skip_reason=deployment.translated(error.problems[0].message))
+        return replace(deployment, skip_reason=translated(error.problems[0].message, settings))
     if system.timeout_ns > PERIODS_MAX * system.period_ns:
         reason = f"a timeout of over {PERIODS_MAX:,} heartbeats takes too long to check; write a scenario"
         return replace(deployment, skip_reason=reason)
     # The rules make findings of the hazards, with a line and a fix.
-    notes = [deployment.translated(each) for each in notices if not isinstance(each, Hazard | Remark)]
+    notes = [translated(each, settings) for each in notices if not isinstance(each, Hazard | Remark)]
     assumed = (*deployment.assumed, *system.assumptions())
     return replace(deployment, notes=(*deployment.notes, *notes), assumed=assumed)

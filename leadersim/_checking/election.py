@@ -24,6 +24,7 @@ No field contains text from a file other than the names of objects and settings,
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -53,6 +54,8 @@ CODES: dict[Status, tuple[str, ...]] = {
 
 Unit = Literal["duration", "ms", "s", "count", "flag"]
 """How a file writes a value: as a Go duration (1m30s), in bare milliseconds or seconds, or as it is."""
+SCALES = {"ms": MS, "s": SECOND, "count": 1}
+"""The factor from a bare number in a file to the value of a setting."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,7 +157,7 @@ class Setting:
             return "true" if value else "false"
         if self.unit == "duration":
             return f"{value / MS:.12g}ms" if value % SECOND else f"{value // SECOND}s"
-        return f"{value / {'ms': MS, 's': SECOND, 'count': 1}[self.unit]:.12g}"
+        return f"{value / SCALES[self.unit]:.12g}"
 
     def spelled(self, value: int | None = None) -> str:
         """Return the setting with this or another value, ready to paste: `--election-timeout=2000`."""
@@ -165,6 +168,12 @@ class Setting:
         """The origin in words, such as `default` or `line 4, adjusted to 1500`."""
         origin = f"line {self.location.line}" if self.location else self.origin
         return origin if self.adjusted is None else f"{origin}, adjusted to {self.text(self.adjusted)}"
+
+
+def translated(text: str, settings: Mapping[str, Setting]) -> str:
+    """Return a message of the simulator with the names that the user's file has for the settings."""
+    names = {key: setting.name for key, setting in settings.items() if setting.name}
+    return re.sub(r"\w+", lambda word: names.get(word[0], word[0]), text)
 
 
 def status_of(findings: Iterable[FileFinding]) -> Status:
@@ -188,7 +197,7 @@ class Election:
         replicas: For Sentinel, whose members are the sentinels, the number of replicas, if the files say.
         config: For Patroni, the other settings that the simulation uses, as JSON. All are numbers, flags or
             words that the reader knows.
-        findings: What the reader found. If the status is not `ok`, the first gives the reason.
+        findings: All that was found about it. If the status is not `ok`, the first gives the reason.
         options: Those of the command line over those of the project file. Their lists are joined.
         only_timer: The key of the timer to which the program keeps the others in proportion, if it does.
         is_lease_fixed: Whether the program is known to have no setting for its lease duration.
@@ -220,6 +229,15 @@ class Election:
     def values(self) -> dict[str, Any]:
         """The configured values by key, which are arguments for the protocol's parameters."""
         return {key: setting.value for key, setting in self.settings.items()}
+
+    def report(self, code: str, at: Location | None = None, **fields: Any) -> None:
+        """Add a finding at a line, by default the first of the election."""
+        self.findings.append(FileFinding(code, fields, location=at or self.location, election=self.name))
+
+    @property
+    def reported(self) -> list[FileFinding]:
+        """The findings that the user does not ignore."""
+        return [each for each in self.findings if each.code not in self.options.ignore]
 
     @property
     def likely_replicas(self) -> int:

@@ -10,7 +10,7 @@ import json
 import os
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, fields, replace
+from dataclasses import asdict, dataclass, fields, replace
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
 from typing import Annotated, Any, Literal, Self
@@ -20,7 +20,7 @@ from pydantic import AfterValidator, Field, ValidationError, model_validator
 from analysis.answers.catalogue import catalogue
 from leadersim._checking.election import Election, FileFinding, Location, Options
 from leadersim._checking.requirements import Requirement
-from leadersim._checking.systems import SYSTEMS
+from leadersim._checking.systems.registry import SYSTEMS
 from protocols.api import SECOND
 from protocols.sentinel.parameters import PERSISTENCE
 from sim.errors import Problem, ScenarioError, UserError
@@ -202,14 +202,9 @@ class Project:
 
 def joined(*layers: Options) -> Options:
     """Return options in which later layers override earlier ones. Lists are joined."""
-    values: dict[str, Any] = {}
-    for layer in layers:
-        for name in (each.name for each in fields(Options)):
-            value = getattr(layer, name)
-            if isinstance(value, tuple):
-                values[name] = tuple(dict.fromkeys((*values.get(name, ()), *value)))
-            elif value is not None:
-                values[name] = value
+    values = {name: value for layer in layers for name, value in asdict(layer).items() if value is not None}
+    for name in ("require", "ignore"):
+        values[name] = tuple(dict.fromkeys(each for layer in layers for each in getattr(layer, name)))
     return Options(**values)
 
 

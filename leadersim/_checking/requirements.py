@@ -11,8 +11,8 @@ from operator import eq, ge, gt, le, lt
 
 from leadersim._checking.measurements import BOUND_MAX_NS, DELAYS, HARMS, LIMITS, TIMES, Figure, measure
 from leadersim._checking.runner import Runner
-from leadersim._checking.systems import FAULT_NAMES
 from leadersim._checking.systems.base import STATISTICS, System
+from leadersim._checking.systems.registry import FAULT_NAMES
 from protocols.api import MS, SECOND
 from sim.errors import UserError
 from sim.schema.base import nearest

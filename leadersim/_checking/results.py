@@ -81,7 +81,7 @@ class Check:
     def findings(self) -> list[FileFinding]:
         """The findings that the project file does not ignore. The `place` has the file, line and election."""
         found = [each for each in self._files.findings if each.code not in self._files.options.ignore]
-        found += [each for assessment in self._assessments for each in assessment.reported]
+        found += [each for election in self._files.elections for each in election.reported]
         return list({repr(each): each for each in found}.values())  # several overlays may share a line
 
     @property
@@ -177,10 +177,8 @@ class Check:
 
     def _snippet(self) -> str:
         """Return the lines for the project file that answer the findings, or ""."""
-        wanted = [
-            (each.election, d.missing) for each in self._assessments for d in each.reported if d.missing
-        ]
-        return snippet(wanted)
+        elections = self._files.elections
+        return snippet([(each, f.missing) for each in elections for f in each.reported if f.missing])
 
     def _screens(self, with_charts: bool = False) -> list[Answer]:
         return [] if self._detail == "findings" else list(screen.screens(self._assessments, with_charts))
@@ -194,11 +192,9 @@ class Check:
                 Code(lines),
             ]
         counts = Counter(each.severity for each in self.findings)
-        elections = sum(each.election.status not in ("disabled", "skipped") for each in self._assessments)
-        errors, warnings = (
-            counted(counts[Severity.ERROR], "error"),
-            counted(counts[Severity.WARNING], "warning"),
-        )
+        elections = sum(each.status not in ("disabled", "skipped") for each in self._files.elections)
+        errors = counted(counts[Severity.ERROR], "error")
+        warnings = counted(counts[Severity.WARNING], "warning")
         sentences = [f"Found {counted(elections, 'election')}, {errors} and {warnings}."]
         if skipped := sum(each.code == "workload-skipped" for each in self.findings):
             sentences.append(f"Skipped {counted(skipped, 'workload')}.")
@@ -207,7 +203,7 @@ class Check:
             sentences.append(f"Requirements: {met} met, {unmet} not met, {unknown} unknown.")
         elif self._files.options.require:
             sentences.append("No requirement was checked.")
-        found = [*self._files.findings, *(d for each in self._assessments for d in each.findings)]
+        found = [*self._files.findings, *(f for each in self._files.elections for f in each.findings)]
         if ignored := len({*map(repr, found)}) - len(self.findings):
             sentences.append(f"The project file ignores {counted(ignored, 'finding')}.")
         if self.status == "inconclusive":

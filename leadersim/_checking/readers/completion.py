@@ -6,9 +6,9 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import fields, replace
 
-from leadersim._checking.election import Election, FileFinding, Location, Options, status_of
+from leadersim._checking.election import SCALES, Election, FileFinding, Location, Options, status_of
 from leadersim._checking.project import SKIP, Project, Statement, joined
-from leadersim._checking.readers.draft import SCALES, Draft
+from leadersim._checking.readers.draft import Draft
 from leadersim._checking.readers.processes import Process, running
 
 
@@ -86,7 +86,9 @@ def _state_settings(draft: Draft, stated: dict[str, Statement]) -> None:
         if setting.location is None:
             draft.settings[key] = replace(setting, value=value, origin="written", location=location)
         elif value != setting.value:
-            _conflict(draft, location, key, setting.text(), setting.location)
+            draft.report(
+                "entry-overridden", location, key=key, value=setting.text(), where=str(setting.location)
+            )
     unanswered = []
     for reason in draft.refusals:
         missing = tuple(key for key in reason.missing if key not in stated)
@@ -104,12 +106,9 @@ def _stated_count(draft: Draft, key: str, statements: list[Statement]) -> int | 
     if written is None or draft.may_have_more_members:
         return stated
     if stated != written:
-        _conflict(draft, statement.location(key), key, str(written), draft.location)
+        location = statement.location(key)
+        draft.report("entry-overridden", location, key=key, value=str(written), where=str(draft.location))
     return written
-
-
-def _conflict(draft: Draft, location: Location, key: str, value: str, written_at: Location) -> None:
-    draft.report("entry-overridden", location, key=key, value=value, where=str(written_at))
 
 
 def lines_in_use(election: Election, statements: list[Statement]) -> Iterator[tuple[Location, str]]:

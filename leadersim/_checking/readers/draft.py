@@ -8,10 +8,10 @@ from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from itertools import product
-from typing import Any
 
 from leadersim._checking.election import (
     CODES,
+    SCALES,
     Election,
     FileFinding,
     Location,
@@ -19,13 +19,13 @@ from leadersim._checking.election import (
     Status,
     Unit,
     status_of,
+    translated,
 )
 from leadersim._checking.project import SKIP
 from leadersim._checking.readers.documents import RENDER, Document, Node, printable
 from leadersim._checking.readers.processes import Entry, Process
 from protocols.api import MS, SECOND
 
-SCALES = {"ms": MS, "s": SECOND, "count": 1}
 _GO_UNITS = {"ns": 1, "us": 1000, "µs": 1000, "ms": MS, "s": SECOND, "m": 60 * SECOND, "h": 3600 * SECOND}
 _GO_PART = rf"([0-9]{{1,12}}(?:\.[0-9]{{0,9}})?|\.[0-9]{{1,9}})({'|'.join(_GO_UNITS)})"
 _FLAGS = dict.fromkeys(("true", "t", "1", "yes", "on"), 1) | dict.fromkeys(
@@ -128,10 +128,6 @@ class Draft(Election):
         )
         return self
 
-    def report(self, code: str, at: Location, **fields: Any) -> None:
-        """Record a finding that does not prevent a simulation."""
-        self.findings.append(FileFinding(code, fields, location=at))
-
     def parsed(self, entry: Entry, unit: Unit, keys: Iterable[str], may_be_zero: bool = False) -> int | None:
         """Return a written value, or record why there is none, and that these keys can stand for it."""
         value = value_of(entry, unit)
@@ -205,8 +201,8 @@ class Draft(Election):
             self.refuse("unresolved", reason, missing=guessed)
             return
         culprits = [self.settings[key] for key in [k for k in timers if self._fitting([k], check)] or timers]
-        problem = re.sub(r"\w+", lambda word: getattr(self.settings.get(word[0]), "name", word[0]), problem)
-        self.refuse("invalid", problem, next((each.location for each in culprits if each.location), None))
+        location = next((each.location for each in culprits if each.location), None)
+        self.refuse("invalid", translated(problem, self.settings), location)
 
     def _fitting(self, keys: list[str], check: Callable[..., Iterable[str]]) -> dict[str, int]:
         """Return other values for these settings with which all rules hold, if some multiples do."""

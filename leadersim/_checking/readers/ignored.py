@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 import os
-from functools import cached_property
+from functools import cache, cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -27,8 +27,8 @@ class Ignored:
 
     def __init__(self, repository: Path) -> None:
         self._root = repository
-        self._rules: dict[Path, IgnoreFilter] = {}
-        self._matched: dict[Path, bool] = {repository: False}
+        self._matches = cache(self._is_matched)
+        self._rules_of = cache(_read_rules)
 
     def includes(self, path: Path, is_folder: bool) -> bool:
         """Return whether an absolute path in the repository is ignored."""
@@ -52,13 +52,12 @@ class Ignored:
             return None
         return {self._root / each for name in names for each in (name, *name.parents)}
 
-    def _matches(self, path: Path, is_folder: bool) -> bool:
+    def _is_matched(self, path: Path, is_folder: bool) -> bool:
         """Return whether a rule names the path or a folder above it. The nearest `.gitignore` decides."""
-        if path not in self._matched:
-            self._matched[path] = self._matches(path.parent, True) or self._is_named(path, is_folder)
-        return self._matched[path]
-
-    def _is_named(self, path: Path, is_folder: bool) -> bool:
+        if path == self._root:
+            return False
+        if self._matches(path.parent, True):
+            return True
         for folder in (each for each in path.parents if each.is_relative_to(self._root)):
             name = path.relative_to(folder).as_posix()
             is_ignored = self._rules_of(folder).is_ignored(f"{name}/" if is_folder else name)
@@ -66,13 +65,11 @@ class Ignored:
                 return is_ignored
         return False
 
-    def _rules_of(self, folder: Path) -> IgnoreFilter:
-        from dulwich.ignore import IgnoreFilter, read_ignore_patterns
 
-        if folder not in self._rules:
-            try:
-                text = read_file(folder / ".gitignore", RULES_MAX)
-            except OSError:
-                text = b""
-            self._rules[folder] = IgnoreFilter(read_ignore_patterns(io.BytesIO(text)))
-        return self._rules[folder]
+def _read_rules(folder: Path) -> IgnoreFilter:
+    from dulwich.ignore import IgnoreFilter, read_ignore_patterns
+
+    try:
+        return IgnoreFilter(read_ignore_patterns(io.BytesIO(read_file(folder / ".gitignore", RULES_MAX))))
+    except OSError:
+        return IgnoreFilter([])

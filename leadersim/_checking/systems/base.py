@@ -105,6 +105,8 @@ class System(ABC):
     """The name of the service that chooses the leader, if there is one."""
     leader_noun: ClassVar[str] = "leader"
     member_noun: ClassVar[str] = "member"
+    members_vote: ClassVar[bool] = False
+    """Whether a failover needs a majority of the members."""
     client_settings: ClassVar[Mapping[str, Setting]] = {}
     """The usual values of the settings that are in the code of clients, and so in no file."""
 
@@ -138,7 +140,7 @@ class System(ABC):
     @property
     def quorum(self) -> int | None:
         """The number of members whose votes a failover needs, or None if they do not vote."""
-        return None
+        return self.members // 2 + 1 if self.members_vote else None
 
     @property
     def spare(self) -> int:
@@ -154,9 +156,9 @@ class System(ABC):
     def prerequisites(self) -> str:
         """Return sentences on what a failover needs, and on how many members may be down."""
 
+    @abstractmethod
     def assumptions(self) -> list[str]:
         """Return what is assumed about the product beyond the files."""
-        return []
 
     def unavailable(self) -> str:
         """Return what this computer lacks to simulate it, if anything."""
@@ -165,9 +167,12 @@ class System(ABC):
     # Scenarios ----------------------------------------------------------------------------------------
 
     @property
-    @abstractmethod
     def timeout_ns(self) -> int:
-        """The timeout of its failure detector. Runs and the steps of searches are scaled by it."""
+        """The timeout of its failure detector. Runs and the steps of searches are scaled by it.
+
+        It is the first of `timers`, unless the program derives it from that setting.
+        """
+        return self.values[self.timers[0]]
 
     @property
     def horizon_ns(self) -> int:

@@ -127,15 +127,12 @@ class Coordination(System):
 class Consensus(Coordination):
     """Servers that elect one of themselves by Raft. A stale leader cannot commit, so none is sought."""
 
+    members_vote = True
+
     @property
     def faults(self) -> Mapping[str, FaultRow]:
         """Those of the leader, its network and its disk."""
         return self.faults_named(*OF_LEADER, "peer_latency", "disk_stall")
-
-    @property
-    def quorum(self) -> int:
-        """A majority."""
-        return self.members // 2 + 1
 
     @property
     def can_fail_over(self) -> bool:

@@ -17,11 +17,6 @@ class Etcd(Consensus):
     concerns = ("survives.disk_stall", "survives.peer_latency")
 
     @property
-    def timeout_ns(self) -> int:
-        """The election timeout."""
-        return self.values["election_timeout"]
-
-    @property
     def period_ns(self) -> int:
         """The heartbeat interval."""
         return self.values["heartbeat_interval"]

@@ -39,11 +39,6 @@ class Kubernetes(Lease):
         return margin_ns if margin_ns > 0 else None
 
     @property
-    def timeout_ns(self) -> int:
-        """The lease duration."""
-        return self.values["lease_duration"]
-
-    @property
     def horizon_ns(self) -> int:
         """The lease duration, unless unsafe timers let the leader act for longer."""
         return int(max(self.timeout_ns, self.parameters.acting + self.period_ns))

@@ -35,6 +35,9 @@ class Sentinel(Database):
         "lost_writes.partition",
         "lost_writes.process_killed",
     )
+    window_ns = 5 * SECOND, 15 * SECOND  # one interval between a sentinel's INFO commands
+    # A sentinel sees the old master at its next INFO, and waits 8 s before it makes it a replica.
+    settling_ns = 25 * SECOND
 
     @property
     def quorum(self) -> int:
@@ -52,11 +55,6 @@ class Sentinel(Database):
         return self.values["min_replicas_to_write"] if self.values["min_replicas_max_lag"] else 0
 
     @property
-    def timeout_ns(self) -> int:
-        """How long a PING may stay unanswered."""
-        return self.values["down_after_milliseconds"]
-
-    @property
     def horizon_ns(self) -> int:
         """The time that a second attempt takes after a split vote."""
         return self.timeout_ns + 2 * self.values["failover_timeout"] + 30 * SECOND
@@ -65,16 +63,6 @@ class Sentinel(Database):
     def period_ns(self) -> int:
         """The interval between PINGs."""
         return min(SECOND, self.timeout_ns)
-
-    @property
-    def window_ns(self) -> tuple[int, int]:
-        """One interval between a sentinel's INFO commands."""
-        return 5 * SECOND, 15 * SECOND
-
-    @property
-    def settling_ns(self) -> int:
-        """A sentinel sees the old master at its next INFO, and waits 8 s before it makes it a replica."""
-        return 25 * SECOND
 
     def runs(self, case: Case) -> int:
         """Return enough for a p99 of the failover time, if that is affordable."""

@@ -30,16 +30,8 @@ class ZooKeeper(Lease):
             "sessionTimeout", CURATOR.values()["session_timeout"], "ms", origin="guessed"
         )
     }
-
-    @property
-    def has_standby(self) -> bool:
-        """True, because the candidates are the clients, whatever the number of servers."""
-        return True
-
-    @property
-    def quorum(self) -> int:
-        """A majority of the servers."""
-        return self.members // 2 + 1
+    members_vote = True
+    has_standby = True  # the candidates are the clients, whatever the number of servers
 
     @property
     def faults(self) -> Mapping[str, FaultRow]:

@@ -10,10 +10,10 @@ import leadersim
 from leadersim._checking import battery, replays
 from leadersim._checking.measurements import measure
 from leadersim._checking.runner import Runner
-from leadersim._checking.systems import SYSTEMS
 from leadersim._checking.systems.base import Case, LimitKind, System
 from leadersim._checking.systems.coordination import Lease
 from leadersim._checking.systems.hashicorp import VaultOnConsul
+from leadersim._checking.systems.registry import SYSTEMS
 from protocols.api import MS, SECOND
 
 
