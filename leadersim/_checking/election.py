@@ -69,6 +69,10 @@ class Location:
         file = escape(self.file)
         return f"{file}:{self.line}" if self.line else file
 
+    def below(self, lines: int) -> Location:
+        """Return the location this many lines further down."""
+        return Location(self.file, self.line + lines)
+
     def short_name(self, election: str) -> str:
         """Return the name of an election as it is shown beside this location.
 

@@ -24,6 +24,9 @@ STEPS_MAX = 600_000
 UNKNOWN = "__unknown__"
 """What replaces a template expression. It is an ordinary word in every format."""
 RENDER = "render it first (for a chart, with `helm template`)"
+TOO_LARGE = "this is too large to read; pass only the part with the election"
+COMMAND_KEYS = ("entrypoint", "command", "args")
+"""The keys under which a container has its command line."""
 
 _EXPRESSION = re.compile(r"\{\{[^{\n]{0,500}?\}\}|<%=[^<\n]{0,500}?%>")
 _STATEMENT = re.compile(
@@ -60,9 +63,7 @@ class Budget:
         """Raise Unreadable if the file has caused too much work."""
         self.steps -= steps
         if self.steps < 0:
-            raise Unreadable(
-                Location(self.file), "this is too large to read; pass only the part with the election"
-            )
+            raise Unreadable(Location(self.file), TOO_LARGE)
 
 
 @dataclass(eq=False, slots=True)
@@ -158,7 +159,11 @@ class Document:
 
     def at(self, index: int) -> Location:
         """Return the location of the line with this index."""
-        return Location(self.location.file, self.location.line + index * self.has_lines)
+        return self.location.below(index) if self.has_lines else self.location
+
+    def source(self, first: int, last: int) -> list[str]:
+        """Return the lines from one index to another, or none if they are not lines of the file."""
+        return self.lines[first : last + 1] if self.has_lines else []
 
     @property
     def owner(self) -> str:
@@ -303,13 +308,9 @@ def _index(document: Document) -> list[Document]:
         text = re.sub(r"^\w+=(?=\{)", "", node.text)  # NAME={...} in a list of variables
         if node.keys:
             document.trails.append(trail)
-        elif (node.source or "\n" in text or re.match(r"\{(?![{%])", text)) and key not in (
-            "command",
-            "args",
-            "entrypoint",
-        ):
+        elif key not in COMMAND_KEYS and (node.source or "\n" in text or re.match(r"\{(?![{%])", text)):
             is_block = bool(node.source) and "|" in node.source[0] and document.has_lines
-            location = replace(node.location, line=node.location.line + is_block)
+            location = node.location.below(1) if is_block else node.location
             parent = trail[max(0, len(trail) - 2)][1]
             name = parent["path"].text.rpartition("/")[2] or key  # cloud-init's write_files
             child = replace(
@@ -352,7 +353,7 @@ def _yaml(document: Document) -> Node:
         if isinstance(event, yaml.ScalarEvent):
             node.text = _scalar(event)
             node.is_null = event.implicit[0] and not node.text
-            node.source = document.lines[first : last + 1] if last > first and document.has_lines else ()
+            node.source = document.source(first, last) if last > first else ()
         else:
             while not isinstance(child := next(events), yaml.CollectionEndEvent):
                 node.items.append(build(child, depth + 1))
@@ -383,12 +384,10 @@ def _pair_up(node: Node) -> None:
             raise Unreadable(key.location, "a key is not text; correct this line")
         if key.text != "<<":
             node.keys[key.text] = value
-        for merged in value.each if key.text == "<<" else ():
-            if merged.text:  # it could add any setting
-                raise Unreadable(
-                    key.location, "the mapping that is merged here is not in the file; write it out"
-                )
-            for name, inherited in merged.keys.items():
+        elif any(merged.text for merged in value.each):  # it could add any setting
+            raise Unreadable(key.location, "the mapping that is merged here is not in the file; write it out")
+        else:
+            for name, inherited in (pair for merged in value.each for pair in merged.keys.items()):
                 node.keys.setdefault(name, inherited)
 
 

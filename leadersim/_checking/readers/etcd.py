@@ -79,9 +79,9 @@ def _of_process(process: Process, files: list[Document]) -> Draft:
         for name, entry in [*flags.items(), *variables.items()]:
             if name in UNITS:
                 draft.ignore(entry, "etcd reads only its configuration file if it has one")
-        for document in process.files(files, config.node.text):
-            document.used = True
-            return _of_file(draft, document)
+        if passed := process.files(files, config.node.text):
+            passed[0].used = True
+            return _of_file(draft, passed[0])
         return _read(draft, {}, "{}", KEYED, in_file(config))
     for name in filter(variables.__contains__, flags):
         both = " and ".join(f"{e.name} (line {e.location.line})" for e in (flags[name], variables[name]))

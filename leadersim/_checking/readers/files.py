@@ -13,7 +13,7 @@ from pathlib import Path
 
 from leadersim._checking.election import Location
 from leadersim._checking.project import FILE_NAMES, Project, repository_of
-from leadersim._checking.readers.documents import Budget, Document, Node, Unreadable, parse
+from leadersim._checking.readers.documents import TOO_LARGE, Budget, Document, Node, Unreadable, parse
 from leadersim._checking.readers.ignored import Ignored
 from leadersim._checking.readers.programs import of_image
 from sim.file_kinds import FileKind, mismatch
@@ -204,7 +204,7 @@ def _text(file: str, root: Path | None, may_be_program: bool) -> str:
     if may_be_program and b"\0" in data:
         return ""
     if len(data) > SIZE_MAX or data.count(b"\n") > SIZE_MAX // 32:
-        raise Unreadable(Location(file), "this is too large to read; pass only the part with the election")
+        raise Unreadable(Location(file), TOO_LARGE)
     # PowerShell redirects to UTF-16. Other encodings occur only in comments.
     text = data.decode("utf-16" if data.startswith(codecs.BOM_UTF16_LE) else "utf-8-sig", "replace")
     if "\0" in text:

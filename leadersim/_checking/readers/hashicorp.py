@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from leadersim._checking.election import Setting
-from leadersim._checking.readers.documents import UNKNOWN, Document, replicas
+from leadersim._checking.readers.documents import UNKNOWN, Document, Node, replicas
 from leadersim._checking.readers.draft import Draft, value_of
 from leadersim._checking.readers.processes import KEYED, Entry, Process, basename, in_file
 from protocols.lease import consul as lock
@@ -32,7 +32,8 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     files += [
         replace(document, root=node, outer=document.outer + trail)
         for document in documents
-        for trail in document.trails[_is_json(document) :]
+        for trail in document.trails
+        if len(trail) > 1 or not _is_json(document)
         if (node := trail[-1][1]).all("storage", "raft") or node.all("performance", "raft_multiplier")
     ]
     charts = {
@@ -105,24 +106,27 @@ def _folder(document: Document) -> str:
 
 
 def _vault(document: Document, files: list[Document]) -> Iterator[Draft]:
+    """Yield the election of the storage backend that decides it, if the document has one."""
     kinds = ("raft", "consul", *OTHER_LOCKS, *WITHOUT_ELECTION)
-    found = [(key, kind) for key in ("ha_storage", "ha_backend", "storage", "backend") for kind in kinds]
-    for key, kind in [path for path in found if document.root.all(*path)][:1]:
-        block = document.root.all(key, kind)[0]
-        draft = Draft.of("vault", document, at=block.location)
-        draft.members = replicas(document.outer)
-        for _, owner in document.outer[:1]:
-            if owner["kind"].text == "Vault" and owner["spec"]["size"]:  # the operator of Bank-Vaults
-                _count(draft, Entry("size", owner["spec"]["size"]))
-        if kind == "raft":
-            draft.members_at_least = 0 if draft.members else len(block.all("retry_join"))
-            yield _read(draft, [document], key, kind)
-        elif kind == "consul":
-            yield _vault_on_consul(draft, document, key, files)
-        elif kind in WITHOUT_ELECTION:
-            yield draft.refuse("disabled", f'{key} "{kind}" has no election; {_CHECKED}')
-        else:
-            yield draft.refuse("unsupported", f'Vault on {key} "{kind}" is not supported yet; {_CHECKED}')
+    paths = [(key, kind) for key in ("ha_storage", "ha_backend", "storage", "backend") for kind in kinds]
+    if not (written := [path for path in paths if document.root.all(*path)]):
+        return
+    key, kind = written[0]
+    block = document.root.all(key, kind)[0]
+    draft = Draft.of("vault", document, at=block.location)
+    draft.members = replicas(document.outer)
+    owner = document.outer[0][1] if document.outer else Node()
+    if owner["kind"].text == "Vault" and owner["spec"]["size"]:  # the operator of Bank-Vaults
+        draft.members = owner["spec"]["size"].count or None
+    if kind == "raft":
+        draft.members_at_least = 0 if draft.members else len(block.all("retry_join"))
+        yield _read(draft, [document], key, kind)
+    elif kind == "consul":
+        yield _vault_on_consul(draft, document, key, files)
+    elif kind in WITHOUT_ELECTION:
+        yield draft.refuse("disabled", f'{key} "{kind}" has no election; {_CHECKED}')
+    else:
+        yield draft.refuse("unsupported", f'Vault on {key} "{kind}" is not supported yet; {_CHECKED}')
 
 
 def _vault_on_consul(draft: Draft, document: Document, key: str, files: list[Document]) -> Draft:
@@ -169,7 +173,8 @@ def _consul(files: list[Document], processes: list[Process]) -> Iterator[Draft]:
             if document.is_named and not document.used:
                 yield draft.refuse("disabled", _CLIENT)
         elif not document.used:
-            draft.notes += [] if role else ["the file does not say `server = true`; it is read as a server's"]
+            if not role:
+                draft.notes.append("the file does not say `server = true`; it is read as a server's")
             beside = [d for d in files if d is document or (d in parts and _folder(d) == _folder(document))]
             yield _consul_server(draft, beside)
 
@@ -215,4 +220,4 @@ def _consul_server(
 
 def _count(draft: Draft, entry: Entry | None) -> None:
     draft.members = entry.node.count or None if entry else None
-    draft.may_have_more_members = draft.system != "vault"  # more servers can join than a bootstrap expects
+    draft.may_have_more_members = True  # more servers can join than a bootstrap expects

@@ -61,7 +61,8 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     yield from drafts
     variables = {node for process in processes for node in process.variables.values()}
     for document, found in blocks.items():
-        for trail, prefix, entries in found[document.used :]:  # a process reads only the first
+        unread = found[1:] if document.used else found  # a process reads only the first block
+        for trail, prefix, entries in unread:
             # Kubebuilder used to generate a ConfigMap without timers, which by default nothing mounts.
             is_scaffold = document.root["kind"].text == "ControllerManagerConfig" and not document.is_named
             if is_scaffold and not any(_timers(entries).values()):

@@ -163,7 +163,7 @@ class _Build:
             file.errors += other.errors
         else:
             text = patch["patch"] or patch
-            start = replace(text.location, line=text.location.line + bool(text.source))
+            start = text.location.below(1) if text.source else text.location
             parts = list(parse(replace(file.whole, location=start, lines=text.text.split("\n")), file.errors))
         for part in (each for each in parts if each.root and not each.outer):
             own = Node(keys=part.root["metadata"].keys | {"kind": part.root["kind"]})

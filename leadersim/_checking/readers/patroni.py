@@ -37,6 +37,7 @@ STORES = ("consul", "etcd", "etcd3", "exhibitor", "kubernetes", "raft", "zookeep
 """The sections that choose a DCS. Of several, Patroni takes the first in this order."""
 
 _TIMERS = ("ttl", "loop_wait", "retry_timeout")
+_CRUNCHY_TIMERS = {"ttl": "leaderLeaseDurationSeconds", "loop_wait": "syncPeriodSeconds"}
 _WORDS = dict.fromkeys(("on", "true", "yes", "1"), 1) | dict.fromkeys(("off", "false", "no", "0"), 0)
 _WATCHDOG_WORDS = {"auto": 1, "automatic": 1, "require": 2, "required": 2}
 _GUESSES = {key: usual.as_guess() for key, usual in DEFAULTS.items()}
@@ -69,7 +70,9 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
         elif node is not live:
             _watchdog(draft, Node(), is_known=False)
             yield _completed(draft, node, _entries(node), DEFAULTS if len(trail) == 1 else _GUESSES)
-    for process in processes if not forms else ():
+    if forms:
+        return
+    for process in processes:
         if process.runs(r"patroni|spilo.*") or process.variables.keys() & {"PATRONI_SCOPE", "PATRONI_NAME"}:
             draft = Draft.of("patroni", process)
             group = (process.variables.get(f"PATRONI_{key}", Node()).text for key in ("SCOPE", "CITUS_GROUP"))
@@ -100,11 +103,7 @@ def _form(key: str, node: Node) -> str:
         return "member"
     if any(f"patroni_{name}" in keys for name in DEFAULTS):
         return "ansible"
-    if node["patroni"].keys.keys() & {
-        "leaderLeaseDurationSeconds",
-        "syncPeriodSeconds",
-        "dynamicConfiguration",
-    }:
+    if node["patroni"].keys.keys() & {*_CRUNCHY_TIMERS.values(), "dynamicConfiguration"}:
         return "crunchy"
     is_dynamic = keys & {"loop_wait", "maximum_lag_on_failover", "failsafe_mode", "synchronous_mode_strict"}
     is_named = key in ("", "patroni", "dcs") and (
@@ -173,11 +172,12 @@ def _of_crunchy(draft: Draft, node: Node) -> Draft:
     if spec["standby"]["enabled"].text == "true":
         written["standby_cluster"] = _STANDBY
     entries, defaults = _entries(Node(keys=written)), dict(DEFAULTS)
-    for key, name in (("ttl", "leaderLeaseDurationSeconds"), ("loop_wait", "syncPeriodSeconds")):
+    for key, name in _CRUNCHY_TIMERS.items():
         if key in entries:
             draft.ignore(entries.pop(key), f"the operator overwrites it with {name}")
             del written[key]
-        entries |= {key: Entry(name, spec["patroni"][name], KEYED)} if spec["patroni"][name] else {}
+        if spec["patroni"][name]:
+            entries[key] = Entry(name, spec["patroni"][name], KEYED)
         defaults[key] = replace(DEFAULTS[key], name=name)
     return _completed(draft, Node(keys=written), entries, defaults)
 

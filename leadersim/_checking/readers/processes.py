@@ -69,9 +69,8 @@ class Entry(NamedTuple):
     @property
     def location(self) -> Location:
         """The line of the setting. In a scalar of several lines, it is the last that has its name."""
-        node = self.node
-        lines = [n for n, line in enumerate(node.source) if self.name in line.partition("#")[0]]
-        return replace(node.location, line=node.location.line + max(lines, default=0))
+        lines = [n for n, line in enumerate(self.node.source) if self.name in line.partition("#")[0]]
+        return self.node.location.below(max(lines, default=0))
 
 
 @dataclass(slots=True)
@@ -205,9 +204,10 @@ def processes(documents: list[Document], errors: dict[str, list[Unreadable]]) ->
     for document in documents:
         base, file = Process(document.label(), document, document.location), document.location.file
         try:
-            found += (
-                _of_text(base, documents) if document.syntax == "text" else _of_tree(base, documents, objects)
-            )
+            if document.syntax == "text":
+                found += _of_text(base, documents)
+            else:
+                found += _of_tree(base, documents, objects)
         except Unreadable as error:
             errors[file].append(error)
         except RecursionError:
@@ -249,19 +249,18 @@ def _of_tree(base: Process, documents: list[Document], objects: Objects) -> Iter
         key, node = trail[-1]
         here = replace(base, location=node.location, variables={})
         if node["containers"].items:
+            done.add(node)
             yield from _pod(here, trail, documents, objects)
         elif installer := _installer(trail):
+            done.add(node)
             yield from _control_plane(replace(here, installer=installer, replicas=replicas(trail)), node)
         elif len(trail) == 2 and key == "services":  # a service that is an alias has no trail of its own
             for name, service in _services(node).items():
                 done.add(service)
                 here = replace(base, name=printable(name), location=service.location)
                 yield from _service(here, service, documents)
-            continue
         else:
             yield from _helm_values(here, trail)
-            continue
-        done.add(node)
 
 
 # Commands ---------------------------------------------------------------------------------------
@@ -305,9 +304,7 @@ def _logical_lines(source: Document | Node) -> Iterator[Node]:
             parts.append(line.strip().rstrip("\\"))
         if parts and not line.rstrip().endswith("\\") and not line.lstrip().startswith(("#", ";")):
             if isinstance(source, Document):
-                yield Node(
-                    " ".join(parts), source.at(start), source=lines[start : index + 1] * source.has_lines
-                )
+                yield Node(" ".join(parts), source.at(start), source=source.source(start, index))
             else:
                 yield source.saying(" ".join(parts))
             parts = []
@@ -328,7 +325,8 @@ def _script(
             has_etcd |= process.runs("etcd")
             has_flags = process.flags or process.more_flags != base.more_flags
             is_prose = is_file and len(command) > 1 and not (has_flags or process.image)
-            yield from [] if is_prose else [process]
+            if not is_prose:
+                yield process
     if is_file and not has_etcd:
         yield from _environment(base)
 
@@ -380,7 +378,7 @@ def _command(base: Process, words: list[Node], documents: list[Document]) -> Ite
     elif executable in ("docker", "podman") and "run" in texts:
         yield from _container(base, words[texts.index("run") + 1 :], documents)
     else:
-        yield _with_flags(replace(base, executable=executable), words[bool(executable) :])
+        yield _with_flags(replace(base, executable=executable), words[1:] if executable else words)
 
 
 def _container(base: Process, words: list[Node], documents: list[Document]) -> Iterator[Process]:
@@ -434,7 +432,7 @@ def _dotenv(document: Document) -> dict[str, Node] | None:
             blank = written[: len(written) - len(written.lstrip())].count("\n")
             location = document.at(binding.original.line - 1 + blank)
             text = re.sub(r"\\+\n", " ", binding.value or "")
-            node = Node(text, location, source=written.strip().split("\n") * document.has_lines)
+            node = Node(text, location, source=written.strip().split("\n") if document.has_lines else ())
             variables[binding.key] = _expanded(node, variables, document.budget)
     return variables
 
@@ -489,8 +487,10 @@ def _unit(base: Process, documents: list[Document]) -> Iterator[Process]:
 
 def _pairs(node: Node) -> dict[str, Node]:
     """Return a mapping, a list of `name=value`, or a list of `{name, value}` as a mapping."""
-    pairs = dict(node.keys)
-    for item in [] if node.keys else node.each:
+    if node.keys:
+        return dict(node.keys)
+    pairs = {}
+    for item in node.each:
         name, equals, value = item.text.partition("=")
         if item.keys:
             pairs[item["name"].text] = item.saying(UNKNOWN) if item["valueFrom"] else item["value"]
@@ -542,14 +542,11 @@ def _pod_variables(process: Process, container: Node, workload: Workload) -> Non
             found = workload.objects.get("ConfigMap", name, workload.owner)
             return found["data"].keys if found else None, f"the ConfigMap {printable(name)}; pass that too"
         if name := source[f"secret{suffix}"]["name"].text:
-            where, found = (
-                f"the Secret {printable(name)}, which is not read; write it out",
-                workload.objects.get("Secret", name, workload.owner),
-            )
+            found = workload.objects.get("Secret", name, workload.owner)
+            where = f"the Secret {printable(name)}, which is not read; write it out"
             hidden = Node(UNKNOWN, source.location, problem=f"comes from {where}")
-            return dict.fromkeys(
-                found["data"].keys | found["stringData"].keys, hidden
-            ) if found else None, where
+            data = dict.fromkeys(found["data"].keys | found["stringData"].keys, hidden)
+            return data if found else None, where
         return None, "a field of the pod; write it out"
 
     for source in container["envFrom"].items:
@@ -584,9 +581,8 @@ def _service(process: Process, service: Node, documents: list[Document]) -> Iter
         return replace(node, text=text, problem=problem if "$" in node.text else "")
 
     def words(node: Node) -> list[Node]:
-        return list(map(interpolated, node.items)) or _words(
-            interpolated(node.saying(node.text.replace("\\\n", "")))
-        )
+        one_line = node.saying(node.text.replace("\\\n", ""))
+        return list(map(interpolated, node.items)) or _words(interpolated(one_line))
 
     process.image, process.variables = service["image"].text, {}
     process.replicas = service["deploy"]["replicas"].count
@@ -651,21 +647,18 @@ def _control_plane(base: Process, node: Node) -> Iterator[Process]:
         process.image = f":{block['imageTag'].text}" if block["imageTag"] else block["image"].text
         process.variables = _pairs(block["extraEnvs"] or block["extra_env"])
         process.variable_template = LISTED if block["extraEnvs"] else ASSIGNED
+        # Unless it is told otherwise, k3s uses SQLite instead of etcd.
         if base.installer != "k3s" and not (block["external"] or block["external_urls"]):
             yield _with_arguments(process, block["extraArgs"] or block["extra_args"])
-        elif base.installer == "k3s" and (
-            block or executable != "etcd" or node["cluster-init"]
-        ):  # else SQLite
+        elif base.installer == "k3s" and (block or executable != "etcd" or node["cluster-init"]):
             yield _with_arguments(process, block)
 
 
 def _helm_values(process: Process, trail: Trail) -> Iterator[Process]:
     """Yield the program whose flags or variables are in this mapping."""
     node = trail[-1][1]
-    arguments, variables = (
-        node["extraArgs"] or node["args"],
-        node["extraEnvVars"] or node["extraEnv"] or node["env"],
-    )
+    arguments = node["extraArgs"] or node["args"]
+    variables = node["extraEnvVars"] or node["extraEnv"] or node["env"]
     if arguments or variables:
         process.name, process.installer = process.document.label(trail), "chart"
         process.replicas, process.image = replicas(trail), image_of(node)

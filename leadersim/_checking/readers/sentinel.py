@@ -13,7 +13,15 @@ from contextlib import suppress
 from dataclasses import replace
 
 from leadersim._checking.election import Setting
-from leadersim._checking.readers.documents import RENDER, UNKNOWN, Document, Node, Trail, printable
+from leadersim._checking.readers.documents import (
+    COMMAND_KEYS,
+    RENDER,
+    UNKNOWN,
+    Document,
+    Node,
+    Trail,
+    printable,
+)
 from leadersim._checking.readers.draft import Draft, is_placeholder
 from leadersim._checking.readers.processes import KEYED, Entry, Process, running
 from protocols.api import SECOND
@@ -91,8 +99,8 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     # A start script that edits a sentinel.conf is not a second election.
     whole = [draft for draft in drafts if draft.status == "ok"]
     drafts = [draft for draft in drafts if not any(_edits(draft, other) for other in whole)]
-    for process in sentinels if not drafts else ():
-        drafts.append(_of_container(process, _of_servers(process.document, files, servers)))
+    if not drafts:
+        drafts = [_of_container(each, _of_servers(each.document, files, servers)) for each in sentinels]
     for draft in drafts:
         _count(draft, drafts, sentinels, servers)
     for document, directives in files.items():
@@ -164,24 +172,27 @@ def _directives(lines: Iterable[Node]) -> Directives:
     }
 
 
+def _command_lines(container: Node) -> Iterator[Node]:
+    """Yield the lines of a container's command, each with its line in the file."""
+    words = [word for key in COMMAND_KEYS for word in container[key].each]
+    if words and not any(word.source for word in words):
+        yield words[0].saying(" ".join(word.text for word in words))
+        return
+    for word in words:
+        for index, text in enumerate(word.source or [word.text]):
+            opens_block = word.source and index == 0 and text.rstrip()[-1:] in "|>-"
+            if not opens_block:
+                yield Node(text.strip(), word.location.below(index))
+
+
 def _statements(document: Document) -> Iterator[list[Node]]:
     """Yield the words after `sentinel` of each directive, in a file or in a command that writes one."""
-    texts = list(_lines(document)) if document.syntax == "text" else []
-    for trail in document.trails:
-        words = [word for key in ("entrypoint", "command", "args") for word in trail[-1][1][key].each]
-        for word in words if any(word.source for word in words) else ():
-            lines = word.source[word.source[0].rstrip()[-1:] in "|>-" :] if word.source else [word.text]
-            first = word.location.line + len(word.source or lines) - len(lines)
-            texts += [
-                Node(text.strip(), replace(word.location, line=first + n)) for n, text in enumerate(lines)
-            ]
-        if words and not any(word.source for word in words):
-            texts.append(words[0].saying(" ".join(word.text for word in words)))
-    for line in texts:
-        for match in () if line.text.startswith("#") else _SENTINEL.finditer(line.text):
-            rest = line.text[match.start(1) :]
+    lines = list(_lines(document)) if document.syntax == "text" else []
+    lines += [line for trail in document.trails for line in _command_lines(trail[-1][1])]
+    for line in (each for each in lines if not each.text.startswith("#")):
+        for match in _SENTINEL.finditer(line.text):
+            rest = re.sub(r"\$+\([^()]*\)", UNKNOWN, line.text[match.start(1) :])
             is_whole_line = match.start(1) == 0 and document.syntax == "text"
-            rest = re.sub(r"\$+\([^()]*\)", UNKNOWN, rest)
             words = _words(line.saying(rest if is_whole_line else _END_OF_ARGUMENTS.split(rest)[0]))
             if len(words) > 2:
                 yield words[1:]
@@ -273,11 +284,8 @@ def _of_values(document: Document, trail: Trail, files: Mapping[Document, Direct
     if sentinel["enabled"].text == "false" or sentinel["customConfig"].text:
         return None
     if sentinel["config"].keys.keys() & set(names.values()) or (sentinel["quorum"] and redis["config"].keys):
-        source, servers, defaults = (
-            sentinel["config"],
-            node["replicas"],
-            DISTRIBUTIONS["DandyDeveloper/charts"],
-        )
+        source, servers = sentinel["config"], node["replicas"]
+        defaults = DISTRIBUTIONS["DandyDeveloper/charts"]
         inner = inner or [
             {_normal(name): Entry(name, value, KEYED) for name, value in redis["config"].keys.items()}
         ]

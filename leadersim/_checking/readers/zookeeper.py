@@ -63,14 +63,15 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
         if path := found.get("dynamicConfigFile"):
             near = document.nearest(dynamic)
             named = [d for d in near if d.name == basename(path.text) or len(near) == 1]
-            for other in named[:1]:
-                other.used, found = True, found | files[other]
-            servers = _servers(found) if named else [UNKNOWN]
-            if not named:
+            if named:
+                named[0].used, found = True, found | files[named[0]]
+                servers = _servers(found)
+            else:
+                servers = [UNKNOWN]
                 draft.notes.append(f"the servers are listed in {printable(path.text)}; pass that file too")
         if any(re.match(r"(group|weight)\.", key) for key in found):
             draft.refuse("unsupported", "quorums of groups or weights are not simulated; only majorities are")
-        entries = {key: Entry(name, found[name]) for key, (name, _) in SETTINGS.items() if name in found}
+        entries = {key: Entry(name, found[name]) for key, name in _PROPERTIES.items() if name in found}
         draft.ignore_misspelled((Entry(*each) for each in found.items()), _PROPERTIES.values())
         inserted = [f"{key}=" for key in found if key.startswith((UNKNOWN, "${"))]  # whole lines
         elsewhere = "may be set by a template; render it first" if inserted else ""
@@ -101,7 +102,7 @@ def _servers(properties: dict[str, Node]) -> list[str]:
 def _of_values(document: Document, trail: Trail) -> Draft | None:
     """Read the same keys in YAML, as charts and operators take them. Their defaults are not known."""
     node = trail[-1][1]
-    entries = {key: Entry(name, node[name], KEYED) for key, (name, _) in SETTINGS.items() if node[name].text}
+    entries = {key: Entry(name, node[name], KEYED) for key, name in _PROPERTIES.items() if node[name].text}
     if not entries.keys() & {"tick_time", "init_limit", "sync_limit"}:
         return None
     draft = Draft.of("zookeeper", document, document.label(trail), node.location)
@@ -160,7 +161,7 @@ def _read(
     for key, (_, unit) in SETTINGS.items():
         entry = entries.get(key)
         stock = ZooKeeperParameters(**BUILT_IN | draft.values)
-        value = defaults.get(key) or getattr(stock, key) or stock.session_bounds[key.startswith("max")]
+        value = defaults.get(key) or getattr(stock, key) or _session_bounds(stock)[key]
         is_missing = unit == "count" and key not in defaults and not entry  # the limits have no default
         if is_missing and len(servers) > 1 and not elsewhere:
             draft.refuse("invalid", f"an ensemble needs {names[key]}; add it")
@@ -176,10 +177,14 @@ def _read(
     return draft
 
 
+def _session_bounds(parameters: ZooKeeperParameters) -> dict[str, int]:
+    return dict(zip(("min_session_timeout", "max_session_timeout"), parameters.session_bounds, strict=True))
+
+
 def _verify(draft: Draft, defaults: dict[str, int]) -> None:
     tick = draft.settings["tick_time"]
-    bounds = ZooKeeperParameters(tick_time=tick.value).session_bounds  # the project file may state the tick
-    for key, bound in zip(("min_session_timeout", "max_session_timeout"), bounds, strict=True):
+    # The project file may have stated another tick since the bounds were derived.
+    for key, bound in _session_bounds(ZooKeeperParameters(tick_time=tick.value)).items():
         if draft.settings[key].origin != "written" and key not in defaults:
             draft.settings[key] = replace(draft.settings[key], value=bound)
     if any(check_ensemble(ZooKeeperParameters(**draft.values))):  # limits of the model, and not of ZooKeeper
