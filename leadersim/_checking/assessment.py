@@ -11,10 +11,10 @@ from analysis.formatting import listed
 from leadersim._checking import rules
 from leadersim._checking.deployment import Deployment, deployments_of
 from leadersim._checking.election import Configuration, Election, FileFinding, Location, Options
-from leadersim._checking.measurements import TIMES, LimitKey, Measurement, measure
+from leadersim._checking.measurements import LimitKey, Measurement, measure
 from leadersim._checking.requirements import Requirement, figures_of, recommend
 from leadersim._checking.runner import Runner
-from leadersim._checking.systems.base import Alternative, Case, System
+from leadersim._checking.systems.base import TIMES, Alternative, Case, FigureName, System
 from leadersim._checking.systems.coordination import Lease
 from protocols.api import SECOND
 from sim.errors import UserError
@@ -113,8 +113,10 @@ def _refuse_inapplicable(requirements: Iterable[Requirement], found: Sequence[As
     for requirement in requirements:
         if found and not any(requirement in each.verdicts for each in found):
             systems = [each.deployment.system for each in found if each.deployment]
-            known = dict.fromkeys(name for system in systems for name in system.figure_names())
-            raise UserError(f"no election here has {requirement.figure}{nearest(requirement.figure, known)}")
+            known = dict.fromkeys(str(name) for system in systems for name in system.figure_names())
+            raise UserError(
+                f"no election here has {requirement.figure}{nearest(str(requirement.figure), known)}"
+            )
 
 
 def unapplied(files: Configuration, found: Sequence[Assessment]) -> Iterator[FileFinding]:
@@ -132,7 +134,7 @@ def _apply_rules(found: Assessment, deployment: Deployment, requirements: Sequen
     system, election = deployment.system, found.election
     election.findings += rules.lint(deployment)
     for requirement in requirements:
-        if requirement.group not in TIMES and requirement.figure not in system.figure_names():
+        if requirement.figure.group not in TIMES and requirement.figure not in system.figure_names():
             election.report("figure-not-applicable", requirement=str(requirement))
             continue
         found.verdicts[requirement] = None if system.can_fail_over else False
@@ -140,7 +142,7 @@ def _apply_rules(found: Assessment, deployment: Deployment, requirements: Sequen
             election.findings.append(reason)
         else:
             found.pending.append(requirement)
-    is_timed = any(each.group in TIMES for each in found.pending)
+    is_timed = any(each.figure.group in TIMES for each in found.pending)
     if is_timed and isinstance(system, Lease) and not system.has_standby:
         election.report("no-standby")
 
@@ -156,7 +158,7 @@ def _why_not_simulated(deployment: Deployment, requirement: Requirement) -> File
         return deployment.finding("requirement-not-checked", requirements=[text])
     reason = system.inconclusive_reason(requirement.figure)
     if not reason and requirement.figure not in system.figure_names():
-        reason = f"This system has too few runs for that percentile; require {requirement.group}.max."
+        reason = f"This system has too few runs for that percentile; require {requirement.figure.group}.max."
     if reason:
         return deployment.finding("requirement-undecided", requirement=text, reason=reason)
     if keys := deployment.guesses_behind(requirement.figure):
@@ -182,14 +184,14 @@ def assess(
                 _compare(runner, each, _counterpart(each, linted, earlier))
 
 
-def _plan(system: System, detail: Detail) -> tuple[list[str], list[Case], list[LimitKey]]:
+def _plan(system: System, detail: Detail) -> tuple[list[FigureName], list[Case], list[LimitKey]]:
     """Return the figures, the further cases and the further limits that a screen shows."""
     if detail == "findings":
         return [], [], []
     limits = [(fault, kind) for fault in system.faults for kind in system.limit_kinds(fault)]
     if detail == "full":
         return system.figure_names(), system.cases(), limits
-    main = (*system.failover_figures, *system.concerns, "no_split_brain.pause")
+    main = (*system.failover_figures, *system.concerns, FigureName("no_split_brain", "pause"))
     return (
         [name for name in main if name in system.figure_names()],
         [case for case in system.cases() if case.fault == "server_dead"],
@@ -205,7 +207,7 @@ def _measure(runner: Runner, found: Assessment, deployment: Deployment, has_scre
     system, required = deployment.system, figures_of(found.pending)
     names, cases, limits = _plan(system, found.detail)
     wanted = {name: () for name in names if not deployment.is_unknown(name)} | required
-    limits = [limit for limit in limits if not deployment.is_unknown(f"survives.{limit[0]}")]
+    limits = [limit for limit in limits if not deployment.is_unknown(FigureName("survives", limit[0]))]
     measured = measure(runner, system, wanted, cases, limits)
     found.verdicts |= _verdicts(found.pending, measured)
     if not measured.is_stable:
@@ -232,12 +234,12 @@ def _unmet(
     if not found.recommended:
         fix = "None of the settings that were tried meets all requirements."
     elif isinstance(best, Lease) and best.margin_ns is None:
-        why = best.explanation("no_split_brain.partition")
+        why = best.explanation(FigureName("no_split_brain", "partition"))
         fix = f"Set {listed(found.recommended)}. With that, a partition can leave a stale leader. {why}"
     else:
         fix = f"Set {listed(found.recommended)}."
     return deployment.finding(
-        "requirement-not-guaranteed" if requirement.group == "no_split_brain" else "requirement-unmet",
+        "requirement-not-guaranteed" if requirement.figure.group == "no_split_brain" else "requirement-unmet",
         *system.timers,
         requirement=str(requirement),
         value=measured.figures[requirement.figure].text,
@@ -245,15 +247,15 @@ def _unmet(
     )
 
 
-def _trade_off(deployment: Deployment, other: System) -> tuple[str, ...]:
+def _trade_off(deployment: Deployment, other: System) -> tuple[FigureName, ...]:
     """Return the figures that show what another configuration gains and costs."""
     system, still_off = deployment.system, [each.name for each in other.safeguards()]
     names = [name for each in system.safeguards() if each.name not in still_off for name in each.figures]
     if any(other.values[key] != system.values[key] for key in system.timers):
         slow = system.failover_figures[1]
-        names.append(slow if slow in other.figure_names() else "failover_time.max")
-        names.append(next(name for name in system.concerns if name.startswith("survives.")))
-        names.append("no_split_brain.pause")
+        names.append(slow if slow in other.figure_names() else FigureName("failover_time", "max"))
+        names.append(next(name for name in system.concerns if name.group == "survives"))
+        names.append(FigureName("no_split_brain", "pause"))
     return tuple(name for name in names if name in system.figure_names() and not deployment.is_unknown(name))
 
 

@@ -8,8 +8,7 @@ from typing import Any
 
 from analysis.formatting import counted, format_duration
 from leadersim._checking.election import Configuration, Election, FileFinding, Metrics, Setting, translated
-from leadersim._checking.measurements import LIMITS
-from leadersim._checking.systems.base import PERIODS_MAX, System
+from leadersim._checking.systems.base import LIMITS, PERIODS_MAX, FigureName, System
 from leadersim._checking.systems.database import Database
 from leadersim._checking.systems.kubernetes import Kubernetes
 from leadersim._checking.systems.registry import system_of
@@ -46,14 +45,14 @@ class Deployment:
         """Whether it has figures."""
         return self.system.can_fail_over and not self.skip_reason
 
-    def guesses_behind(self, *figures: str) -> tuple[str, ...]:
+    def guesses_behind(self, *figures: FigureName) -> tuple[str, ...]:
         """Return the guessed keys on which some figures depend."""
         keys = {key for figure in figures for key in self.system.settings_behind(figure)}
-        if not all(figure.startswith(LIMITS) for figure in figures):
+        if not all(figure.group in LIMITS for figure in figures):
             keys.add("members")  # with too few, there is no failover at all
         return tuple(key for key in self.guessed if key in keys)
 
-    def is_unknown(self, figure: str) -> bool:
+    def is_unknown(self, figure: FigureName) -> bool:
         """Return whether a figure rests only on usual values, although the program has other timers set."""
         is_guessed = set(self.system.settings_behind(figure)) <= set(self.guessed)
         return is_guessed and not set(self.system.timers) <= set(self.guessed)

@@ -13,7 +13,8 @@ from analysis.answers.catalogue import catalogue
 from leadersim._checking.assessment import Assessment
 from leadersim._checking.deployment import Deployment
 from leadersim._checking.election import FileFinding
-from leadersim._checking.measurements import HARMS, Measurement
+from leadersim._checking.measurements import Measurement
+from leadersim._checking.systems.base import HARMS
 from leadersim._checking.systems.database import WITHOUT_LAG, Database
 from leadersim._sweeps.worker import CODE
 from protocols.api import SECOND
@@ -136,7 +137,7 @@ def _measurement_as_dict(deployment: Deployment, measured: Measurement) -> dict[
             "crossed_at": None if number is None else beyond / unit,
         }
     figures = {
-        name: {
+        str(name): {
             "value": each.value,
             "censored": each.censored,
             "guessed": list(deployment.guesses_behind(name)),

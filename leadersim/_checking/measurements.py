@@ -10,16 +10,10 @@ from typing import NamedTuple
 from analysis.measures.distribution import Distribution, Observed
 from leadersim._checking.battery import Limit, Outcome, Search, Trials
 from leadersim._checking.runner import Runner
-from leadersim._checking.systems.base import Case, LimitKind, System
+from leadersim._checking.systems.base import HARMS, LIMITS, TIMES, Case, FigureName, LimitKind, System
 from leadersim._checking.systems.coordination import Lease
 from protocols.api import MS, SECOND
 
-TIMES = ("failover_time", "graceful_stop")
-"""The groups of figures that are percentiles of a failover time."""
-HARMS = ("outage", "lost_writes", "lost_write_period")
-"""The groups of figures that are the worst run of a fault."""
-LIMITS = ("survives", "no_split_brain")
-"""The groups of figures that are the size of a fault. Of these, more is better."""
 BOUND_MAX_NS = 3600 * SECOND
 """The largest duration in a requirement. It also stands for a guarantee that holds at any size."""
 DELAYS = ("pause", "coordinator_hang", "coordinator_latency")
@@ -86,7 +80,7 @@ class Measurement:
     """
 
     system: System
-    figures: Mapping[str, Figure] = field(default_factory=dict)
+    figures: Mapping[FigureName, Figure] = field(default_factory=dict)
     samples: Mapping[Case, Sample] = field(default_factory=dict)
     limits: Mapping[LimitKey, Limit] = field(default_factory=dict)
     is_stable: bool = True
@@ -95,7 +89,7 @@ class Measurement:
 def measure(
     runner: Runner,
     system: System,
-    figures: Mapping[str, Sequence[int]],
+    figures: Mapping[FigureName, Sequence[int]],
     cases: Iterable[Case] = (),
     limits: Iterable[LimitKey] = (),
     like: System | None = None,
@@ -114,8 +108,8 @@ def measure(
     sources = {name: _sources(system, fixed, name, sizes_ns) for name, sizes_ns in figures.items()}
     reaches: dict[LimitKey, int] = dict.fromkeys(limits, 0)
     for name, sizes_ns in figures.items():
-        if name.startswith("survives."):
-            reaches[name.partition(".")[2], "survives"] = max(sizes_ns, default=0)
+        if name.group == "survives":
+            reaches[name.subject, "survives"] = max(sizes_ns, default=0)
     searched = {key: reach for key, reach in reaches.items() if all(key[0] != case.fault for case in fixed)}
     first = system.cases()[:1] if searched else []
     samples = _samples(runner, system, [*first, *cases, *chain(*sources.values())])
@@ -128,9 +122,11 @@ def measure(
     return Measurement(system, values, samples, found)
 
 
-def _sources(system: System, fixed: Sequence[Case], figure: str, sizes_ns: Sequence[int]) -> list[Case]:
+def _sources(
+    system: System, fixed: Sequence[Case], figure: FigureName, sizes_ns: Sequence[int]
+) -> list[Case]:
     """Return the cases that a figure comes from."""
-    group, _, fault = figure.partition(".")
+    group, fault = figure
     if group == "failover_time":
         return system.cases()[:1]
     if group == "graceful_stop":
@@ -177,8 +173,10 @@ def _largest_survived(fault: str, samples: Mapping[Case, Sample]) -> Limit:
     return Limit(size, size, None)
 
 
-def _figure(system: System, name: str, samples: Sequence[Sample], limits: Mapping[LimitKey, Limit]) -> Figure:
-    group, _, subject = name.partition(".")
+def _figure(
+    system: System, name: FigureName, samples: Sequence[Sample], limits: Mapping[LimitKey, Limit]
+) -> Figure:
+    group, subject = name
     if group in TIMES:
         return samples[0].figure("failover", subject)
     if group in HARMS:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from leadersim._checking.measurements import HARMS, Measurement, Sample
-from leadersim._checking.systems.base import Case, System
+from leadersim._checking.measurements import Measurement, Sample
+from leadersim._checking.systems.base import HARMS, Case, System
 from leadersim._checking.systems.database import Database
 from protocols.api import SECOND
 from sim.scenario.model import VERSION

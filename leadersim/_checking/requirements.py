@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from functools import partial
 from operator import eq, ge, gt, le, lt
 
-from leadersim._checking.measurements import BOUND_MAX_NS, DELAYS, HARMS, LIMITS, TIMES, Figure, measure
+from leadersim._checking.measurements import BOUND_MAX_NS, DELAYS, Figure, measure
 from leadersim._checking.runner import Runner
-from leadersim._checking.systems.base import STATISTICS, System
+from leadersim._checking.systems.base import HARMS, LIMITS, STATISTICS, TIMES, FigureName, System
 from leadersim._checking.systems.registry import FAULT_NAMES
 from protocols.api import MS, SECOND
 from sim.errors import UserError
@@ -27,15 +27,13 @@ class Requirement:
     """An upper bound on a time or on lost writes, or a lower bound on the size of a fault.
 
     Attributes:
-        group: The first part of the name of its figure, such as "survives".
-        subject: The second part, which is a fault or a percentile.
+        figure: The figure that it is about.
         operator: The comparison.
         written: The bound as the user wrote it.
         bound: The bound in seconds, or in writes.
     """
 
-    group: str
-    subject: str
+    figure: FigureName
     operator: str
     written: str
     bound: float
@@ -50,7 +48,7 @@ class Requirement:
         if match[2] not in subjects:
             raise UserError(f"the requirement {text!r}: unknown '{match[2]}'{nearest(match[2], subjects)}")
         try:
-            return cls(match[1], match[2], match[3], match[4], _bound(match[1], match[4]))
+            return cls(FigureName(match[1], match[2]), match[3], match[4], _bound(match[1], match[4]))
         except ValueError as error:
             raise UserError(f"the requirement {text!r}: {error}") from None
 
@@ -58,14 +56,9 @@ class Requirement:
         return f"{self.figure} {self.operator} {self.written}"
 
     @property
-    def figure(self) -> str:
-        """The name of its figure."""
-        return f"{self.group}.{self.subject}"
-
-    @property
     def is_upper_bound(self) -> bool:
         """Whether less is better, so that shorter timeouts help to meet it."""
-        return self.group not in LIMITS
+        return self.figure.group not in LIMITS
 
     @property
     def reach_ns(self) -> int:
@@ -94,7 +87,7 @@ def _bound(group: str, text: str) -> float:
     return positive_duration(text) / SECOND
 
 
-def figures_of(requirements: Sequence[Requirement]) -> dict[str, tuple[int, ...]]:
+def figures_of(requirements: Sequence[Requirement]) -> dict[FigureName, tuple[int, ...]]:
     """Return the figures that decide some requirements, as `measure` takes them."""
     return {
         each.figure: tuple(other.reach_ns for other in requirements if other.figure == each.figure)
@@ -126,13 +119,13 @@ def _meets(runner: Runner, requirements: Iterable[Requirement], system: System) 
 def _proposals(runner: Runner, system: System, requirements: Sequence[Requirement]) -> Iterator[System]:
     """Yield the configuration with the safeguards that help, and then the best of each series of timers."""
     for requirement in requirements:
-        if requirement.group not in TIMES and not _meets(runner, [requirement], system):
+        if requirement.figure.group not in TIMES and not _meets(runner, [requirement], system):
             helpful = next(filter(partial(_meets, runner, [requirement]), _safeguarded(system)), None)
             if helpful:
                 system = helpful
                 yield system
-    safety = [each for each in requirements if each.group == "no_split_brain"]
-    margin_ns = max((each.reach_ns for each in safety if each.subject in DELAYS), default=0)
+    safety = [each for each in requirements if each.figure.group == "no_split_brain"]
+    margin_ns = max((each.reach_ns for each in safety if each.figure.subject in DELAYS), default=0)
     is_fast = partial(_meets, runner, [each for each in requirements if each.is_upper_bound])
     is_tolerant = partial(_meets, runner, [each for each in requirements if not each.is_upper_bound])
     timeout_ns = system.timeout_ns

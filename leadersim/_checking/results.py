@@ -121,7 +121,7 @@ class Check:
         import pandas as pd
 
         rows = [
-            (each.election.name, name, *figure[:2], bool(each.deployment.guesses_behind(name)))
+            (each.election.name, str(name), *figure[:2], bool(each.deployment.guesses_behind(name)))
             for each in self._assessments
             if each.deployment and each.measured
             for name, figure in each.measured.figures.items()

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from functools import cache
 from hashlib import blake2b
-from importlib.metadata import PackageNotFoundError, version
+from importlib.metadata import distributions
 from operator import methodcaller
 from pathlib import Path
 from typing import Any
@@ -35,11 +35,7 @@ _ENTRY_MAX = 1 << 20
 
 @cache
 def _versions() -> list[str]:
-    found = []
-    for name in _HOSTED:
-        with suppress(PackageNotFoundError):
-            found.append(f"{name} {version(name)}")
-    return found
+    return [f"{name} {package.version}" for name in _HOSTED for package in distributions(name=name)]
 
 
 def _digest(*parts: object) -> str:

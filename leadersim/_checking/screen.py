@@ -10,8 +10,8 @@ from analysis.answers import Answer, Block, Column, Paragraph, Section, Table
 from analysis.formatting import counted, listed
 from leadersim._checking.assessment import Assessment
 from leadersim._checking.deployment import Deployment
-from leadersim._checking.measurements import HARMS, LIMITS, Figure, Measurement
-from leadersim._checking.systems.base import Case, LimitKind
+from leadersim._checking.measurements import Figure, Measurement
+from leadersim._checking.systems.base import HARMS, LIMITS, Case, FigureName, LimitKind
 from leadersim._checking.systems.coordination import Consensus, Lease
 from leadersim._checking.systems.database import WITHOUT_LAG, WRITES_PER_SECOND, Database
 
@@ -63,7 +63,7 @@ def _summary(found: Assessment, deployment: Deployment, measured: Measurement) -
     yield " ".join(_failover(deployment, measured))
     yield " ".join(_tolerance(found, deployment, measured))
     for name in system.concerns:
-        if name.startswith("lost_writes."):
+        if name.group == "lost_writes":
             yield " ".join(_loss(found, deployment, measured, name))
     if isinstance(system, Consensus):
         yield "There is no split brain: a stale leader cannot commit without a majority."
@@ -71,7 +71,7 @@ def _summary(found: Assessment, deployment: Deployment, measured: Measurement) -
         yield " ".join(_split_brain(deployment, system, measured))
 
 
-def _proviso(deployment: Deployment, *figures: str) -> str:
+def _proviso(deployment: Deployment, *figures: FigureName) -> str:
     """Return the end of a sentence with figures that rest on guesses."""
     keys = deployment.guesses_behind(*figures)
     if keys == ("members",):
@@ -88,7 +88,7 @@ def _failover(deployment: Deployment, measured: Measurement) -> Iterator[str]:
         yield f"The failover time is unknown without {listed(deployment.guesses_behind(typical))}."
         return
     leader, median, proviso = system.leader_noun, measured.figures[typical], _proviso(deployment, typical)
-    tail = f"{slow.partition('.')[2]} {measured.figures[slow].text}"
+    tail = f"{slow.subject} {measured.figures[slow].text}"
     if median.censored:
         yield (
             f"When the {leader}'s machine dies, service does not resume: "
@@ -106,19 +106,19 @@ def _failover(deployment: Deployment, measured: Measurement) -> Iterator[str]:
 
 
 def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[str]:
-    system, figures = deployment.system, measured.figures
-    faults = {name: name.partition(".")[2] for name in system.concerns if name.startswith("survives.")}
-    if not faults.keys() <= figures.keys():
-        yield f"What the leader survives is unknown without {listed(deployment.guesses_behind(*faults))}."
+    system, leader, figures = deployment.system, deployment.system.leader_noun, measured.figures
+    names = [name for name in system.concerns if name.group == "survives"]
+    if not set(names) <= figures.keys():
+        yield f"What the leader survives is unknown without {listed(deployment.guesses_behind(*names))}."
         return
-    survived = [name for name in faults if figures[name].value]
-    if limits := [f"{figures[name].text} of {system.noun(faults[name])}" for name in survived]:
-        yield f"The {system.leader_noun} survives {listed(limits)}{_proviso(deployment, *faults)}."
-    for name, fault in faults.items():
-        _, beyond, number = measured.limits[fault, "survives"]
-        case = Case(fault, beyond)
+    survived = [name for name in names if figures[name].value]
+    if limits := [f"{figures[name].text} of {system.noun(name.subject)}" for name in survived]:
+        yield f"The {leader} survives {listed(limits)}{_proviso(deployment, *names)}."
+    for name in names:
+        _, beyond, number = measured.limits[name.subject, "survives"]
+        case = Case(name.subject, beyond)
         if not figures[name].value:
-            yield f"Even {case.size_text} of {system.noun(fault)} can cost the {system.leader_noun} its role."
+            yield f"Even {case.size_text} of {system.noun(case.fault)} can cost the {leader} its role."
         elif number is not None and (sample := measured.samples.get(case)):
             demoted = sum(each.is_demoted for each in sample.outcomes)
             yield f"At {case.size_text}, it lost its role in {demoted} of {len(sample.outcomes)} runs."
@@ -128,7 +128,7 @@ def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement)
 
 
 def _safeguards(
-    found: Assessment, deployment: Deployment, measured: Measurement, name: str
+    found: Assessment, deployment: Deployment, measured: Measurement, name: FigureName
 ) -> Iterator[tuple[list[str], Figure]]:
     """Yield the safeguard that is meant for a figure, with the figure that it gives, if that is better."""
     for each in deployment.system.safeguards():
@@ -141,8 +141,10 @@ def _safeguards(
             yield deployment.changes(each.system), figure
 
 
-def _loss(found: Assessment, deployment: Deployment, measured: Measurement, name: str) -> Iterator[str]:
-    system, fault = deployment.system, name.partition(".")[2]
+def _loss(
+    found: Assessment, deployment: Deployment, measured: Measurement, name: FigureName
+) -> Iterator[str]:
+    system, fault = deployment.system, name.subject
     case = max(case for case in system.cases() if case.fault == fault)
     sample, leader, size = measured.samples[case], system.leader_noun, case.size_text
     lost, proviso = _writes(sample.figure("lost_writes")), _proviso(deployment, name)
@@ -165,9 +167,9 @@ def _writes(lost: Figure) -> str:
 
 
 def _split_brain(deployment: Deployment, system: Lease, measured: Measurement) -> Iterator[str]:
-    if deployment.is_unknown("survives.partition"):
+    if deployment.is_unknown(FigureName("survives", "partition")):
         return
-    name = "no_split_brain.pause"
+    name = FigureName("no_split_brain", "pause")
     proviso = _proviso(deployment, name)
     if system.margin_ns is None:
         yield f"A single leader is not guaranteed, even without a pause{proviso}."
@@ -184,9 +186,10 @@ def _split_brain(deployment: Deployment, system: Lease, measured: Measurement) -
     yield system.explanation(name)
     stale = measured.limits["pause", "stale"]
     if stale.number is not None:
+        proviso = _proviso(deployment, FigureName("survives", "pause"))
         yield (
             f"A pause of {Case('pause', stale.beyond).size_text} left a stale leader in some runs"
-            f"{_proviso(deployment, 'survives.pause')}. Only a fencing token makes that harmless."
+            f"{proviso}. Only a fencing token makes that harmless."
         )
 
 
@@ -256,7 +259,7 @@ def _limit(measured: Measurement, fault: str, kind: LimitKind) -> str:
     if (fault, kind) not in measured.limits:
         return ""
     if kind == "survives":
-        return measured.figures[f"survives.{fault}"].text
+        return measured.figures[FigureName("survives", fault)].text
     size, beyond, number = measured.limits[fault, kind]
     if kind == "stale":
         size = 0 if number is None else beyond
@@ -292,17 +295,17 @@ def _difference(deployment: Deployment, old: Measurement, new: Measurement) -> I
         yield ["stable leader", *("yes" if each.is_stable else "no" for each in (old, new)), ""]
     for name, figure in new.figures.items():
         if earlier := old.figures.get(name):
-            label = f"{name} (guessed)" if deployment.guesses_behind(name) else name
+            label = f"{name} (guessed)" if deployment.guesses_behind(name) else str(name)
             yield [label, earlier.text, figure.text, _direction(name, earlier, figure)]
 
 
-def _direction(name: str, old: Figure, new: Figure) -> str:
+def _direction(name: FigureName, old: Figure, new: Figure) -> str:
     """Return "better", "worse" or "same", or "" if a lower bound leaves that open."""
     if min(old, new).censored:
         return ""
     if not max(old, new).censored and abs(new.value - old.value) <= SAME * old.value:
         return "same"
-    return "better" if (new > old) == name.startswith(LIMITS) else "worse"
+    return "better" if (new > old) == (name.group in LIMITS) else "worse"
 
 
 # What the figures rest on -----------------------------------------------------------------------------

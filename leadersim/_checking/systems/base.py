@@ -24,6 +24,12 @@ LimitKind = Literal["survives", "always", "stale"]
 """The largest fault without a loss of leadership, the smallest that always causes one, and the largest
 without a stale leader."""
 
+TIMES = ("failover_time", "graceful_stop")
+"""The groups of figures that are percentiles of a failover time."""
+HARMS = ("outage", "lost_writes", "lost_write_period")
+"""The groups of figures that are the worst run of a fault."""
+LIMITS = ("survives", "no_split_brain")
+"""The groups of figures that are the size of a fault. Of these, more is better."""
 STATISTICS = ("p50", "p99", "max")
 PERIODS_MAX = 1000
 """The most messages per timeout. A check of more would take many minutes."""
@@ -69,12 +75,27 @@ class Case(NamedTuple):
         return f"{self.size} %" if self.fault == "clock_drift" else f"{self.size / SECOND:g} s"
 
 
+class FigureName(NamedTuple):
+    """The name of a figure, which users write as `survives.pause` or `failover_time.p99`.
+
+    Attributes:
+        group: What is measured. It is one of `TIMES`, `HARMS` or `LIMITS`.
+        subject: The percentile of a time, or else the fault.
+    """
+
+    group: str
+    subject: str
+
+    def __str__(self) -> str:
+        return f"{self.group}.{self.subject}"
+
+
 class Alternative(NamedTuple):
     """Another configuration, and the figures that show what it gains (the first) and what it costs."""
 
     name: str
     system: System
-    figures: tuple[str, ...]
+    figures: tuple[FigureName, ...]
 
 
 @dataclass(frozen=True)
@@ -99,7 +120,7 @@ class System(ABC):
     protocol: ClassVar[str]
     timers: ClassVar[tuple[str, ...]]
     """The settings that `retimed` may change. The first sets the timeout."""
-    concerns: ClassVar[tuple[str, ...]]
+    concerns: ClassVar[tuple[FigureName, ...]]
     """The figures that its operators ask about most, after the failover time."""
     coordinator: ClassVar[str] = ""
     """The name of the service that chooses the leader, if there is one."""
@@ -252,28 +273,32 @@ class System(ABC):
         """Return the limits that a fault has."""
         return ("survives",) if self.faults[fault].noun else ()
 
-    def figure_names(self) -> list[str]:
+    def figure_names(self) -> list[FigureName]:
         """Return the figures that requirements and comparisons can name, such as `survives.pause`."""
         return [
-            *(f"failover_time.{name}" for name in self.statistics(self.cases()[0])),
-            *(f"graceful_stop.{name}" for name in self.statistics(Case("graceful_stop"))),
-            *(f"survives.{fault}" for fault in self.faults if "survives" in self.limit_kinds(fault)),
+            *(FigureName("failover_time", name) for name in self.statistics(self.cases()[0])),
+            *(FigureName("graceful_stop", name) for name in self.statistics(Case("graceful_stop"))),
+            *(
+                FigureName("survives", fault)
+                for fault in self.faults
+                if "survives" in self.limit_kinds(fault)
+            ),
         ]
 
     @property
-    def failover_figures(self) -> tuple[str, str]:
+    def failover_figures(self) -> list[FigureName]:
         """The names of the typical failover time and of a slow one."""
-        return "failover_time.p50", f"failover_time.{self.statistics(self.cases()[0])[1]}"
+        return [FigureName("failover_time", name) for name in self.statistics(self.cases()[0])[:2]]
 
-    def settings_behind(self, figure: str) -> Iterable[str]:
+    def settings_behind(self, figure: FigureName) -> Iterable[str]:
         """Return the keys of the settings on which a figure depends."""
         return self.values
 
-    def inconclusive_reason(self, figure: str) -> str:
+    def inconclusive_reason(self, figure: FigureName) -> str:
         """Return a sentence on why a figure may not be that of the real system, if there is a reason."""
         return ""
 
-    def explanation(self, figure: str) -> str:
+    def explanation(self, figure: FigureName) -> str:
         """Return a sentence that explains a figure, or what improves it, if that is not obvious."""
         return ""
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from leadersim._checking.systems.base import Case, FaultRow, LimitKind, System
+from leadersim._checking.systems.base import Case, FaultRow, FigureName, LimitKind, System
 from protocols.api import SECOND
 from sim.schema.quantities import written_duration
 from sim.trace.expectation import PERCENTILES
@@ -174,7 +174,7 @@ class Lease(Coordination):
         lost = () if fault == "clock_drift" else super().limit_kinds(fault)
         return (*lost, "stale") if FAULTS[fault].noun and self.has_standby else lost
 
-    def figure_names(self) -> list[str]:
+    def figure_names(self) -> list[FigureName]:
         """Add the guaranteed bounds."""
         faults = [fault for fault in self.faults if "survives" in self.limit_kinds(fault)]
-        return [*super().figure_names(), *(f"no_split_brain.{fault}" for fault in faults)]
+        return [*super().figure_names(), *(FigureName("no_split_brain", fault) for fault in faults)]

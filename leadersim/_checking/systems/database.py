@@ -10,7 +10,7 @@ from abc import abstractmethod
 from dataclasses import dataclass
 from typing import Any
 
-from leadersim._checking.systems.base import Case, FaultRow, System
+from leadersim._checking.systems.base import Case, FaultRow, FigureName, System
 from protocols.api import MS, SECOND
 from sim.schema.quantities import written_duration
 from sim.workloads.replicated_database import MISSED_CHECKS
@@ -107,12 +107,12 @@ class Database(System):
             end = {"duration": written_duration(at_ns + self.horizon_ns), "stop_when": successor}
         return {**end, **self.environment(), "faults": faults}
 
-    def figure_names(self) -> list[str]:
+    def figure_names(self) -> list[FigureName]:
         """Add the outage and the lost writes of each fault, and of any."""
         faults = [*self.faults, "any"]
         lossy = [fault for fault in faults if fault not in WITHOUT_LAG]
         return [
             *super().figure_names(),
-            *(f"outage.{fault}" for fault in faults),
-            *(f"{measure}.{fault}" for measure in ("lost_writes", "lost_write_period") for fault in lossy),
+            *(FigureName("outage", fault) for fault in faults),
+            *(FigureName(group, fault) for group in ("lost_writes", "lost_write_period") for fault in lossy),
         ]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from leadersim._checking.systems.base import Values
+from leadersim._checking.systems.base import FigureName, Values
 from leadersim._checking.systems.coordination import Consensus
 from protocols.api import MS
 
@@ -14,7 +14,7 @@ class Etcd(Consensus):
 
     title, protocol = "etcd", "etcd-cluster"
     timers = ("election_timeout", "heartbeat_interval")
-    concerns = ("survives.disk_stall", "survives.peer_latency")
+    concerns = (FigureName("survives", "disk_stall"), FigureName("survives", "peer_latency"))
 
     @property
     def period_ns(self) -> int:
@@ -38,6 +38,6 @@ class Etcd(Consensus):
         """Return the release."""
         return [f"the behaviour of {self.variant or 'etcd-3.5'}".replace("-", " ")]
 
-    def settings_behind(self, figure: str) -> Iterable[str]:
+    def settings_behind(self, figure: FigureName) -> Iterable[str]:
         """Return the timers. Pre-vote follows from the release, which is an assumption."""
         return self.timers

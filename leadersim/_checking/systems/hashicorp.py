@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from leadersim._checking.systems.base import FaultRow, Values
+from leadersim._checking.systems.base import FaultRow, FigureName, Values
 from leadersim._checking.systems.coordination import (
     NO_STANDBY,
     OF_COORDINATOR,
@@ -23,7 +23,7 @@ class Consul(Consensus):
 
     title, protocol, member_noun = "Consul", "consul-cluster", "server"
     timers = ("raft_multiplier",)
-    concerns = ("survives.pause", "survives.peer_latency")
+    concerns = (FigureName("survives", "pause"), FigureName("survives", "peer_latency"))
     releases = "a release with pre-vote"
 
     @property
@@ -77,7 +77,7 @@ class VaultOnConsul(Lease):
 
     title, protocol, coordinator, member_noun = "Vault on Consul", "consul-lock", "Consul", "server"
     timers = ("session_ttl",)
-    concerns = ("survives.pause", "survives.partition")
+    concerns = (FigureName("survives", "pause"), FigureName("survives", "partition"))
 
     @property
     def faults(self) -> Mapping[str, FaultRow]:
@@ -96,9 +96,9 @@ class VaultOnConsul(Lease):
             f"so {self.spare} of those may be down."
         )
 
-    def explanation(self, figure: str) -> str:
+    def explanation(self, figure: FigureName) -> str:
         """Return why there is no guarantee."""
-        if figure.startswith("no_split_brain."):
+        if figure.group == "no_split_brain":
             return "The old active node does not step down until it hears of its loss."
         return ""
 

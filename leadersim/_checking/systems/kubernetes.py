@@ -5,7 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from leadersim._checking.systems.base import FINE_TIMEOUTS_NS, ROUND_TIMEOUTS_NS, FaultRow, System, Values
+from leadersim._checking.systems.base import (
+    FINE_TIMEOUTS_NS,
+    ROUND_TIMEOUTS_NS,
+    FaultRow,
+    FigureName,
+    System,
+    Values,
+)
 from leadersim._checking.systems.coordination import NO_STANDBY, OF_COORDINATOR, OF_LEADER, Lease
 from protocols.api import SECOND
 from protocols.lease.kubernetes import READ_IDLE_TIMEOUT, KubernetesParameters
@@ -20,7 +27,11 @@ class Kubernetes(Lease):
     title, protocol, coordinator = "Kubernetes Lease", "kubernetes", "API server"
     member_noun = "replica"
     timers = ("lease_duration", "renew_deadline", "retry_period")
-    concerns = ("survives.coordinator_hang", "survives.coordinator_outage", "survives.coordinator_latency")
+    concerns = (
+        FigureName("survives", "coordinator_hang"),
+        FigureName("survives", "coordinator_outage"),
+        FigureName("survives", "coordinator_latency"),
+    )
 
     @property
     def faults(self) -> Mapping[str, FaultRow]:
@@ -66,20 +77,19 @@ class Kubernetes(Lease):
         lines = ["an API server that is down refuses connections, and one that hangs accepts them"]
         return lines if self.has_standby else [*lines, "the only replica is restarted after 1 s"]
 
-    def settings_behind(self, figure: str) -> Iterable[str]:
+    def settings_behind(self, figure: FigureName) -> Iterable[str]:
         """Return the lease for a failover, and the renew deadline for what a leader survives."""
-        group, _, fault = figure.partition(".")
-        if group == "failover_time":
+        if figure.group == "failover_time":
             return "lease_duration", "retry_period"
-        if group == "graceful_stop":
+        if figure.group == "graceful_stop":
             return "lease_duration", "retry_period", "release_on_cancel"
-        if group == "survives":
-            return self.timers if fault == "pause" else ("renew_deadline", "retry_period")
+        if figure.group == "survives":
+            return self.timers if figure.subject == "pause" else ("renew_deadline", "retry_period")
         return self.values
 
-    def explanation(self, figure: str) -> str:
+    def explanation(self, figure: FigureName) -> str:
         """Return the option that shortens a graceful stop, unless it is on."""
-        if figure.startswith("graceful_stop.") and not self.parameters.release_on_cancel:
+        if figure.group == "graceful_stop" and not self.parameters.release_on_cancel:
             return (
                 "With ReleaseOnCancel, a successor need not wait for the Lease of a stopped leader to expire."
             )

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from analysis.formatting import counted
-from leadersim._checking.systems.base import Alternative, Case, FaultRow, Values
+from leadersim._checking.systems.base import Alternative, Case, FaultRow, FigureName, Values
 from leadersim._checking.systems.database import FAULTS, LAGGING, NO_REPLICA, Database
 from protocols.api import SECOND
 from sim.errors import UserError, install_command
@@ -43,10 +43,10 @@ class Patroni(Database):
     faults = ALL_FAULTS
     timers = ("ttl", "loop_wait", "retry_timeout")
     concerns = (
-        "lost_writes.replication_lag",
-        "survives.coordinator_outage",
-        "lost_writes.partition",
-        "lost_writes.patroni_paused",
+        FigureName("lost_writes", "replication_lag"),
+        FigureName("survives", "coordinator_outage"),
+        FigureName("lost_writes", "partition"),
+        FigureName("lost_writes", "patroni_paused"),
     )
 
     @property
@@ -127,12 +127,19 @@ class Patroni(Database):
     def safeguards(self) -> list[Alternative]:
         """Return the failsafe mode, synchronous replication and the watchdog."""
         switches = {
-            "failsafe_mode": (1, ("survives.coordinator_outage",)),
+            "failsafe_mode": (1, (FigureName("survives", "coordinator_outage"),)),
             "synchronous_mode": (
                 1,
-                ("lost_writes.partition", "lost_writes.replication_lag", "outage.replicas_down"),
+                (
+                    FigureName("lost_writes", "partition"),
+                    FigureName("lost_writes", "replication_lag"),
+                    FigureName("outage", "replicas_down"),
+                ),
             ),
-            "watchdog": (_REQUIRED, ("lost_writes.patroni_paused", "outage.patroni_paused")),
+            "watchdog": (
+                _REQUIRED,
+                (FigureName("lost_writes", "patroni_paused"), FigureName("outage", "patroni_paused")),
+            ),
         }
         return [
             Alternative(key.replace("_", "-"), self.changed({key: on}), figures)
@@ -155,9 +162,9 @@ class Patroni(Database):
             f"primary, so {self.spare} of the {self.size_text} may be down."
         )
 
-    def settings_behind(self, figure: str) -> Iterable[str]:
+    def settings_behind(self, figure: FigureName) -> Iterable[str]:
         """Return all settings, but the watchdog only for the faults that stop Patroni from running."""
-        is_watched = figure.partition(".")[2] in ("patroni_paused", "machine_frozen", "any")
+        is_watched = figure.subject in ("patroni_paused", "machine_frozen", "any")
         return [key for key in self.values if is_watched or key != "watchdog"]
 
     def unavailable(self) -> str:
@@ -173,28 +180,24 @@ class Patroni(Database):
             return ""
         return f"this check runs Patroni, which is not installed: {install_command('patroni')}"
 
-    def inconclusive_reason(self, figure: str) -> str:
+    def inconclusive_reason(self, figure: FigureName) -> str:
         """Return a sentence if the DCS is not simulated and the figure depends on it.
 
         Each DCS expires, renews and watches the leader key in its own way. That has no part in what lagging
         replicas lack, or in a restart of PostgreSQL, unless `primary_start_timeout: 0` makes it a failover.
         """
-        measure, _, fault = figure.partition(".")
-        is_restart = fault == "process_killed" and self.values["primary_start_timeout"]
-        if (
-            self.variant not in _OTHER_STORES
-            or is_restart
-            or (fault == LAGGING.fault and measure != "outage")
-        ):
+        is_restart = figure.subject == "process_killed" and self.values["primary_start_timeout"]
+        is_loss_by_lag = figure.subject == LAGGING.fault and figure.group != "outage"
+        if self.variant not in _OTHER_STORES or is_restart or is_loss_by_lag:
             return ""
         return (
             f"The DCS is {_OTHER_STORES[self.variant]}, which is not simulated. "
             "The same settings were run on etcd v3, and most figures may differ."
         )
 
-    def explanation(self, figure: str) -> str:
+    def explanation(self, figure: FigureName) -> str:
         """Return why an outage that is shorter than the TTL demotes the primary."""
-        if figure != "survives.coordinator_outage" or self.values["failsafe_mode"]:
+        if figure != FigureName("survives", "coordinator_outage") or self.values["failsafe_mode"]:
             return ""
         _, loop_wait_ns, retry_ns = self._timers_ns
         return (

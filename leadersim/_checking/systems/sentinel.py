@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
-from leadersim._checking.systems.base import Alternative, Case, FaultRow, Values
+from leadersim._checking.systems.base import HARMS, Alternative, Case, FaultRow, FigureName, Values
 from leadersim._checking.systems.database import FAULTS, LAGGING, NO_REPLICA, Database
 from protocols.api import MS, SECOND
 from protocols.sentinel.parameters import PERSISTENCE
@@ -30,10 +30,10 @@ class Sentinel(Database):
     faults = ALL_FAULTS
     timers = ("down_after_milliseconds", "failover_timeout")
     concerns = (
-        "lost_writes.replication_lag",
-        "survives.pause",
-        "lost_writes.partition",
-        "lost_writes.process_killed",
+        FigureName("lost_writes", "replication_lag"),
+        FigureName("survives", "pause"),
+        FigureName("lost_writes", "partition"),
+        FigureName("lost_writes", "process_killed"),
     )
     window_ns = 5 * SECOND, 15 * SECOND  # one interval between a sentinel's INFO commands
     # A sentinel sees the old master at its next INFO, and waits 8 s before it makes it a replica.
@@ -101,11 +101,17 @@ class Sentinel(Database):
             lag_ns = values["min_replicas_max_lag"] or 10 * SECOND
             guarded = self.changed({"min_replicas_to_write": 1, "min_replicas_max_lag": lag_ns})
             found.append(
-                Alternative("min-replicas", guarded, ("lost_writes.partition", "outage.replicas_down"))
+                Alternative(
+                    "min-replicas",
+                    guarded,
+                    (FigureName("lost_writes", "partition"), FigureName("outage", "replicas_down")),
+                )
             )
         if values["persistence"] < _APPEND_ONLY:
             persistent = self.changed({"persistence": _APPEND_ONLY})
-            found.append(Alternative("appendonly", persistent, ("lost_writes.process_killed",)))
+            found.append(
+                Alternative("appendonly", persistent, (FigureName("lost_writes", "process_killed"),))
+            )
         return found
 
     def prerequisites(self) -> str:
@@ -122,21 +128,23 @@ class Sentinel(Database):
             "It also needs a replica that has had its master within ten times down-after-milliseconds."
         )
 
-    def settings_behind(self, figure: str) -> Iterable[str]:
+    def settings_behind(self, figure: FigureName) -> Iterable[str]:
         """Return the sentinels' settings, and those of the servers for outages and lost writes."""
-        group, _, fault = figure.partition(".")
         keys = ["quorum", *self.timers]
-        if group in ("outage", "lost_writes", "lost_write_period"):
+        if figure.group in HARMS:
             keys += ["min_replicas_to_write", "min_replicas_max_lag"]
-        if group != "survives" and self.replicas_to_write:
+        if figure.group != "survives" and self.replicas_to_write:
             keys.append("replicas")
-        if fault in (_RESTART.fault, "any"):
+        if figure.subject in (_RESTART.fault, "any"):
             keys.append("persistence")
         return keys
 
-    def explanation(self, figure: str) -> str:
+    def explanation(self, figure: FigureName) -> str:
         """Return why a quick restart loses more than a run of a few seconds can show."""
-        if figure != "lost_writes.process_killed" or self.values["persistence"] >= _APPEND_ONLY:
+        if (
+            figure != FigureName("lost_writes", "process_killed")
+            or self.values["persistence"] >= _APPEND_ONLY
+        ):
             return ""
         if self.values["persistence"] == PERSISTENCE.index("none"):
             return "Unless it is replaced first, it returns without any data, and the replicas copy that."

@@ -7,7 +7,7 @@ from typing import Any, ClassVar
 
 from analysis.formatting import counted
 from leadersim._checking.election import Setting
-from leadersim._checking.systems.base import Case, FaultRow, Values
+from leadersim._checking.systems.base import Case, FaultRow, FigureName, Values
 from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_ENSEMBLE, OF_LEADER, Lease
 from protocols.api import SECOND
 from protocols.zookeeper.parameters import CURATOR
@@ -24,7 +24,7 @@ class ZooKeeper(Lease):
     title, protocol, coordinator = "ZooKeeper client", "zookeeper-election", "ZooKeeper"
     member_noun = "server"
     timers = ("session_timeout", "max_session_timeout")
-    concerns = ("survives.pause", "survives.coordinator_outage")
+    concerns = (FigureName("survives", "pause"), FigureName("survives", "coordinator_outage"))
     client_settings: ClassVar[Mapping[str, Setting]] = {
         "session_timeout": Setting(
             "sessionTimeout", CURATOR.values()["session_timeout"], "ms", origin="guessed"
@@ -72,13 +72,13 @@ class ZooKeeper(Lease):
             f"so {counted(self.spare, 'server')} may be down."
         )
 
-    def settings_behind(self, figure: str) -> Iterable[str]:
+    def settings_behind(self, figure: FigureName) -> Iterable[str]:
         """Return all settings, except that a single server does not use initLimit and syncLimit."""
         return [key for key in self.values if self.members > 1 or key not in ("init_limit", "sync_limit")]
 
-    def explanation(self, figure: str) -> str:
+    def explanation(self, figure: FigureName) -> str:
         """Return what a guarantee needs, if there is none."""
-        if figure.startswith("no_split_brain.") and self.margin_ns is None:
+        if figure.group == "no_split_brain" and self.margin_ns is None:
             return "A guarantee needs a session of at least (max(2 x syncLimit, initLimit) + 3) x tickTime."
         return ""
 

@@ -14,6 +14,7 @@ from analysis.measures.distribution import Observed
 from leadersim._checking import battery
 from leadersim._checking.deployment import deployment_of
 from leadersim._checking.readers import read
+from leadersim._checking.systems.base import FigureName
 from leadersim._checking.systems.database import LAGGING
 from leadersim._checking.systems.patroni import Patroni
 from leadersim._checking.systems.sentinel import Sentinel
@@ -140,7 +141,9 @@ def test_without_patroni_one_line_says_how_to_install_it(run: Run, monkeypatch: 
 
 def test_a_dcs_that_is_not_simulated_is_named() -> None:
     stores = ("etcd3", "zookeeper", "etcd", "kubernetes", "consul")
-    reasons = [Patroni((), store, 3).inconclusive_reason("failover_time.max") for store in stores]
+    reasons = [
+        Patroni((), store, 3).inconclusive_reason(FigureName("failover_time", "max")) for store in stores
+    ]
 
     assert list(map(bool, reasons)) == [False, False, True, True, True]
 
