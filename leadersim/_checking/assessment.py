@@ -21,7 +21,8 @@ from sim.errors import UserError
 from sim.schema.base import nearest
 
 Detail = Literal["findings", "summary", "full"]
-"""What is measured beyond the requirements: nothing, the main figures if there are none, or everything."""
+"""What is measured in addition to the requirements. "findings" adds nothing, "summary" adds the main figures
+of the elections that have no requirement, and "full" adds every figure."""
 
 LATENCY_MAX_NS = 10 * SECOND
 _USERS_OF_OPTIONS = {
@@ -37,7 +38,7 @@ class Assessment:
 
     Attributes:
         election: The election as it was read. Both phases add to its findings.
-        deployment: The election with what the files leave open, if its status is `ok`.
+        deployment: The election completed with usual values, or None if its status is not `ok`.
         verdicts: Whether it meets each requirement that applies to it, or None if that is unknown.
         pending: The requirements that the simulation is to decide.
         detail: What was measured beyond the requirements.
@@ -86,7 +87,7 @@ def lint(files: Configuration, given: Options) -> list[Assessment]:
         if deployment:
             _apply_rules(assessment, deployment, requirements)
             _refuse_inapplicable(own, [assessment])
-        # A requirement for all elections is not about a client or a proxy beside them.
+        # A requirement for all elections does not apply to a client or a proxy, unless there is nothing else.
         elif unchecked := own if election.status == "disabled" and has_election else requirements:
             assessment.verdicts = dict.fromkeys(unchecked)
             election.report("requirement-not-checked", requirements=list(map(str, unchecked)))
@@ -130,7 +131,7 @@ def unapplied(files: Configuration, found: Sequence[Assessment]) -> Iterator[Fil
 
 
 def _apply_rules(found: Assessment, deployment: Deployment, requirements: Sequence[Requirement]) -> None:
-    """Add the findings of the rules, and sort out the requirements that a simulation cannot decide."""
+    """Add the findings of the rules, and report the requirements that a simulation cannot decide."""
     system, election = deployment.system, found.election
     election.findings += rules.lint(deployment)
     for requirement in requirements:
@@ -215,7 +216,7 @@ def _measure(runner: Runner, found: Assessment, deployment: Deployment, has_scre
         return
     unmet = [each for each in dict.fromkeys(found.pending) if not found.verdicts[each]]
     if unmet and (best := recommend(runner, system, found.pending)):
-        # What a change costs is shown even if no requirement asks for it.
+        # The screen shows the figures that the change makes worse, even if no requirement names them.
         shown = dict.fromkeys(_trade_off(deployment, best) if has_screen else (), ()) | required
         found.proposal = measure(runner, best, shown)
         measured = measure(runner, system, shown | wanted, cases, limits)
@@ -278,7 +279,7 @@ def _alternatives(deployment: Deployment, detail: Detail) -> Iterator[Alternativ
 def _counterpart(
     found: Assessment, now: Sequence[Assessment], earlier: Sequence[Deployment]
 ) -> Deployment | None:
-    """Return an election in the earlier files: by its name, or as the only one of its system."""
+    """Return the same election in the earlier files: the only one of its system, or the one with its name."""
     election = found.election
     old = [each for each in earlier if each.election.system == election.system]
     new = [each.election for each in now if each.deployment and each.election.system == election.system]
@@ -297,7 +298,7 @@ def removed(now: Sequence[Assessment], earlier: Sequence[Deployment]) -> Iterato
 
 
 def _compare(runner: Runner, found: Assessment, old: Deployment | None) -> None:
-    """Measure the figures of an election in its earlier form too."""
+    """Measure the same figures for the earlier configuration of an election."""
     if found.measured and old and old.is_simulated:
         wanted = dict.fromkeys(found.measured.figures, ()) | figures_of(found.pending)
         names = old.system.figure_names()

@@ -51,8 +51,9 @@ class Outcome(NamedTuple):
 
 
 class Limit(NamedTuple):
-    """No run crossed the limit at `size`. The run of `number` did at `beyond`, which is one step away.
+    """The size of a fault at which its outcome changes.
 
+    No run crossed the limit at `size`. The run with `number` crossed it at `beyond`, which is one step away.
     Sizes are those of a `Case`. `number` is None if the search ended at `size` without finding the limit.
     For the kind "always", `size` is 0 if even the largest fault was survived.
     """
@@ -78,7 +79,7 @@ def trial(system: System, case: Case, number: int) -> Metrics:
 
 
 def is_valid(metrics: Metrics) -> bool:
-    """Return whether the fault of a run met the cluster's first leader in office."""
+    """Return whether the fault of a run struck while the first leader of the cluster still led."""
     facts = metrics.facts
     struck = next((fault for fault in facts.of(FaultStarted) if fault.fault == 0), None)
     if struck is None or struck.missed or facts.first_leader_ns is None:
@@ -149,7 +150,10 @@ def highest_passed(
 
 @dataclass(frozen=True)
 class Search:
-    """The search for a limit among 100 to 1000 sizes of up to three timeouts, or up to `reach_ns`."""
+    """The search for a limit.
+
+    It chooses among 100 to 1000 sizes, which reach three timeouts or `reach_ns`, whichever is longer.
+    """
 
     system: System
     fault: str
@@ -184,7 +188,7 @@ class Search:
 
         top = len(sizes) - 1
         if self.kind == "stale":
-            # A longer fault need not be worse here, so the first case is sought among sizes of all kinds.
+            # A longer fault need not be worse, so sizes from the whole range are tried until one crosses.
             spread = ((top - int(n * 0.618 % 1 * top * 0.75), seed) for n, seed in enumerate(self.seeds))
             first = next((level for level, seed in spread if crosses(level, seed)), None)
             if first is None:

@@ -27,7 +27,7 @@ class Deployment:
         system: The configuration that is simulated.
         settings: The election's settings, and those of its clients.
         guessed: The keys of the settings that are guessed, and "members" and "replicas" if their number is.
-        assumed: What else the simulation takes for granted.
+        assumed: The other assumptions of the simulation, in words.
         notes: What else the user should know.
         skip_reason: Why it cannot be simulated, or "".
     """
@@ -42,7 +42,7 @@ class Deployment:
 
     @property
     def is_simulated(self) -> bool:
-        """Whether it has figures."""
+        """Whether the election is simulated, so that it has figures."""
         return self.system.can_fail_over and not self.skip_reason
 
     def guesses_behind(self, *figures: FigureName) -> tuple[str, ...]:
@@ -53,7 +53,10 @@ class Deployment:
         return tuple(key for key in self.guessed if key in keys)
 
     def is_unknown(self, figure: FigureName) -> bool:
-        """Return whether a figure rests only on usual values, although the program has other timers set."""
+        """Return whether a figure depends only on guessed timers, while another timer is known.
+
+        The usual values are then unlikely to apply, so the figure is not shown.
+        """
         is_guessed = set(self.system.settings_behind(figure)) <= set(self.guessed)
         return is_guessed and not set(self.system.timers) <= set(self.guessed)
 
@@ -111,7 +114,10 @@ def deployment_of(election: Election, metrics: Sequence[Metrics]) -> Deployment:
 def _on_its_network(
     system: System, election: Election, metrics: Iterable[Metrics]
 ) -> tuple[System, list[str]]:
-    """Return a configuration with the user's network and disks, and both in words. The slowest counts."""
+    """Return the configuration with the user's network and disks, and a description of each.
+
+    If the metrics cover several peers or members, the slowest is used.
+    """
     options = election.options
     trips = [(rtt_ns, str(each.location)) for each in metrics for rtt_ns in each.round_trip_ns.values()]
     rtt_ns, source = max(trips) if trips and not options.rtt else (options.rtt or system.rtt_ns, "--rtt")

@@ -36,7 +36,7 @@ from sim.escaping import escape
 from sim.rng.distributions import Histogram
 
 Origin = Literal["written", "default", "guessed"]
-"""A default is that of a known program. A guess is the usual value, for a program that is not known."""
+"""Where a value comes from. A known program has defaults; for any other, the usual value is guessed."""
 
 Status = Literal["ok", "unresolved", "disabled", "invalid", "unsupported", "skipped"]
 """`unresolved`: a value is not in the files. `disabled`: there is no election. `invalid`: the program would
@@ -136,7 +136,7 @@ class Setting:
         origin: Where the value comes from.
         location: Where it is written, if it is.
         adjusted: The value that the program uses instead, if it rounds the configured one.
-        words: If it is a choice, how the file writes each value.
+        words: For a choice, the word that the file has for each value.
     """
 
     name: str
@@ -149,7 +149,7 @@ class Setting:
     words: tuple[str, ...] = ()
 
     def as_guess(self, is_guess: bool = True) -> Setting:
-        """Return this default as a guess, or unchanged if it is none."""
+        """Return this default marked as a guess if `is_guess` is true, and otherwise unchanged."""
         return replace(self, origin="guessed") if is_guess else self
 
     def text(self, value: int | None = None) -> str:
@@ -202,7 +202,7 @@ class Election:
         config: For Patroni, the other settings that the simulation uses, as JSON. All are numbers, flags or
             words that the reader knows.
         findings: All that was found about it. If the status is not `ok`, the first gives the reason.
-        options: Those of the command line over those of the project file. Their lists are joined.
+        options: The options of the project file, overridden by the command line. Lists are joined.
         only_timer: The key of the timer to which the program keeps the others in proportion, if it does.
         is_lease_fixed: Whether the program is known to have no setting for its lease duration.
         qualified_name: `path:name`, if an election of another system or status has the same name.
@@ -226,7 +226,7 @@ class Election:
 
     @property
     def status(self) -> Status:
-        """Whether it can be simulated."""
+        """The status that its findings give it. Only an election that is `ok` can be simulated."""
         return status_of(self.findings)
 
     @property
@@ -285,7 +285,7 @@ class Configuration:
         elections: The elections of every status, in the order of the files.
         metrics: One entry for each file of etcd's metrics.
         findings: The findings about whole files, and about entries of the project file.
-        options: Those of the command line over those at the top level of the project file.
+        options: The options at the top level of the project file, overridden by the command line.
         project: The path of the project file, which may not exist yet.
         paths: The files and directories that were named.
     """

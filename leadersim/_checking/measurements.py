@@ -1,4 +1,4 @@
-"""Measures the figures that are asked for, and nothing else."""
+"""Chooses the experiments that some figures need, runs them, and computes the figures."""
 
 from __future__ import annotations
 
@@ -76,7 +76,8 @@ class Measurement:
         figures: The figures by name.
         samples: The runs of each case.
         limits: The limits by fault and kind.
-        is_stable: Whether nine runs in ten kept their first leader until the fault. If not, it is empty.
+        is_stable: Whether nine runs in ten kept their first leader until the fault. If they did not, there
+            are no figures, samples or limits.
     """
 
     system: System
@@ -131,7 +132,7 @@ def _sources(
         return system.cases()[:1]
     if group == "graceful_stop":
         return [Case(group)]
-    if group == "survives":  # its own sizes lie on both sides of its limit
+    if group == "survives":  # only the system's own sizes are sure to lie on both sides of its limit
         fixed = system.cases()
     cases = [case for case in fixed if fault in (case.fault, "any")]
     if cases and group in LIMITS:
@@ -194,7 +195,10 @@ def _figure(
 
 
 def _guaranteed(system: Lease, fault: str) -> Figure:
-    """Return the largest fault under which there is one leader. Runs could miss a rare case."""
+    """Return the largest fault under which a single leader is guaranteed.
+
+    It is computed from the timers, because simulated runs could miss a rare case.
+    """
     if system.margin_ns is not None and fault not in DELAYS:
         return Figure(BOUND_MAX_NS / SECOND, True, "unlimited")
     margin_ns = (system.margin_ns or 0) // (100 * MS) * 100 * MS

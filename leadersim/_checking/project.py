@@ -32,7 +32,7 @@ from sim.schema.quantities import written_duration
 
 FILE_NAME = ".leadersim.yaml"
 FILE_NAMES = (FILE_NAME, ".leadersim.yml")
-"""The second is never used, only reported."""
+"""A file with the second name is not read. It is reported, because its name is probably a mistake."""
 SKIP = "skip"
 """The key that says that an election or workload is not to be checked."""
 
@@ -187,7 +187,7 @@ class Project:
     findings: tuple[FileFinding, ...] = ()
 
     def relative(self, file: str | Path) -> str:
-        """Return a path as the project file writes it. Of one outside its folder, that is the last part."""
+        """Return a path as the project file writes it. A path outside the project is cut to its name."""
         path, root = Path(os.path.abspath(file)), os.path.abspath(self.path.parent)
         return path.relative_to(root).as_posix() if path.is_relative_to(root) else path.name
 
@@ -236,7 +236,11 @@ def find(paths: Sequence[str], named: str | Path | None) -> Project:
 def passed_over(
     project: Project, paths: Sequence[str], inside: Iterable[Path], is_chosen: bool
 ) -> Iterator[FileFinding]:
-    """Report the other project files `inside` the paths, and those around them unless the user has chosen."""
+    """Yield a finding for each project file that is not read, although it may be meant for these paths.
+
+    `inside` has the project files below the paths. Those in the folders above them are reported too, unless
+    the user has named a project file (`is_chosen`).
+    """
     around: set[Path] = set()
     for path in (Path(os.path.abspath(each)) for each in paths if not project.excludes(each)):
         for folder in (path, *path.parents):

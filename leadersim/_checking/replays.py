@@ -37,7 +37,7 @@ def scenarios(measured: Measurement) -> Iterator[dict[str, Any]]:
 
 
 def _worst_runs(system: System, sample: Sample) -> Iterator[dict[str, Any]]:
-    """Yield the run behind each maximum. Any but the first is named after its measure."""
+    """Yield the run behind each maximum. The names of all but the first end in their measure."""
     case, measures = sample.case, ["failover"]
     if isinstance(system, Database):
         measures = [sample.field(measure) for measure in HARMS]

@@ -98,7 +98,8 @@ def figures_of(requirements: Sequence[Requirement]) -> dict[FigureName, tuple[in
 def recommend(runner: Runner, system: System, requirements: Sequence[Requirement]) -> System | None:
     """Return a configuration near this one that meets all requirements.
 
-    If they conflict, it meets either the upper or the lower bounds. It is None if even that fails.
+    If the requirements conflict, the result meets either the upper or the lower bounds. It is None if no
+    configuration meets even those.
     """
     closest = None
     for closest in _proposals(runner, system, requirements):
@@ -152,7 +153,7 @@ def _safeguarded(system: System) -> Iterator[System]:
 
 
 def _first(series: Sequence[System], holds: Callable[[System], bool]) -> System | None:
-    """Return the first configuration for which something holds, by an exponential search."""
+    """Return the first configuration for which `holds` is true, by an exponential search."""
     low, high = 0, 0
     while not holds(series[high]):
         if high == len(series) - 1:

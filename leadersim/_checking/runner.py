@@ -63,7 +63,7 @@ def _store(experiment: Experiment, result: Any) -> None:
 
 
 class Runner:
-    """The results so far. Call `close` to end the worker processes.
+    """Runs each experiment once, and remembers its result. Call `close` to end the worker processes.
 
     Attributes:
         asked: The number of experiments so far, for showing progress.

@@ -130,7 +130,7 @@ def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement)
 def _safeguards(
     found: Assessment, deployment: Deployment, measured: Measurement, name: FigureName
 ) -> Iterator[tuple[list[str], Figure]]:
-    """Yield the safeguard that is meant for a figure, with the figure that it gives, if that is better."""
+    """Yield the settings of each safeguard that is meant for a figure and improves it, and the new figure."""
     for each in deployment.system.safeguards():
         figure = found.alternatives[each.name].figures.get(name)
         if (

@@ -120,7 +120,10 @@ def lines_in_use(election: Election, statements: list[Statement]) -> Iterator[tu
 
 
 def _representative(members: list[Draft]) -> Draft:
-    """Return a member that is refused, or else one with the values of most, with the findings of all."""
+    """Return the member that stands for its cluster, and add the findings of the others to it.
+
+    That is the first member that cannot be simulated, or else one with the most common values.
+    """
     values = [tuple(member.values.items()) for member in members]
     usual = members[values.index(Counter(values).most_common(1)[0][0])]
     refused = next((member for member in members if member.refusals), None)

@@ -125,13 +125,13 @@ class Document:
         name: The name of the file once it is rendered, or the key or target file of an inner document.
         location: Where it begins.
         lines: Its lines, with `UNKNOWN` for template expressions unless it is valid YAML with them.
-        budget: That of its file.
+        budget: The budget of its file.
         syntax: `tree` is YAML or JSON, and `text` is all that is read by lines. Only text has no `root`.
         root: Its values.
-        outer: The way to the string that contains it.
+        outer: The trail to the string that contains it, if it is inside another document.
         has_lines: False inside a string that writes its line breaks as escapes.
         used: Whether it has been read as part of another election, so that it is not one of its own.
-        trails: The way to each mapping of a tree.
+        trails: The trail to each mapping of a tree.
         path: The path of its file, as the project file writes it.
         folder: The folder of the deployment that it belongs to.
         is_named: Whether the user has named its file, and not only a directory.
@@ -186,9 +186,9 @@ class Document:
         return next((name for name in names if name.strip(".")), f"{self.path}:{keys}".removesuffix(":"))
 
     def nearest(self, others: list[Document]) -> list[Document]:
-        """Return those of the others that are in its file, or else in its folder, or else all.
+        """Return the other documents that are in the same file, or else in the same folder, or else all.
 
-        Those of another namespace are left out.
+        Documents of another namespace are left out.
         """
         others = [each for each in others if len({each.namespace, self.namespace} - {""}) < 2]
         folder = Path(self.location.file).parent
@@ -301,7 +301,7 @@ def _as_yaml(document: Document) -> list[Document]:
 
 
 def _index(document: Document) -> list[Document]:
-    """Record the way to each mapping, and return the strings that may be documents."""
+    """Record the trail to each mapping, and return the strings that may be documents."""
     inner = []
     for trail in _walk((("", document.root),), set()):
         key, node = trail[-1]
@@ -322,7 +322,7 @@ def _index(document: Document) -> list[Document]:
 
 
 def _walk(trail: Trail, seen: set[Node]) -> Iterator[Trail]:
-    """Yield the way to each node once, except for what describes the past, an example or a secret."""
+    """Yield the trail to each node once. Annotations, status, examples and Secrets are left out."""
     key, node = trail[-1]
     if node in seen or len(trail) > DEPTH_MAX or node["kind"].text == "CustomResourceDefinition":
         return

@@ -68,7 +68,7 @@ class Draft(Election):
     """One member of an election while it is read.
 
     Attributes:
-        source: What it is read from.
+        source: The document or process that it is read from.
         cluster: Drafts with the same value, unless it is None, are the members of one election.
         optional: The settings that it has only if they are written.
         refusals: Why it cannot be simulated. The project file answers one by stating its missing keys.
@@ -76,7 +76,8 @@ class Draft(Election):
         may_have_more_members: Whether `members` is only what applies if nothing else sets it.
         most_replicas: How many may run at once, if that is more than `members`.
         switch: The setting that turns the election on, if several replicas need it.
-        is_latent: Whether it is an election only if the project file says so.
+        is_latent: Whether it is a container that shows no election, and counts only if the project file
+            states its timers.
     """
 
     source: Document | Process
@@ -129,7 +130,10 @@ class Draft(Election):
         return self
 
     def parsed(self, entry: Entry, unit: Unit, keys: Iterable[str], may_be_zero: bool = False) -> int | None:
-        """Return a written value, or record why there is none, and that these keys can stand for it."""
+        """Return a written value, or None after recording why it cannot be used.
+
+        `keys` are the keys of the project file that can replace a value that is not known.
+        """
         value = value_of(entry, unit)
         if value or (value is not None and (unit == "flag" or may_be_zero)):
             return value
@@ -147,7 +151,10 @@ class Draft(Election):
     def take(
         self, key: str, entry: Entry | None, default: Setting, elsewhere: str = "", may_be_zero: bool = False
     ) -> None:
-        """Add a setting as it is written, or else its default: a guess, if it may be set `elsewhere`."""
+        """Add a setting as it is written, or else with its default.
+
+        `elsewhere` says where else it may be set. If there is such a place, the default is only a guess.
+        """
         if entry is None and elsewhere:
             self.settings[key] = default.as_guess()
             self.refuse("unresolved", f"{default.name} {elsewhere}", missing=[key])

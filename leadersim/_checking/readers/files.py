@@ -29,7 +29,7 @@ UNREAD_KINDS = (
 )  # fmt: skip
 """The custom resources from which operators create clusters, and whose defaults are not known."""
 CLOUD_NATIVE_PG = "postgresql.cnpg.io/v1"
-"""Its kind is only `Cluster`."""
+"""The API version of CloudNativePG, whose kind `Cluster` does not identify it."""
 
 _OTHER_FOLDERS = (".git", ".github", ".venv", "vendor", "node_modules", "testdata")
 _CONFIGURATION = re.compile(
@@ -79,12 +79,12 @@ class File:
 
     @cached_property
     def path(self) -> Path:
-        """Its absolute path."""
+        """The absolute path of the file."""
         return Path(os.path.abspath(self.name))
 
     @cached_property
     def text(self) -> str:
-        """Its content, or "" if it cannot be read."""
+        """The content of the file, or "" if it cannot be read."""
         try:
             text = _text(self.name, self.root, may_be_program=not (self.is_named or self.path.suffix))
         except Unreadable as error:
@@ -94,7 +94,7 @@ class File:
 
     @cached_property
     def whole(self) -> Document:
-        """It as one document that has not been parsed."""
+        """The whole file as one document that has not been parsed."""
         return Document(
             re.sub(r"\.(j2|tpl|tmpl|template|erb)$", "", self.path.name),
             Location(self.name, 1),
@@ -108,7 +108,7 @@ class File:
 
     @cached_property
     def documents(self) -> list[Document]:
-        """The documents in it."""
+        """The parsed documents in the file."""
         if self.name != STDIN and (wrong := mismatch(self.name, FileKind.CONFIGURATION, FileKind.MANIFEST)):
             if self.is_named:
                 self.errors[:] = [Unreadable(Location(self.name), f"this {wrong}")]

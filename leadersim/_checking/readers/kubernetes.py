@@ -183,7 +183,7 @@ def _is_like_a_timer(entry: Entry) -> bool:
 
 
 def _timers(entries: list[Entry]) -> dict[str, Entry | None]:
-    """Return the written timers. Any prefix will do if it is that of the only renew deadline."""
+    """Return the written timers. A prefix that the only renew deadline has is accepted for all three."""
     written = {key: _last(entries, key) for key in TIMERS}
     prefixes = {m[1] for entry in entries if (m := re.match("(.*?)(lease)?renewdead", letters(entry.name)))}
     if len(prefixes) == 1 and not any(written.values()):
@@ -204,7 +204,10 @@ def _switch(entries: list[Entry]) -> Entry | None:
 
 
 def _program(process: Process) -> Program:
-    """Return the program of a process. A job, a chart or a command of a script must show that it elects."""
+    """Return the program of a process.
+
+    In a job, a chart or a script, a known image counts only if a flag shows that the process elects.
+    """
     is_helper = process.is_in_script and not basename(process.image).startswith(f"{process.executable}:")
     is_job = process.workload and process.workload.is_job
     is_shown = any("elect" in flag.name.lower().replace("select", "") for flag in process.flags)
@@ -306,7 +309,10 @@ def _read(
     has_block: bool = False,
     elsewhere: str = "",
 ) -> Draft:
-    """Read the entries. Only a known program is refused for what may be `elsewhere`: others are guesses."""
+    """Read the entries into a draft.
+
+    If timers may be set `elsewhere`, a known program is unresolved. The timers of any other are guessed.
+    """
     draft.variant, draft.only_timer = program.preset, program.scales_with
     if program.name:
         draft.is_lease_fixed = not ("lease_duration" in program.names or program.has_config_file or has_block)
@@ -332,7 +338,7 @@ def _read(
 
 
 def _default(draft: Draft, program: Program, key: str, has_block: bool) -> Setting:
-    """Return a setting that is not written. Unless its name is known, it has that of client-go's field."""
+    """Return the default of a setting. It is named like client-go's field, unless its real name is known."""
     name, template = key.title().replace("_", ""), KEYED
     unit: Unit = "duration" if key in TIMERS else "flag"
     if has_block and key in TIMERS:

@@ -215,7 +215,7 @@ def _completed(
     member: Node | None = None,
     tags: Any = None,
 ) -> Draft:
-    """Add the settings of the screen. The protocol's own reader then takes the others, or rejects them.
+    """Add the settings of `DEFAULTS`. The protocol's own reader then takes the others, or rejects them.
 
     `tags` replaces those of `member`, whose nodes do not show the quotes that make any tag true.
     """

@@ -81,9 +81,9 @@ class Process:
         name: What distinguishes it in its file.
         document: Where it is.
         location: Where it begins.
-        executable: Without its folder. It is empty if the image decides.
+        executable: The name of the program, without its folder. It is empty if the image decides.
         image: The container image, with its tag.
-        flags: In their order.
+        flags: Its flags, in their order.
         variables: Its environment.
         replicas: How many of it run, if the file says.
         mounts: The names of the ConfigMaps and files that it mounts.
@@ -93,7 +93,7 @@ class Process:
         flag_style: The prefix and template of a flag in this file.
         variable_template: The template of a variable in this file.
         more_flags: If it may have flags that cannot be seen, where they are, and the fix.
-        more_variables: The same for variables.
+        more_variables: If it may have variables that cannot be seen, where they are, and the fix.
         notes: What makes the values that can be seen uncertain.
         subcommand: The first argument that is neither a flag nor the value of one.
         workload: The Kubernetes object that runs it, if any.
@@ -148,7 +148,7 @@ class Process:
         return self.document.nearest(mounted or named)
 
     def hosts(self, source: Document | Process) -> bool:
-        """Return whether it is this process, or its container has this document."""
+        """Return whether a draft's source is this process, or a document that its container has."""
         if isinstance(source, Process):
             return source is self
         if any(node.location == self.location for _, node in source.outer):  # the value of a variable

@@ -44,7 +44,7 @@ PERSISTENCE = Setting(
     SPACED,
     words=("no", 'no, save ""', "yes", "yes, appendfsync always"),
 )
-"""Its values are in the order of the protocol's: rdb, none, aof-everysec and aof-always."""
+"""The words stand for the protocol's values rdb, none, aof-everysec and aof-always, in this order."""
 DISTRIBUTIONS = {
     "bitnami/charts": {"down_after_milliseconds": 60 * SECOND, "persistence": 2},
     "bitnami/containers": {"down_after_milliseconds": 60 * SECOND},
@@ -141,7 +141,7 @@ def _edits(draft: Draft, other: Draft) -> bool:
 
 
 def _count(draft: Draft, drafts: list[Draft], sentinels: list[Process], servers: list[Process]) -> None:
-    """Count the containers beside it, unless some may belong to another master."""
+    """Count the sentinels and replicas that run beside a draft, unless some may belong to another master."""
     near = draft.document.nearest([other.document for other in drafts])
     if all(other.cluster == draft.cluster for other in drafts if other.document in near):
         if draft.members is None:

@@ -1,4 +1,7 @@
-"""What may deploy an election, but is not read. It is reported as skipped, so that no requirement passes."""
+"""Finds charts, templates and operators' resources that may deploy an election, but cannot be read.
+
+They are reported as skipped, so that no requirement passes without them.
+"""
 
 from __future__ import annotations
 

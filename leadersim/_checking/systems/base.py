@@ -182,7 +182,7 @@ class System(ABC):
         """Return what is assumed about the product beyond the files."""
 
     def unavailable(self) -> str:
-        """Return what this computer lacks to simulate it, if anything."""
+        """Return why this computer cannot simulate the system, or "" if it can."""
         return ""
 
     # Scenarios ----------------------------------------------------------------------------------------
@@ -208,7 +208,7 @@ class System(ABC):
     @property
     @abstractmethod
     def window_ns(self) -> tuple[int, int]:
-        """When faults strike: after the first election, and over all phases of the timers."""
+        """The period in which faults strike: after the first election, and over all phases of timers."""
 
     @property
     @abstractmethod
@@ -313,7 +313,7 @@ class System(ABC):
         return replace(self, settings=tuple((self.values | dict(values)).items()))
 
     def safeguards(self) -> list[Alternative]:
-        """Return the configuration with each of its safeguards that is off switched on."""
+        """Return, for each safeguard that is off, the configuration in which it is on."""
         return []
 
     def candidates(self, margin_ns: int) -> Iterator[list[System]]:

@@ -60,7 +60,7 @@ OF_ENSEMBLE = ("zone_partition", "coordinator_failover")
 
 
 class Coordination(System):
-    """A system whose only concern here is who leads. A seed decides when a fault strikes."""
+    """A system of which only the leadership is measured. The seed of a run decides when its fault strikes."""
 
     @property
     def has_standby(self) -> bool:
@@ -80,7 +80,7 @@ class Coordination(System):
         return LIMIT_RUNS if FAULTS[case.fault].noun else FAILOVER_RUNS
 
     def limit_kinds(self, fault: str) -> tuple[LimitKind, ...]:
-        """Return both limits of the loss of leadership."""
+        """Return the largest size that a leader survives and the smallest that always deposes it."""
         return ("survives", "always") if FAULTS[fault].noun else ()
 
     def scenario(self, case: Case, number: int) -> dict[str, Any]:
@@ -131,7 +131,7 @@ class Consensus(Coordination):
 
     @property
     def faults(self) -> Mapping[str, FaultRow]:
-        """Those of the leader, its network and its disk."""
+        """The faults of the leader, its network and its disk."""
         return self.faults_named(*OF_LEADER, "peer_latency", "disk_stall")
 
     @property
@@ -170,11 +170,11 @@ class Lease(Coordination):
         return 0 if "exclusive_leadership" in self.spec.guarantees_for(self.parameters) else None
 
     def limit_kinds(self, fault: str) -> tuple[LimitKind, ...]:
-        """Add the limit of a stale leader, which is the only one that a slow clock moves."""
+        """Add the limit of a stale leader, which is the only limit that a slow clock affects."""
         lost = () if fault == "clock_drift" else super().limit_kinds(fault)
         return (*lost, "stale") if FAULTS[fault].noun and self.has_standby else lost
 
     def figure_names(self) -> list[FigureName]:
-        """Add the guaranteed bounds."""
+        """Add the sizes of faults up to which a single leader is guaranteed."""
         faults = [fault for fault in self.faults if "survives" in self.limit_kinds(fault)]
         return [*super().figure_names(), *(FigureName("no_split_brain", fault) for fault in faults)]

@@ -31,7 +31,7 @@ FAULTS = {
 }
 LAGGING = Case("replication_lag", SECOND)
 WITHOUT_LAG = ("idle_machine_dead", "machine_dead", "shared_machine_dead")
-"""These lose nothing only because the simulated replicas keep up, so they have no figure for lost writes."""
+"""The faults without a figure for lost writes. They lose none only because the simulated replicas keep up."""
 NO_REPLICA = "There is no failover, because there is no replica to promote."
 _FAILOVERS = (*WITHOUT_LAG, "replication_lag", "graceful_stop")
 

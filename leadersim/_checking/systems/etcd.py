@@ -27,7 +27,7 @@ class Etcd(Consensus):
         return self.timeout_ns // 2, 3 * self.timeout_ns // 2
 
     def retimed(self, timeout_ns: int) -> Values | None:
-        """Keep the heartbeat if ten fit, and round the timeout up to whole heartbeats."""
+        """Keep the heartbeat interval if ten fit into the timeout, and round that up to whole intervals."""
         heartbeat_ns = min(self.period_ns, timeout_ns // 10 // MS * MS)
         return {
             "heartbeat_interval": heartbeat_ns,
@@ -35,7 +35,7 @@ class Etcd(Consensus):
         }
 
     def assumptions(self) -> list[str]:
-        """Return the release."""
+        """Return which release of etcd is simulated."""
         return [f"the behaviour of {self.variant or 'etcd-3.5'}".replace("-", " ")]
 
     def settings_behind(self, figure: FigureName) -> Iterable[str]:

@@ -42,7 +42,7 @@ class Consul(Consensus):
         return self.timeout_ns // 2, 7 * self.timeout_ns // 2
 
     def retimed(self, timeout_ns: int) -> Values | None:
-        """Return the multiplier."""
+        """Return the multiplier that gives this timeout, if there is one."""
         return None if timeout_ns % SECOND else {self.timers[0]: timeout_ns // SECOND}
 
     def assumptions(self) -> list[str]:
@@ -81,9 +81,11 @@ class VaultOnConsul(Lease):
 
     @property
     def faults(self) -> Mapping[str, FaultRow]:
-        """The killed process comes first, because a dead machine fails its health check sooner.
+        """The faults of the active node and of Consul.
 
-        The holder has no deadline that a clock could stretch, and Consul's own election has its own file.
+        The killed process comes first, and so gives `failover_time`, because it is the slower case: a dead
+        machine fails its health check sooner. Clock drift is left out, because the holder has no deadline.
+        The election among Consul's servers is checked from their own file.
         """
         return self.faults_named("process_killed", *OF_LEADER, *OF_ENSEMBLE, *OF_COORDINATOR)
 
@@ -109,7 +111,7 @@ class VaultOnConsul(Lease):
 
     @property
     def horizon_ns(self) -> int:
-        """A session that is no longer renewed gets its full time again from a new leader of Consul."""
+        """The timeout and an election of Consul, whose new leader restarts the timer of every session."""
         return self.timeout_ns + 4 * int(self.parameters.raft.election_timeout[0])
 
     @property
@@ -119,7 +121,7 @@ class VaultOnConsul(Lease):
 
     @property
     def window_ns(self) -> tuple[int, int]:
-        """Whole intervals between renewals that cover one between the keep-alives of an agent."""
+        """A whole number of renewal intervals that is at least as long as an agent's keep-alive interval."""
         first_ns, renewal_ns = 2 * SECOND, self.values["session_ttl"] // 2
         return first_ns, first_ns + -(-KEEP_ALIVE_INTERVAL // renewal_ns) * renewal_ns
 

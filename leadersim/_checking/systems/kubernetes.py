@@ -35,12 +35,12 @@ class Kubernetes(Lease):
 
     @property
     def faults(self) -> Mapping[str, FaultRow]:
-        """Those of the leader, its clock and the API server."""
+        """The faults of the leader, its clock and the API server."""
         return self.faults_named(*OF_LEADER, *OF_COORDINATOR, "clock_drift")
 
     @property
     def derived(self) -> tuple[str, ...]:
-        """The timers that are proportional to the only one."""
+        """The timers that the program keeps in proportion to `only_timer`."""
         return tuple(key for key in self.timers if self.only_timer not in ("", key))
 
     @property
@@ -56,7 +56,7 @@ class Kubernetes(Lease):
 
     @property
     def period_ns(self) -> int:
-        """The retry period, or that of HTTP/2's health check."""
+        """The retry period, or the interval of HTTP/2's health check if that is shorter."""
         return min(self.values["retry_period"], READ_IDLE_TIMEOUT)
 
     @property

@@ -93,7 +93,7 @@ class Patroni(Database):
 
     @property
     def settling_ns(self) -> int:
-        """A cycle whose requests were sent before the end of the fault, and the next one."""
+        """The time for two cycles: the one that is under way when the fault ends, and the next."""
         return self.period_ns + self._timers_ns[2] + 5 * SECOND
 
     def seed(self, number: int) -> int:
@@ -101,7 +101,7 @@ class Patroni(Database):
         return 0
 
     def retimed(self, timeout_ns: int) -> Values | None:
-        """Keep the loop if four fit, and give the rest to the retries."""
+        """Keep `loop_wait` if four fit into the TTL, and choose the longest `retry_timeout` that is valid."""
         if timeout_ns < _TTL_MIN_NS:
             return None
         loop_wait_ns = min(self.period_ns, timeout_ns // 4 // SECOND * SECOND)
@@ -219,7 +219,7 @@ class Patroni(Database):
         return [*super().assumptions(), *found]
 
     def block(self) -> dict[str, Any]:
-        """Return the protocol. The settings of the screen override `config`, which has the others."""
+        """Return the protocol. `settings` overrides the other values, which are in `config`."""
         values, config = self.values, json.loads(self.config or "{}")
         has_watchdog = values.get("watchdog") == _REQUIRED
         config["watchdog"] = config.get("watchdog", {}) | {"mode": "required" if has_watchdog else "off"}

@@ -65,7 +65,7 @@ class Sentinel(Database):
         return min(SECOND, self.timeout_ns)
 
     def runs(self, case: Case) -> int:
-        """Return enough for a p99 of the failover time, if that is affordable."""
+        """Return enough runs for a p99 of the failover time, if that is affordable."""
         if case != _IDLE:
             return 5
         return 300 if self.timeout_ns <= 60 * SECOND else 30
@@ -94,7 +94,7 @@ class Sentinel(Database):
         return values
 
     def safeguards(self) -> list[Alternative]:
-        """Return the guard of min-replicas, and the append-only file."""
+        """Return the configurations with min-replicas-to-write, and with the append-only file."""
         values, found = self.values, []
         # With one replica, the guard would block the new master after any failover.
         if values["replicas"] > 1 and not self.replicas_to_write:

@@ -35,7 +35,7 @@ class ZooKeeper(Lease):
 
     @property
     def faults(self) -> Mapping[str, FaultRow]:
-        """Those of the elected client and of the service, and of single servers if it tolerates them."""
+        """The faults of the elected client and of the service, and of one server if one may be down."""
         partial = (*_OF_SERVERS, *OF_ENSEMBLE) if self.spare else ()
         return self.faults_named(*OF_LEADER, *partial, *OF_COORDINATOR, "clock_drift")
 
