@@ -10,12 +10,12 @@ from typing import Literal
 from analysis.formatting import listed
 from leadersim._checking import rules
 from leadersim._checking.deployment import Deployment, deployments_of
-from leadersim._checking.election import Configuration, Election, FileFinding, Location, Options
+from leadersim._checking.election import ConfiguredElection, FileFinding, Location, Options, ParsedFiles
 from leadersim._checking.measurements import LimitKey, Measurement, measure
 from leadersim._checking.requirements import Requirement, figures_of, recommend
-from leadersim._checking.runner import Runner
+from leadersim._checking.runner import ExperimentRunner
 from leadersim._checking.systems.base import TIMES, Alternative, Case, FigureName, System
-from leadersim._checking.systems.coordination import Lease
+from leadersim._checking.systems.coordination import LeaseSystem
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.schema.base import nearest
@@ -48,7 +48,7 @@ class Assessment:
         before: The figures of the same election in the earlier files.
     """
 
-    election: Election
+    election: ConfiguredElection
     deployment: Deployment | None
     verdicts: dict[Requirement, bool | None] = field(default_factory=dict)
     pending: list[Requirement] = field(default_factory=list)
@@ -69,7 +69,7 @@ class Assessment:
 # Without a simulation ---------------------------------------------------------------------------------
 
 
-def lint(files: Configuration, given: Options) -> list[Assessment]:
+def lint(files: ParsedFiles, given: Options) -> list[Assessment]:
     """Return the elections with the findings that need no simulation.
 
     Raises:
@@ -95,7 +95,7 @@ def lint(files: Configuration, given: Options) -> list[Assessment]:
     return found
 
 
-def _refuse_unused(files: Configuration, given: Options) -> None:
+def _refuse_unused(files: ParsedFiles, given: Options) -> None:
     for options in (given, *(election.options for election in files.elections)):
         for name, value in (("rtt", options.rtt), ("fsync", options.fsync)):
             if value and not 1000 <= value <= LATENCY_MAX_NS:
@@ -120,7 +120,7 @@ def _refuse_inapplicable(requirements: Iterable[Requirement], found: Sequence[As
             )
 
 
-def unapplied(files: Configuration, found: Sequence[Assessment]) -> Iterator[FileFinding]:
+def unapplied(files: ParsedFiles, found: Sequence[Assessment]) -> Iterator[FileFinding]:
     """Yield a finding for each requirement for all elections that applies to none."""
     if any(each.verdict != "pass" for each in files.findings):
         return  # that finding says why, and cannot be ignored
@@ -144,7 +144,7 @@ def _apply_rules(found: Assessment, deployment: Deployment, requirements: Sequen
         else:
             found.pending.append(requirement)
     is_timed = any(each.figure.group in TIMES for each in found.pending)
-    if is_timed and isinstance(system, Lease) and not system.has_standby:
+    if is_timed and isinstance(system, LeaseSystem) and not system.has_standby:
         election.report("no-standby")
 
 
@@ -173,7 +173,10 @@ def _why_not_simulated(deployment: Deployment, requirement: Requirement) -> File
 
 
 def assess(
-    runner: Runner, linted: Sequence[Assessment], earlier: Sequence[Deployment] | None, detail: Detail
+    runner: ExperimentRunner,
+    linted: Sequence[Assessment],
+    earlier: Sequence[Deployment] | None,
+    detail: Detail,
 ) -> None:
     """Add the figures and the verdicts to each election. `earlier` has the elections to compare with."""
     for each in linted:
@@ -204,7 +207,7 @@ def _verdicts(requirements: Iterable[Requirement], measured: Measurement) -> dic
     return {each: each.is_met_by(measured.figures.get(each.figure)) for each in requirements}
 
 
-def _measure(runner: Runner, found: Assessment, deployment: Deployment, has_screen: bool) -> None:
+def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment, has_screen: bool) -> None:
     system, required = deployment.system, figures_of(found.pending)
     names, cases, limits = _plan(system, found.detail)
     wanted = {name: () for name in names if not deployment.is_unknown(name)} | required
@@ -234,7 +237,7 @@ def _unmet(
     system, best = deployment.system, found.proposal and found.proposal.system
     if not found.recommended:
         fix = "None of the settings that were tried meets all requirements."
-    elif isinstance(best, Lease) and best.margin_ns is None:
+    elif isinstance(best, LeaseSystem) and best.margin_ns is None:
         why = best.explanation(FigureName("no_split_brain", "partition"))
         fix = f"Set {listed(found.recommended)}. With that, a partition can leave a stale leader. {why}"
     else:
@@ -297,7 +300,7 @@ def removed(now: Sequence[Assessment], earlier: Sequence[Deployment]) -> Iterato
             yield each.finding("election-removed")
 
 
-def _compare(runner: Runner, found: Assessment, old: Deployment | None) -> None:
+def _compare(runner: ExperimentRunner, found: Assessment, old: Deployment | None) -> None:
     """Measure the same figures for the earlier configuration of an election."""
     if found.measured and old and old.is_simulated:
         wanted = dict.fromkeys(found.measured.figures, ()) | figures_of(found.pending)

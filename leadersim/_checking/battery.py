@@ -30,7 +30,7 @@ DRIFT_MAX = 60
 """The slowest clock that is tried, in percent."""
 
 
-class Outcome(NamedTuple):
+class TrialResult(NamedTuple):
     """What one run showed. Times are seconds.
 
     Attributes:
@@ -95,8 +95,8 @@ def _observed(metrics: Metrics, name: str) -> Observed | None:
     return None if value is None else Observed(value)
 
 
-def _outcome(number: int, metrics: Metrics) -> Outcome:
-    return Outcome(
+def _outcome(number: int, metrics: Metrics) -> TrialResult:
+    return TrialResult(
         number,
         bool(metrics["leadership_lost"] or metrics["leader_changes"]),
         any(change.new and change.new.node != change.old.node for change in metrics.facts.leader_changes),
@@ -115,7 +115,7 @@ class Trials:
     case: Case
     numbers: range
 
-    def run(self) -> list[Outcome]:
+    def run(self) -> list[TrialResult]:
         """Return the outcomes of the valid runs."""
         system = self.system
         if system.spec.hosting is None:
@@ -149,7 +149,7 @@ def highest_passed(
 
 
 @dataclass(frozen=True)
-class Search:
+class LimitSearch:
     """The search for a limit.
 
     It chooses among 100 to 1000 sizes, which reach three timeouts or `reach_ns`, whichever is longer.
@@ -198,4 +198,4 @@ class Search:
         return Limit(sizes[level], sizes[min(level + 1, top)], None if witness is None else used[witness])
 
 
-Experiment = Trials | Search
+Experiment = Trials | LimitSearch

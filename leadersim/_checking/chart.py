@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from analysis.answers import Plot
 from analysis.plots.style import axes_or_new, legend_below, line_style, save, styled
 from leadersim._checking.assessment import Assessment
-from leadersim._checking.measurements import Sample
+from leadersim._checking.measurements import CaseSample
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -32,7 +32,7 @@ def charts(found: Assessment) -> list[Plot]:
 
 
 @styled
-def _draw(samples: dict[str, Sample]) -> Axes:
+def _draw(samples: dict[str, CaseSample]) -> Axes:
     ax, lines = axes_or_new(None), []
     for index, (label, sample) in enumerate(samples.items()):
         # A failover that did not finish keeps its line below 100 %.

@@ -7,9 +7,16 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from analysis.formatting import counted, format_duration
-from leadersim._checking.election import Configuration, Election, FileFinding, Metrics, Setting, translated
+from leadersim._checking.election import (
+    ConfiguredElection,
+    EtcdMetrics,
+    FileFinding,
+    FileSetting,
+    ParsedFiles,
+    translated,
+)
 from leadersim._checking.systems.base import LIMITS, PERIODS_MAX, FigureName, System
-from leadersim._checking.systems.database import Database
+from leadersim._checking.systems.database import DatabaseSystem
 from leadersim._checking.systems.kubernetes import Kubernetes
 from leadersim._checking.systems.registry import system_of
 from protocols.api import Hazard, Remark
@@ -32,9 +39,9 @@ class Deployment:
         skip_reason: Why it cannot be simulated, or "".
     """
 
-    election: Election
+    election: ConfiguredElection
     system: System
-    settings: Mapping[str, Setting]
+    settings: Mapping[str, FileSetting]
     guessed: tuple[str, ...]
     assumed: tuple[str, ...]
     notes: tuple[str, ...]
@@ -75,12 +82,12 @@ class Deployment:
         ]
 
 
-def deployments_of(files: Configuration) -> list[Deployment | None]:
+def deployments_of(files: ParsedFiles) -> list[Deployment | None]:
     """Return the deployment of each election in the files, or None where the status is not `ok`."""
     return [deployment_of(each, files.metrics) if each.status == "ok" else None for each in files.elections]
 
 
-def deployment_of(election: Election, metrics: Sequence[Metrics]) -> Deployment:
+def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) -> Deployment:
     """Complete an election of the status `ok` with its options, etcd's metrics, and usual values."""
     product, options = system_of(election), election.options
     metrics = metrics if election.system == "etcd" else ()
@@ -100,7 +107,7 @@ def deployment_of(election: Election, metrics: Sequence[Metrics]) -> Deployment:
     system, assumed = _on_its_network(system, election, metrics)
     if isinstance(system, Kubernetes):
         system = replace(system, only_timer=election.only_timer)
-    if isinstance(system, Database):
+    if isinstance(system, DatabaseSystem):
         system = replace(system, health_check_ns=options.health_check or 0, config=election.config)
     if election.system == "sentinel":
         replicas = min(election.likely_replicas, MEMBERS_MAX)
@@ -112,7 +119,7 @@ def deployment_of(election: Election, metrics: Sequence[Metrics]) -> Deployment:
 
 
 def _on_its_network(
-    system: System, election: Election, metrics: Iterable[Metrics]
+    system: System, election: ConfiguredElection, metrics: Iterable[EtcdMetrics]
 ) -> tuple[System, list[str]]:
     """Return the configuration with the user's network and disks, and a description of each.
 

@@ -1,7 +1,7 @@
 """What the readers of configuration files return: elections, their settings, and measured latencies.
 
-The keys of `Election.settings` are the parameter names of the protocol that simulates the system, and
-durations are nanoseconds. An election with the status `ok` has all the keys of its system:
+The keys of `ConfiguredElection.settings` are the parameter names of the protocol that simulates the
+system, and durations are nanoseconds. An election with the status `ok` has all the keys of its system:
 
 | system | protocol | keys | variant |
 |---|---|---|---|
@@ -124,7 +124,7 @@ class Options:
 
 
 @dataclass(frozen=True, slots=True)
-class Setting:
+class FileSetting:
     """One setting of an election.
 
     Attributes:
@@ -148,7 +148,7 @@ class Setting:
     adjusted: int | None = None
     words: tuple[str, ...] = ()
 
-    def as_guess(self, is_guess: bool = True) -> Setting:
+    def as_guess(self, is_guess: bool = True) -> FileSetting:
         """Return this default marked as a guess if `is_guess` is true, and otherwise unchanged."""
         return replace(self, origin="guessed") if is_guess else self
 
@@ -174,7 +174,7 @@ class Setting:
         return origin if self.adjusted is None else f"{origin}, adjusted to {self.text(self.adjusted)}"
 
 
-def translated(text: str, settings: Mapping[str, Setting]) -> str:
+def translated(text: str, settings: Mapping[str, FileSetting]) -> str:
     """Return a message of the simulator with the names that the user's file has for the settings."""
     names = {key: setting.name for key, setting in settings.items() if setting.name}
     return re.sub(r"\w+", lambda word: names.get(word[0], word[0]), text)
@@ -186,7 +186,7 @@ def status_of(findings: Iterable[FileFinding]) -> Status:
 
 
 @dataclass
-class Election:
+class ConfiguredElection:
     """One election that the files configure. The members of a cluster are one election.
 
     Attributes:
@@ -212,7 +212,7 @@ class Election:
     name: str
     location: Location
     variant: str = ""
-    settings: dict[str, Setting] = field(default_factory=dict)
+    settings: dict[str, FileSetting] = field(default_factory=dict)
     members: int | None = None
     members_at_least: int = 0
     notes: list[str] = field(default_factory=list)
@@ -258,7 +258,7 @@ class Election:
 
 
 @dataclass(frozen=True, slots=True)
-class Metrics:
+class EtcdMetrics:
     """The latencies in a scrape of etcd's `/metrics`.
 
     Attributes:
@@ -278,7 +278,7 @@ class Metrics:
 
 
 @dataclass(frozen=True, slots=True)
-class Configuration:
+class ParsedFiles:
     """All that was read from the files of one call.
 
     Attributes:
@@ -290,8 +290,8 @@ class Configuration:
         paths: The files and directories that were named.
     """
 
-    elections: tuple[Election, ...] = ()
-    metrics: tuple[Metrics, ...] = ()
+    elections: tuple[ConfiguredElection, ...] = ()
+    metrics: tuple[EtcdMetrics, ...] = ()
     findings: tuple[FileFinding, ...] = ()
     options: Options = Options()
     project: str = ""

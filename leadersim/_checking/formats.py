@@ -15,7 +15,7 @@ from leadersim._checking.deployment import Deployment
 from leadersim._checking.election import FileFinding
 from leadersim._checking.measurements import Measurement
 from leadersim._checking.systems.base import HARMS
-from leadersim._checking.systems.database import WITHOUT_LAG, Database
+from leadersim._checking.systems.database import WITHOUT_LAG, DatabaseSystem
 from leadersim._sweeps.worker import CODE
 from protocols.api import SECOND
 from sim.escaping import escape, without_ci_commands
@@ -120,7 +120,7 @@ def _measurement_as_dict(deployment: Deployment, measured: Measurement) -> dict[
     faults, limits = [], dict[str, Any]()
     for case, sample in measured.samples.items():
         measures: Sequence[str] = ["failover"]
-        if isinstance(measured.system, Database):
+        if isinstance(measured.system, DatabaseSystem):
             measures = ["outage"] if case.fault in WITHOUT_LAG else HARMS
         faults.append({
             "fault": case.fault,

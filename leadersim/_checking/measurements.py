@@ -8,10 +8,10 @@ from itertools import chain
 from typing import NamedTuple
 
 from analysis.measures.distribution import Distribution, Observed
-from leadersim._checking.battery import Limit, Outcome, Search, Trials
-from leadersim._checking.runner import Runner
+from leadersim._checking.battery import Limit, LimitSearch, TrialResult, Trials
+from leadersim._checking.runner import ExperimentRunner
 from leadersim._checking.systems.base import HARMS, LIMITS, TIMES, Case, FigureName, LimitKind, System
-from leadersim._checking.systems.coordination import Lease
+from leadersim._checking.systems.coordination import LeaseSystem
 from protocols.api import MS, SECOND
 
 BOUND_MAX_NS = 3600 * SECOND
@@ -27,7 +27,7 @@ _EXTREMES = 3
 LimitKey = tuple[str, LimitKind]
 
 
-class Figure(NamedTuple):
+class MeasuredFigure(NamedTuple):
     """A time in seconds or a number of writes, and its text. A `censored` one is a lower bound."""
 
     value: float
@@ -36,11 +36,11 @@ class Figure(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Sample:
+class CaseSample:
     """The valid runs of one case."""
 
     case: Case
-    outcomes: Sequence[Outcome]
+    outcomes: Sequence[TrialResult]
 
     def field(self, measure: str) -> str:
         """Return the field of the outcomes that gives a measure.
@@ -60,11 +60,11 @@ class Sample:
         by_run = {each.number: [getattr(each, name) or each.outage] for each in self.outcomes}
         return Distribution(measure, "count" if measure == "lost_writes" else "seconds", by_run)
 
-    def figure(self, measure: str, statistic: str = "max") -> Figure:
+    def figure(self, measure: str, statistic: str = "max") -> MeasuredFigure:
         """Return a percentile of a measure, or the maximum if there are too few runs for it."""
         values = self.distribution(measure)
         observed: Observed = values.percentile(statistic) or max(values.observations)
-        return Figure(*observed, values.format(observed) if observed.value else "0")
+        return MeasuredFigure(*observed, values.format(observed) if observed.value else "0")
 
 
 @dataclass(frozen=True)
@@ -81,14 +81,14 @@ class Measurement:
     """
 
     system: System
-    figures: Mapping[FigureName, Figure] = field(default_factory=dict)
-    samples: Mapping[Case, Sample] = field(default_factory=dict)
+    figures: Mapping[FigureName, MeasuredFigure] = field(default_factory=dict)
+    samples: Mapping[Case, CaseSample] = field(default_factory=dict)
     limits: Mapping[LimitKey, Limit] = field(default_factory=dict)
     is_stable: bool = True
 
 
 def measure(
-    runner: Runner,
+    runner: ExperimentRunner,
     system: System,
     figures: Mapping[FigureName, Sequence[int]],
     cases: Iterable[Case] = (),
@@ -140,7 +140,7 @@ def _sources(
     return cases
 
 
-def _samples(runner: Runner, system: System, cases: Iterable[Case]) -> dict[Case, Sample]:
+def _samples(runner: ExperimentRunner, system: System, cases: Iterable[Case]) -> dict[Case, CaseSample]:
     """Run cases. Up to a tenth of the runs of each are replaced if they are not valid."""
     batches = {}
     for case in cases:
@@ -152,18 +152,18 @@ def _samples(runner: Runner, system: System, cases: Iterable[Case]) -> dict[Case
         count, outcomes = system.runs(case), list(chain(*runner.run(trials)))
         if len(outcomes) < count:
             outcomes += runner.run([Trials(system, case, range(count, count + 1 + count // 10))])[0]
-        samples[case] = Sample(case, tuple(outcomes[:count]))
+        samples[case] = CaseSample(case, tuple(outcomes[:count]))
     return samples
 
 
-def _search(system: System, failovers: Sample, fault: str, kind: LimitKind, reach_ns: int) -> Search:
+def _search(system: System, failovers: CaseSample, fault: str, kind: LimitKind, reach_ns: int) -> LimitSearch:
     times = failovers.distribution("failover").by_seed
     extremes = sorted(times, key=times.__getitem__, reverse=kind == "always")[:_EXTREMES]
     seeds = dict.fromkeys([*extremes, *range(system.runs(Case(fault)))])
-    return Search(system, fault, kind, tuple(seeds), max(reach_ns, 3 * system.timeout_ns))
+    return LimitSearch(system, fault, kind, tuple(seeds), max(reach_ns, 3 * system.timeout_ns))
 
 
-def _largest_survived(fault: str, samples: Mapping[Case, Sample]) -> Limit:
+def _largest_survived(fault: str, samples: Mapping[Case, CaseSample]) -> Limit:
     """Return the limit among the fixed sizes of a fault."""
     size = 0
     for case in sorted(case for case in samples if case.fault == fault):
@@ -175,15 +175,15 @@ def _largest_survived(fault: str, samples: Mapping[Case, Sample]) -> Limit:
 
 
 def _figure(
-    system: System, name: FigureName, samples: Sequence[Sample], limits: Mapping[LimitKey, Limit]
-) -> Figure:
+    system: System, name: FigureName, samples: Sequence[CaseSample], limits: Mapping[LimitKey, Limit]
+) -> MeasuredFigure:
     group, subject = name
     if group in TIMES:
         return samples[0].figure("failover", subject)
     if group in HARMS:
         return max((sample.figure(group) for sample in samples), key=lambda each: (each.censored, each.value))
     if group == "no_split_brain":
-        assert isinstance(system, Lease)
+        assert isinstance(system, LeaseSystem)
         return _guaranteed(system, subject)
     size, beyond, number = limits[subject, "survives"]
     text = Case(subject, size).size_text
@@ -191,15 +191,15 @@ def _figure(
         text = f"at least {text}"
     elif not size:
         text = f"under {Case(subject, beyond).size_text}"
-    return Figure(size / SECOND, number is None, text)
+    return MeasuredFigure(size / SECOND, number is None, text)
 
 
-def _guaranteed(system: Lease, fault: str) -> Figure:
+def _guaranteed(system: LeaseSystem, fault: str) -> MeasuredFigure:
     """Return the largest fault under which a single leader is guaranteed.
 
     It is computed from the timers, because simulated runs could miss a rare case.
     """
     if system.margin_ns is not None and fault not in DELAYS:
-        return Figure(BOUND_MAX_NS / SECOND, True, "unlimited")
+        return MeasuredFigure(BOUND_MAX_NS / SECOND, True, "unlimited")
     margin_ns = (system.margin_ns or 0) // (100 * MS) * 100 * MS
-    return Figure(margin_ns / SECOND, False, Case(fault, margin_ns).size_text)
+    return MeasuredFigure(margin_ns / SECOND, False, Case(fault, margin_ns).size_text)

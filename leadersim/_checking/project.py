@@ -18,7 +18,7 @@ from typing import Annotated, Any, Literal, Self
 from pydantic import AfterValidator, Field, ValidationError, model_validator
 
 from analysis.answers.catalogue import catalogue
-from leadersim._checking.election import Election, FileFinding, Location, Options
+from leadersim._checking.election import ConfiguredElection, FileFinding, Location, Options
 from leadersim._checking.requirements import Requirement
 from leadersim._checking.systems.registry import SYSTEMS
 from protocols.api import SECOND
@@ -66,7 +66,7 @@ Amount = Annotated[int, Field(ge=0)]
 
 
 class Settings(Model):
-    """The settings of all systems, by the keys of `Election.settings`."""
+    """The settings of all systems, by the keys of `ConfiguredElection.settings`."""
 
     # Kubernetes
     lease_duration: PositiveDuration | None = None
@@ -110,7 +110,7 @@ class Settings(Model):
 
     @property
     def values(self) -> dict[str, int]:
-        """The settings that are given, as `Setting.value` has them."""
+        """The settings that are given, as `FileSetting.value` has them."""
         given = {key: value for key in Settings.model_fields if (value := getattr(self, key)) is not None}
         return {key: _CHOICES[key].index(value) if key in _CHOICES else value for key, value in given.items()}
 
@@ -308,7 +308,7 @@ def _problem(document: yaml_document.Document, path: yaml_document.Path, message
     return Problem(document.name, place.line, place.column, ".".join(map(str, path)), message)
 
 
-def snippet(wanted: Sequence[tuple[Election, Sequence[str]]]) -> str:
+def snippet(wanted: Sequence[tuple[ConfiguredElection, Sequence[str]]]) -> str:
     """Return the text to append to the project file in order to state these keys, or "" if there are none."""
     entries: dict[str, dict[str, str]] = {}
     for election, keys in wanted:
@@ -328,7 +328,7 @@ def snippet(wanted: Sequence[tuple[Election, Sequence[str]]]) -> str:
     return f"---\nelections:\n{text}" if text else ""
 
 
-def _unknown(election: Election) -> Iterator[str]:
+def _unknown(election: ConfiguredElection) -> Iterator[str]:
     """Yield the keys that would be asked for next, once a refusal is answered."""
     yield from (key for key, setting in election.settings.items() if setting.origin == "guessed")
     yield from (key for key in SYSTEMS[election.system].client_settings if not getattr(election.options, key))
@@ -336,7 +336,7 @@ def _unknown(election: Election) -> Iterator[str]:
         yield "members"
 
 
-def _proposal(election: Election, key: str) -> str:
+def _proposal(election: ConfiguredElection, key: str) -> str:
     """Return the value of a key as the project file writes it, with a comment if it is not known."""
     guess = f"  {_GUESS}: write the real value"
     counts = {"members": election.likely_members, "replicas": election.likely_replicas}

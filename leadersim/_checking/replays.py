@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from leadersim._checking.measurements import Measurement, Sample
+from leadersim._checking.measurements import CaseSample, Measurement
 from leadersim._checking.systems.base import HARMS, Case, System
-from leadersim._checking.systems.database import Database
+from leadersim._checking.systems.database import DatabaseSystem
 from protocols.api import SECOND
 from sim.scenario.model import VERSION
 
@@ -36,10 +36,10 @@ def scenarios(measured: Measurement) -> Iterator[dict[str, Any]]:
         yield values
 
 
-def _worst_runs(system: System, sample: Sample) -> Iterator[dict[str, Any]]:
+def _worst_runs(system: System, sample: CaseSample) -> Iterator[dict[str, Any]]:
     """Yield the run behind each maximum. The names of all but the first end in their measure."""
     case, measures = sample.case, ["failover"]
-    if isinstance(system, Database):
+    if isinstance(system, DatabaseSystem):
         measures = [sample.field(measure) for measure in HARMS]
     name = f"{case.fault}-{case.size / SECOND:g}s" if case.size else case.fault
     figures: dict[int, list[str]] = {}

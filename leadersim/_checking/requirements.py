@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from functools import partial
 from operator import eq, ge, gt, le, lt
 
-from leadersim._checking.measurements import BOUND_MAX_NS, DELAYS, Figure, measure
-from leadersim._checking.runner import Runner
+from leadersim._checking.measurements import BOUND_MAX_NS, DELAYS, MeasuredFigure, measure
+from leadersim._checking.runner import ExperimentRunner
 from leadersim._checking.systems.base import HARMS, LIMITS, STATISTICS, TIMES, FigureName, System
 from leadersim._checking.systems.registry import FAULT_NAMES
 from protocols.api import MS, SECOND
@@ -68,7 +68,7 @@ class Requirement:
         bound_ns = round(self.bound * SECOND)
         return bound_ns + MS if self.operator == ">" else bound_ns
 
-    def is_met_by(self, figure: Figure | None) -> bool:
+    def is_met_by(self, figure: MeasuredFigure | None) -> bool:
         """Return whether a figure is within the bound."""
         if figure is None or (self.is_upper_bound and figure.censored):
             return False
@@ -95,7 +95,7 @@ def figures_of(requirements: Sequence[Requirement]) -> dict[FigureName, tuple[in
     }
 
 
-def recommend(runner: Runner, system: System, requirements: Sequence[Requirement]) -> System | None:
+def recommend(runner: ExperimentRunner, system: System, requirements: Sequence[Requirement]) -> System | None:
     """Return a configuration near this one that meets all requirements.
 
     If the requirements conflict, the result meets either the upper or the lower bounds. It is None if no
@@ -108,7 +108,7 @@ def recommend(runner: Runner, system: System, requirements: Sequence[Requirement
     return closest
 
 
-def _meets(runner: Runner, requirements: Iterable[Requirement], system: System) -> bool:
+def _meets(runner: ExperimentRunner, requirements: Iterable[Requirement], system: System) -> bool:
     """Return whether a configuration meets requirements. Nothing is measured after the first that fails."""
     return all(
         each.figure in system.figure_names()
@@ -117,7 +117,9 @@ def _meets(runner: Runner, requirements: Iterable[Requirement], system: System) 
     )
 
 
-def _proposals(runner: Runner, system: System, requirements: Sequence[Requirement]) -> Iterator[System]:
+def _proposals(
+    runner: ExperimentRunner, system: System, requirements: Sequence[Requirement]
+) -> Iterator[System]:
     """Yield the configuration with the safeguards that help, and then the best of each series of timers."""
     for requirement in requirements:
         if requirement.figure.group not in TIMES and not _meets(runner, [requirement], system):

@@ -28,10 +28,10 @@ from leadersim._arguments import checked
 from leadersim._checking import formats, replays, screen
 from leadersim._checking.assessment import Assessment, Detail, assess, lint, removed, unapplied
 from leadersim._checking.deployment import Deployment, deployments_of
-from leadersim._checking.election import Configuration, FileFinding, Options
+from leadersim._checking.election import FileFinding, Options, ParsedFiles
 from leadersim._checking.project import snippet
 from leadersim._checking.readers import read
-from leadersim._checking.runner import Runner
+from leadersim._checking.runner import ExperimentRunner
 from sim.errors import UserError
 from sim.files import write_text
 from sim.schema.quantities import positive_duration
@@ -50,7 +50,7 @@ UNREADABLE = ("unreadable-file", "value-unresolved")
 class Check:
     """The findings and figures of the elections in some files. `print` shows them as the command does."""
 
-    _files: Configuration
+    _files: ParsedFiles
     _assessments: Sequence[Assessment]
     _earlier: Sequence[Deployment] | None
     _detail: Detail
@@ -73,7 +73,7 @@ class Check:
         findings = (*files.findings, *unreadable, *removed(linted, earlier))
         return cls(replace(files, findings=findings), linted, earlier, detail)
 
-    def _simulate(self, runner: Runner) -> None:
+    def _simulate(self, runner: ExperimentRunner) -> None:
         """Add the figures, and the verdicts on the requirements."""
         assess(runner, self._assessments, self._earlier, self._detail)
 
@@ -292,6 +292,6 @@ def check(
     given: dict[str, Any] = {name: positive_duration(text) for name, text in durations.items() if text}
     options = Options(members, replicas, require=tuple(require), **given)
     result = Check._of(files, before, options, project, detail)
-    with closing(Runner(jobs)) as runner:
+    with closing(ExperimentRunner(jobs)) as runner:
         result._simulate(runner)
     return result

@@ -15,7 +15,7 @@ from leadersim._checking.election import FileFinding
 from leadersim._checking.systems.base import ROUND_TRIPS_MIN
 from leadersim._checking.systems.kubernetes import Kubernetes
 from leadersim._checking.systems.patroni import Patroni
-from leadersim._checking.systems.sentinel import Sentinel
+from leadersim._checking.systems.sentinel import RedisSentinel
 from leadersim._checking.systems.zookeeper import ZooKeeper
 from protocols.api import SECOND
 
@@ -156,7 +156,7 @@ def _patroni(deployment: Deployment) -> Iterator[FileFinding]:
 
 def _min_replicas(deployment: Deployment) -> Iterator[FileFinding]:
     system, replicas = deployment.system, deployment.election.replicas
-    if isinstance(system, Sentinel) and replicas and system.replicas_to_write >= replicas:
+    if isinstance(system, RedisSentinel) and replicas and system.replicas_to_write >= replicas:
         yield deployment.finding(
             "min-replicas-too-high",
             "min_replicas_to_write",

@@ -21,13 +21,16 @@ from typing import Any
 from platformdirs import user_cache_path
 from pydantic import TypeAdapter
 
-from leadersim._checking.battery import Experiment, Limit, Outcome, Search, Trials
+from leadersim._checking.battery import Experiment, Limit, LimitSearch, TrialResult, Trials
 from leadersim._sweeps.pools import Pool, pool_for
 from leadersim._sweeps.worker import CODE
 from sim.errors import UserError
 from sim.files import read_file, write_text
 
-_RESULTS: dict[type, TypeAdapter[Any]] = {Trials: TypeAdapter(list[Outcome]), Search: TypeAdapter(Limit)}
+_RESULTS: dict[type, TypeAdapter[Any]] = {
+    Trials: TypeAdapter(list[TrialResult]),
+    LimitSearch: TypeAdapter(Limit),
+}
 _HOSTED = ("patroni", "python-etcd", "urllib3", "kazoo")
 """The installed packages that run inside a simulation of Patroni."""
 _ENTRY_MAX = 1 << 20
@@ -62,7 +65,7 @@ def _store(experiment: Experiment, result: Any) -> None:
         write_text(_path(experiment), json.dumps(entry))
 
 
-class Runner:
+class ExperimentRunner:
     """Runs each experiment once, and remembers its result. Call `close` to end the worker processes.
 
     Attributes:

@@ -10,10 +10,10 @@ from analysis.answers import Answer, Block, Column, Paragraph, Section, Table
 from analysis.formatting import counted, listed
 from leadersim._checking.assessment import Assessment
 from leadersim._checking.deployment import Deployment
-from leadersim._checking.measurements import Figure, Measurement
+from leadersim._checking.measurements import MeasuredFigure, Measurement
 from leadersim._checking.systems.base import HARMS, LIMITS, Case, FigureName, LimitKind
-from leadersim._checking.systems.coordination import Consensus, Lease
-from leadersim._checking.systems.database import WITHOUT_LAG, WRITES_PER_SECOND, Database
+from leadersim._checking.systems.coordination import ConsensusSystem, LeaseSystem
+from leadersim._checking.systems.database import WITHOUT_LAG, WRITES_PER_SECOND, DatabaseSystem
 
 SAME = 0.05
 """A smaller relative change is within the sampling error."""
@@ -65,9 +65,9 @@ def _summary(found: Assessment, deployment: Deployment, measured: Measurement) -
     for name in system.concerns:
         if name.group == "lost_writes":
             yield " ".join(_loss(found, deployment, measured, name))
-    if isinstance(system, Consensus):
+    if isinstance(system, ConsensusSystem):
         yield "There is no split brain: a stale leader cannot commit without a majority."
-    if isinstance(system, Lease) and system.has_standby:
+    if isinstance(system, LeaseSystem) and system.has_standby:
         yield " ".join(_split_brain(deployment, system, measured))
 
 
@@ -94,9 +94,9 @@ def _failover(deployment: Deployment, measured: Measurement) -> Iterator[str]:
             f"When the {leader}'s machine dies, service does not resume: "
             f"the outage is {median.text}{proviso}."
         )
-    elif isinstance(system, Database):
+    elif isinstance(system, DatabaseSystem):
         yield f"When the {leader}'s machine dies, writes resume after {median.text} (RTO; {tail}){proviso}."
-    elif isinstance(system, Lease) and not system.has_standby:
+    elif isinstance(system, LeaseSystem) and not system.has_standby:
         yield f"When the only replica is killed, it leads again after {median.text} ({tail}){proviso}."
     else:
         yield f"When the {leader} dies, failover takes {median.text} ({tail}){proviso}."
@@ -129,7 +129,7 @@ def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement)
 
 def _safeguards(
     found: Assessment, deployment: Deployment, measured: Measurement, name: FigureName
-) -> Iterator[tuple[list[str], Figure]]:
+) -> Iterator[tuple[list[str], MeasuredFigure]]:
     """Yield the settings of each safeguard that is meant for a figure and improves it, and the new figure."""
     for each in deployment.system.safeguards():
         figure = found.alternatives[each.name].figures.get(name)
@@ -162,11 +162,11 @@ def _loss(
         yield f"With {listed(changes)}, it loses {_writes(figure)}."
 
 
-def _writes(lost: Figure) -> str:
+def _writes(lost: MeasuredFigure) -> str:
     return f"up to {counted(int(lost.value), 'confirmed write')}" if lost.value else "no confirmed write"
 
 
-def _split_brain(deployment: Deployment, system: Lease, measured: Measurement) -> Iterator[str]:
+def _split_brain(deployment: Deployment, system: LeaseSystem, measured: Measurement) -> Iterator[str]:
     if deployment.is_unknown(FigureName("survives", "partition")):
         return
     name = FigureName("no_split_brain", "pause")
@@ -223,7 +223,7 @@ def _tables(found: Assessment, deployment: Deployment, measured: Measurement) ->
         return
     if keys := deployment.guesses_behind(*measured.figures):
         yield Paragraph(f"Some of the following figures rest on guesses for {listed(keys)}.")
-    if isinstance(deployment.system, Database):
+    if isinstance(deployment.system, DatabaseSystem):
         yield _harms(measured)
     else:
         yield _failovers(measured)
@@ -299,7 +299,7 @@ def _difference(deployment: Deployment, old: Measurement, new: Measurement) -> I
             yield [label, earlier.text, figure.text, _direction(name, earlier, figure)]
 
 
-def _direction(name: FigureName, old: Figure, new: Figure) -> str:
+def _direction(name: FigureName, old: MeasuredFigure, new: MeasuredFigure) -> str:
     """Return "better", "worse" or "same", or "" if a lower bound leaves that open."""
     if min(old, new).censored:
         return ""

@@ -6,13 +6,13 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import fields, replace
 
-from leadersim._checking.election import SCALES, Election, FileFinding, Location, Options, status_of
+from leadersim._checking.election import SCALES, ConfiguredElection, FileFinding, Location, Options, status_of
 from leadersim._checking.project import SKIP, Project, Statement, joined
 from leadersim._checking.readers.draft import Draft
-from leadersim._checking.readers.processes import Process, running
+from leadersim._checking.readers.processes import ConfiguredProcess, running
 
 
-def clusters(drafts: Iterable[Draft], processes: list[Process]) -> Iterator[list[Draft]]:
+def clusters(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -> Iterator[list[Draft]]:
     """Yield the members of each cluster."""
     found: dict[Hashable, list[Draft]] = {}
     containers: dict[Hashable, Draft] = {}
@@ -30,7 +30,7 @@ def clusters(drafts: Iterable[Draft], processes: list[Process]) -> Iterator[list
         yield members
 
 
-def _count(members: list[Draft], processes: list[Process]) -> None:
+def _count(members: list[Draft], processes: list[ConfiguredProcess]) -> None:
     """Take the number of members from the workloads that run them, unless their configuration has it."""
     if members[0].system == "kubernetes":
         return
@@ -50,7 +50,9 @@ def statements_about(members: list[Draft], project: Project) -> list[Statement]:
     return found
 
 
-def completed(members: list[Draft], statements: list[Statement], top: Options, given: Options) -> Election:
+def completed(
+    members: list[Draft], statements: list[Statement], top: Options, given: Options
+) -> ConfiguredElection:
     """Return the election of a cluster. `top` has the project's options, and `given` the command line's."""
     stated = {key: statement for statement in statements for key in statement.facts.values}
     for member in members:
@@ -67,7 +69,7 @@ def completed(members: list[Draft], statements: list[Statement], top: Options, g
         most_replicas = given.members or max(draft.members or 0, draft.most_replicas)
         draft.findings.insert(0, _deciding_refusal(draft, most_replicas))
     return replace(
-        Election(**{each.name: getattr(draft, each.name) for each in fields(Election)}),
+        ConfiguredElection(**{each.name: getattr(draft, each.name) for each in fields(ConfiguredElection)}),
         name=first.name,
         location=first.location,
         findings=[replace(each, election=first.name) for each in draft.findings],
@@ -111,7 +113,7 @@ def _stated_count(draft: Draft, key: str, statements: list[Statement]) -> int | 
     return written
 
 
-def lines_in_use(election: Election, statements: list[Statement]) -> Iterator[tuple[Location, str]]:
+def lines_in_use(election: ConfiguredElection, statements: list[Statement]) -> Iterator[tuple[Location, str]]:
     """Yield the place and key of each stated value that an election has."""
     values = election.values | {"members": election.members, "replicas": election.replicas}
     for each in statements:

@@ -13,14 +13,14 @@ from dataclasses import replace
 from pathlib import Path
 
 from leadersim._checking.readers import kustomize
-from leadersim._checking.readers.documents import Document
-from leadersim._checking.readers.files import File
+from leadersim._checking.readers.documents import ConfigDocument
+from leadersim._checking.readers.files import InputFile
 from leadersim._checking.readers.processes import volumes_of
 
 _COMPLETES_OTHERS = re.compile("containers|ConfigMap|RoleBinding|HorizontalPodAutoscaler|services:")
 
 
-def deployments(files: dict[Path, File]) -> Iterator[list[Document]]:
+def deployments(files: dict[Path, InputFile]) -> Iterator[list[ConfigDocument]]:
     """Yield the documents of each deployment that mentions an election. Each gets copies of its own."""
     built, consumed = kustomize.build_all(files)
     yield from built
@@ -29,7 +29,7 @@ def deployments(files: dict[Path, File]) -> Iterator[list[Document]]:
     if len({file.path.name for file in named}) == len(named):
         yield [replace(document) for file in named for document in file.documents]
         rest = [file for file in rest if not file.is_named]
-    folders: dict[Path, list[File]] = {}
+    folders: dict[Path, list[InputFile]] = {}
     for file in rest:
         folders.setdefault(_folder(file), []).append(file)
     mounts = {file: list(_mounted(file, files, folders)) for file in rest}
@@ -45,19 +45,21 @@ def deployments(files: dict[Path, File]) -> Iterator[list[Document]]:
             yield [replace(document, folder=folder) for file in needed for document in file.documents]
 
 
-def _folder(file: File) -> Path:
+def _folder(file: InputFile) -> Path:
     """Return the folder of its deployment. Where objects are sorted by kind, that is the ConfigMaps' one."""
     folder = file.path.parent
     is_kind = folder.name in ("deployments", "statefulsets", "daemonsets")
     return folder.parent / "configmaps" if is_kind and os.path.isdir(folder.parent / "configmaps") else folder
 
 
-def _is_needed(file: File) -> bool:
+def _is_needed(file: InputFile) -> bool:
     is_small = len(file.text) < 2000 or file.path.suffix not in (".yaml", ".yml", ".json")
     return file.is_named or is_small or file.mentions_election or bool(_COMPLETES_OTHERS.search(file.text))
 
 
-def _mounted(file: File, files: dict[Path, File], folders: dict[Path, list[File]]) -> Iterator[File]:
+def _mounted(
+    file: InputFile, files: dict[Path, InputFile], folders: dict[Path, list[InputFile]]
+) -> Iterator[InputFile]:
     """Yield the files that a Compose file mounts, or builds its images from."""
     if "\nservices:" not in f"\n{file.text}":
         return

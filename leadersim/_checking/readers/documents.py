@@ -67,7 +67,7 @@ class Budget:
 
 
 @dataclass(eq=False, slots=True)
-class Node:
+class ConfigNode:
     """A scalar, mapping or list. One that is missing or empty is false.
 
     `source` has the lines of a scalar that spans several. `problem` explains an `UNKNOWN` in the text.
@@ -75,8 +75,8 @@ class Node:
 
     text: str = ""
     location: Location = Location("")  # noqa: RUF009
-    keys: dict[str, Node] = field(default_factory=dict)
-    items: list[Node] = field(default_factory=list)
+    keys: dict[str, ConfigNode] = field(default_factory=dict)
+    items: list[ConfigNode] = field(default_factory=list)
     source: Sequence[str] = ()
     problem: str = ""
     is_expanded: bool = False  # whether it may have the value of a variable, which may be a secret
@@ -85,11 +85,11 @@ class Node:
     def __bool__(self) -> bool:
         return bool(self.text or self.keys or self.items)
 
-    def __getitem__(self, key: str) -> Node:
-        return self.keys[key] if key in self.keys else Node()
+    def __getitem__(self, key: str) -> ConfigNode:
+        return self.keys[key] if key in self.keys else ConfigNode()
 
     @property
-    def each(self) -> list[Node]:
+    def each(self) -> list[ConfigNode]:
         """The items of a list, or else the node itself, unless it is empty."""
         return self.items or ([self] if self else [])
 
@@ -98,7 +98,7 @@ class Node:
         """The value, if it is a whole number."""
         return int(self.text) if re.fullmatch(r"[0-9]{1,6}", self.text) else None
 
-    def all(self, *path: str) -> list[Node]:
+    def all(self, *path: str) -> list[ConfigNode]:
         """Return the nodes at a path on which blocks may be repeated or wrapped in lists, as in HCL."""
         nodes = [self]
         for key in path:
@@ -106,19 +106,19 @@ class Node:
             nodes = list(dict.fromkeys(item for node in found for item in node.items or [node]))
         return nodes
 
-    def saying(self, text: str) -> Node:
+    def saying(self, text: str) -> ConfigNode:
         """Return a scalar with another text at the same place."""
-        return Node(
+        return ConfigNode(
             text, self.location, source=self.source, problem=self.problem, is_expanded=self.is_expanded
         )
 
 
-Trail = tuple[tuple[str, Node], ...]
+Trail = tuple[tuple[str, ConfigNode], ...]
 """The keys and nodes from the root of a document down to a node. Items have the key of their list."""
 
 
 @dataclass(eq=False, slots=True)
-class Document:
+class ConfigDocument:
     """A file, one YAML document of it, or configuration inside another document.
 
     Attributes:
@@ -145,7 +145,7 @@ class Document:
     lines: list[str]
     budget: Budget
     syntax: Literal["tree", "hcl", "text"] = "text"
-    root: Node = field(default_factory=Node)
+    root: ConfigNode = field(default_factory=ConfigNode)
     outer: Trail = ()
     has_lines: bool = True
     used: bool = False
@@ -185,7 +185,7 @@ class Document:
         keys = ".".join(dict.fromkeys(printable(key) for key, _ in self.outer + trail if key))
         return next((name for name in names if name.strip(".")), f"{self.path}:{keys}".removesuffix(":"))
 
-    def nearest(self, others: list[Document]) -> list[Document]:
+    def nearest(self, others: list[ConfigDocument]) -> list[ConfigDocument]:
         """Return the other documents that are in the same file, or else in the same folder, or else all.
 
         Documents of another namespace are left out.
@@ -207,10 +207,10 @@ def replicas(trail: Trail) -> int | None:
     if any(key == "sidecars" for key, _ in trail):  # those of a CSI driver run in its controller's pod
         nodes += [node["controller"] for node in nodes]
     written = (node[key] for node in nodes for key in ("replicas", "replicaCount"))
-    return next(filter(None, written), Node()).count
+    return next(filter(None, written), ConfigNode()).count
 
 
-def parse(document: Document, errors: list[Unreadable], depth: int = 0) -> Iterator[Document]:
+def parse(document: ConfigDocument, errors: list[Unreadable], depth: int = 0) -> Iterator[ConfigDocument]:
     """Yield the documents in a text. A part that is broken adds to `errors` and does not hide the others."""
     significant = (line.strip() for line in document.lines if not re.match(r"\s*(#|//|\{[{%#]|$)", line))
     is_yaml = _YAML.match(next(significant, ""))
@@ -230,7 +230,9 @@ def parse(document: Document, errors: list[Unreadable], depth: int = 0) -> Itera
             yield from _parse_inner(inner, errors, depth + 1)
 
 
-def _parse_inner(inner: list[Document], errors: list[Unreadable], depth: int) -> Iterator[Document]:
+def _parse_inner(
+    inner: list[ConfigDocument], errors: list[Unreadable], depth: int
+) -> Iterator[ConfigDocument]:
     for child in inner:
         child.budget.spend(sum(map(len, child.lines)) // 10)
         if _RELEVANT.search("\n".join(child.lines)):
@@ -238,7 +240,7 @@ def _parse_inner(inner: list[Document], errors: list[Unreadable], depth: int) ->
             yield from parse(child, errors if is_file else [], depth)
 
 
-def with_root(document: Document) -> list[Document]:
+def with_root(document: ConfigDocument) -> list[ConfigDocument]:
     """Return a document whose root has been replaced, and the documents that are now inside it."""
     document = replace(document, trails=[], budget=Budget(document.location.file))
     return [document, *_parse_inner(_index(document), [], 1)]
@@ -259,10 +261,10 @@ def _masked(lines: list[str]) -> list[str]:
     return masked
 
 
-def _as_text(document: Document) -> list[Document]:
+def _as_text(document: ConfigDocument) -> list[ConfigDocument]:
     """Parse HCL. From other text, cut out the here-documents, and return them."""
     document.budget.spend(4 * sum(len(line) + 1 for line in document.lines))
-    lines, inner, end = document.lines, list[Document](), ""
+    lines, inner, end = document.lines, list[ConfigDocument](), ""
     for index, line in enumerate(lines):
         if end:
             lines[index] = ""
@@ -281,7 +283,7 @@ def _as_text(document: Document) -> list[Document]:
     return [replace(child, lines=textwrap.dedent("\n".join(child.lines)).split("\n")) for child in inner]
 
 
-def _as_yaml(document: Document) -> list[Document]:
+def _as_yaml(document: ConfigDocument) -> list[ConfigDocument]:
     """Parse YAML or JSON, and return the strings that may be documents."""
     document.syntax = "tree"
     try:
@@ -300,7 +302,7 @@ def _as_yaml(document: Document) -> list[Document]:
     return _index(document)
 
 
-def _index(document: Document) -> list[Document]:
+def _index(document: ConfigDocument) -> list[ConfigDocument]:
     """Record the trail to each mapping, and return the strings that may be documents."""
     inner = []
     for trail in _walk((("", document.root),), set()):
@@ -317,11 +319,11 @@ def _index(document: Document) -> list[Document]:
                 document, name=name, location=location, lines=text.split("\n"), has_lines=is_block
             )
             if parent["enabled"].text != "false":
-                inner.append(replace(child, syntax="text", root=Node(), outer=document.outer + trail))
+                inner.append(replace(child, syntax="text", root=ConfigNode(), outer=document.outer + trail))
     return inner
 
 
-def _walk(trail: Trail, seen: set[Node]) -> Iterator[Trail]:
+def _walk(trail: Trail, seen: set[ConfigNode]) -> Iterator[Trail]:
     """Yield the trail to each node once. Annotations, status, examples and Secrets are left out."""
     key, node = trail[-1]
     if node in seen or len(trail) > DEPTH_MAX or node["kind"].text == "CustomResourceDefinition":
@@ -334,16 +336,16 @@ def _walk(trail: Trail, seen: set[Node]) -> Iterator[Trail]:
                 yield from _walk((*trail, child), seen)
 
 
-def _yaml(document: Document) -> Node:
+def _yaml(document: ConfigDocument) -> ConfigNode:
     """Build the tree from events, because PyYAML's own composer overflows the stack on deep nesting."""
     events = yaml.parse("\n".join(document.lines), Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader))
-    anchors: dict[str | None, tuple[Node, int]] = {}  # each with the steps that it took
+    anchors: dict[str | None, tuple[ConfigNode, int]] = {}  # each with the steps that it took
 
-    def build(event: Any, depth: int) -> Node:
+    def build(event: Any, depth: int) -> ConfigNode:
         before = document.budget.steps
         document.budget.spend(2 + depth // 8 + len(getattr(event, "value", "")) // 16)
         first, last = event.start_mark.line, event.end_mark.line
-        node = Node(location=document.at(first))
+        node = ConfigNode(location=document.at(first))
         if depth > DEPTH_MAX:
             raise Unreadable(node.location, "this is nested too deeply to be a configuration file")
         if isinstance(event, yaml.AliasEvent):
@@ -367,7 +369,7 @@ def _yaml(document: Document) -> Node:
     except yaml.YAMLError as error:
         index = getattr(getattr(error, "problem_mark", None), "line", 0)
         raise Unreadable(document.at(index), "this is not valid YAML or JSON; correct this line") from None
-    return roots[0] if roots else Node()
+    return roots[0] if roots else ConfigNode()
 
 
 def _scalar(event: Any) -> str:
@@ -376,7 +378,7 @@ def _scalar(event: Any) -> str:
     return "" if event.implicit[0] and event.value in ("~", "null") else str(event.value)
 
 
-def _pair_up(node: Node) -> None:
+def _pair_up(node: ConfigNode) -> None:
     """Turn alternating keys and values into a mapping."""
     items, node.items = node.items, []
     for key, value in zip(items[::2], items[1::2], strict=True):
@@ -391,7 +393,7 @@ def _pair_up(node: Node) -> None:
                 node.keys.setdefault(name, inherited)
 
 
-def _hcl(document: Document) -> Node:
+def _hcl(document: ConfigDocument) -> ConfigNode:
     """Build the tree from tokens, because the library's parser drops line numbers.
 
     Consul, Vault and Nomad read HCL 1, whose quoted keys and commas a parser of HCL 2 rejects.
@@ -403,7 +405,7 @@ def _hcl(document: Document) -> Node:
     line = 1
     tokens = (token for token in iter(lexer.token, None) if (line := token.lineno) and token.type != "COMMA")
 
-    root = Node(location=document.location)
+    root = ConfigNode(location=document.location)
     try:
         for key in tokens:
             _hcl_attribute(root, key, tokens, document)
@@ -414,20 +416,20 @@ def _hcl(document: Document) -> Node:
     return root
 
 
-def _hcl_attribute(block: Node, key: Any, tokens: Iterator[Any], document: Document) -> None:
+def _hcl_attribute(block: ConfigNode, key: Any, tokens: Iterator[Any], document: ConfigDocument) -> None:
     """Add `key = value` or `key "label" { ... }` to a block. A key may repeat, so each has a list."""
     token = next(tokens)
     if key.type not in ("IDENTIFIER", "STRING"):
         raise ValueError
     if token.type in ("IDENTIFIER", "STRING"):
-        _hcl_attribute(child := Node(location=document.at(key.lineno - 1)), token, tokens, document)
+        _hcl_attribute(child := ConfigNode(location=document.at(key.lineno - 1)), token, tokens, document)
     else:
         child = _hcl_value(next(tokens) if token.type == "EQUAL" else token, tokens, document)
-    block.keys.setdefault(key.value, Node(location=child.location)).items.extend(child.items or [child])
+    block.keys.setdefault(key.value, ConfigNode(location=child.location)).items.extend(child.items or [child])
 
 
-def _hcl_value(token: Any, tokens: Iterator[Any], document: Document) -> Node:
-    node = Node(location=document.at(token.lineno - 1))
+def _hcl_value(token: Any, tokens: Iterator[Any], document: ConfigDocument) -> ConfigNode:
+    node = ConfigNode(location=document.at(token.lineno - 1))
     if token.type == "LEFTBRACE":
         while (key := next(tokens)).type != "RIGHTBRACE":
             _hcl_attribute(node, key, tokens, document)

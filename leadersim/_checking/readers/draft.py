@@ -12,18 +12,18 @@ from itertools import product
 from leadersim._checking.election import (
     CODES,
     SCALES,
-    Election,
+    ConfiguredElection,
     FileFinding,
+    FileSetting,
     Location,
-    Setting,
     Status,
     Unit,
     status_of,
     translated,
 )
 from leadersim._checking.project import SKIP
-from leadersim._checking.readers.documents import RENDER, Document, Node, printable
-from leadersim._checking.readers.processes import Entry, Process
+from leadersim._checking.readers.documents import RENDER, ConfigDocument, ConfigNode, printable
+from leadersim._checking.readers.processes import ConfigEntry, ConfiguredProcess
 from protocols.api import MS, SECOND
 
 _GO_UNITS = {"ns": 1, "us": 1000, "µs": 1000, "ms": MS, "s": SECOND, "m": 60 * SECOND, "h": 3600 * SECOND}
@@ -41,7 +41,7 @@ _EXPECTED = {
 }
 
 
-def value_of(entry: Entry, unit: Unit) -> int | None:
+def value_of(entry: ConfigEntry, unit: Unit) -> int | None:
     """Return the value of a setting, or None if it is not one of this unit."""
     text = (entry.node.each or [entry.node])[-1].text.strip()
     if unit == "flag":
@@ -53,7 +53,7 @@ def value_of(entry: Entry, unit: Unit) -> int | None:
     return int(sum(Fraction(number) * _GO_UNITS[name] for number, name in re.findall(_GO_PART, text)))
 
 
-def is_placeholder(node: Node) -> bool:
+def is_placeholder(node: ConfigNode) -> bool:
     """Return whether a value is a template or a variable."""
     return bool(_PLACEHOLDER.search(node.text))
 
@@ -64,7 +64,7 @@ def letters(name: str) -> str:
 
 
 @dataclass(kw_only=True)
-class Draft(Election):
+class Draft(ConfiguredElection):
     """One member of an election while it is read.
 
     Attributes:
@@ -80,9 +80,9 @@ class Draft(Election):
             states its timers.
     """
 
-    source: Document | Process
+    source: ConfigDocument | ConfiguredProcess
     cluster: Hashable = None
-    optional: dict[str, Setting] = field(default_factory=dict)
+    optional: dict[str, FileSetting] = field(default_factory=dict)
     refusals: list[FileFinding] = field(default_factory=list)
     verify: Callable[[Draft], None] | None = None
     may_have_more_members: bool = False
@@ -92,22 +92,26 @@ class Draft(Election):
 
     @classmethod
     def of(
-        cls, system: str, source: Document | Process, name: str | None = None, at: Location | None = None
+        cls,
+        system: str,
+        source: ConfigDocument | ConfiguredProcess,
+        name: str | None = None,
+        at: Location | None = None,
     ) -> Draft:
         """Return an empty draft, by default with the name and the location of its source."""
         if name is None:
-            name = source.name if isinstance(source, Process) else source.label()
+            name = source.name if isinstance(source, ConfiguredProcess) else source.label()
         return cls(system, name, at or source.location, source=source)
 
     @property
-    def process(self) -> Process | None:
+    def process(self) -> ConfiguredProcess | None:
         """The process that it is read from, if it is not read from a document."""
-        return self.source if isinstance(self.source, Process) else None
+        return self.source if isinstance(self.source, ConfiguredProcess) else None
 
     @property
-    def document(self) -> Document:
+    def document(self) -> ConfigDocument:
         """The document that it is in."""
-        return self.source.document if isinstance(self.source, Process) else self.source
+        return self.source.document if isinstance(self.source, ConfiguredProcess) else self.source
 
     @property
     def paths(self) -> list[str]:
@@ -129,7 +133,9 @@ class Draft(Election):
         )
         return self
 
-    def parsed(self, entry: Entry, unit: Unit, keys: Iterable[str], may_be_zero: bool = False) -> int | None:
+    def parsed(
+        self, entry: ConfigEntry, unit: Unit, keys: Iterable[str], may_be_zero: bool = False
+    ) -> int | None:
         """Return a written value, or None after recording why it cannot be used.
 
         `keys` are the keys of the project file that can replace a value that is not known.
@@ -149,7 +155,12 @@ class Draft(Election):
         return None
 
     def take(
-        self, key: str, entry: Entry | None, default: Setting, elsewhere: str = "", may_be_zero: bool = False
+        self,
+        key: str,
+        entry: ConfigEntry | None,
+        default: FileSetting,
+        elsewhere: str = "",
+        may_be_zero: bool = False,
     ) -> None:
         """Add a setting as it is written, or else with its default.
 
@@ -167,9 +178,9 @@ class Draft(Election):
                 default, name=printable(entry.name), origin="guessed", template=entry.template
             )
 
-    def choose(self, key: str, entry: Entry, default: Setting, value: int) -> None:
+    def choose(self, key: str, entry: ConfigEntry, default: FileSetting, value: int) -> None:
         """Add a written setting whose value has been parsed."""
-        self.settings[key] = Setting(
+        self.settings[key] = FileSetting(
             printable(entry.name),
             value,
             default.unit,
@@ -179,11 +190,11 @@ class Draft(Election):
             words=default.words,
         )
 
-    def ignore(self, entry: Entry, why: str) -> None:
+    def ignore(self, entry: ConfigEntry, why: str) -> None:
         """Report a setting that is written but not read."""
         self.report("setting-without-effect", entry.location, setting=printable(entry.name), reason=why)
 
-    def ignore_misspelled(self, entries: Iterable[Entry], names: Iterable[str]) -> list[Entry]:
+    def ignore_misspelled(self, entries: Iterable[ConfigEntry], names: Iterable[str]) -> list[ConfigEntry]:
         """Report and return the entries that have almost one of these names."""
         known, found = {letters(name): name for name in names}, []
         for entry in entries:

@@ -6,10 +6,10 @@ import re
 from bisect import bisect_left
 from collections.abc import Iterator
 
-from leadersim._checking.election import Location, Metrics, Setting, Unit
-from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Unreadable
+from leadersim._checking.election import EtcdMetrics, FileSetting, Location, Unit
+from leadersim._checking.readers.documents import UNKNOWN, ConfigDocument, ConfigNode, Unreadable
 from leadersim._checking.readers.draft import Draft
-from leadersim._checking.readers.processes import KEYED, Entry, Process, in_file
+from leadersim._checking.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, in_file
 from protocols.api import MS
 from protocols.etcd.cluster import SPEC, ClusterParameters
 from sim.rng.distributions import Histogram
@@ -27,7 +27,7 @@ KUBESPRAY = (250 * MS, 5000 * MS)  # roles/etcd_defaults/defaults/main.yml
 _FILE_KEYS = {*NAMES, "listen-peer-urls", "listen-client-urls", "advertise-client-urls"}
 
 
-def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
+def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield a draft for each member of an etcd cluster."""
     files = [document for document in documents if document.root.keys.keys() & _FILE_KEYS]
     for process in processes:
@@ -45,21 +45,21 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
                 yield _read(draft, entries, "etcd_{}", KEYED, is_ansible=True)
 
 
-def _is_member(process: Process) -> bool:
+def _is_member(process: ConfiguredProcess) -> bool:
     if process.flag("listen-peer-urls") or process.runs(r"(coreos-)?etcd(-v?[\d.]+|-amd64|-arm64)?"):
         return not process.flag("version", "help", "h")
     is_configured = any(process.variable(_variable(name)) for name in (*NAMES[:-1], "listen-peer-urls"))
     return bool(is_configured or process.flag("election-timeout")) and not process.executable
 
 
-def _ansible(keys: dict[str, Node]) -> dict[str, Entry]:
+def _ansible(keys: dict[str, ConfigNode]) -> dict[str, ConfigEntry]:
     spelled = {name: f"etcd_{name.replace('-', '_')}" for name in UNITS}
-    return {name: Entry(key, keys[key], KEYED) for name, key in spelled.items() if keys.get(key)}
+    return {name: ConfigEntry(key, keys[key], KEYED) for name, key in spelled.items() if keys.get(key)}
 
 
-def _of_file(draft: Draft, document: Document) -> Draft:
+def _of_file(draft: Draft, document: ConfigDocument) -> Draft:
     # Go's decoder of JSON, through which etcd reads YAML, ignores case.
-    entries = [Entry(name.lower(), node, KEYED) for name, node in document.root.keys.items() if node]
+    entries = [ConfigEntry(name.lower(), node, KEYED) for name, node in document.root.keys.items() if node]
     draft.ignore_misspelled(entries, UNITS)
     return _read(draft, {entry.name: entry for entry in entries}, "{}", KEYED)
 
@@ -68,7 +68,7 @@ def _variable(name: str) -> str:
     return f"ETCD_{name.upper().replace('-', '_')}"
 
 
-def _of_process(process: Process, files: list[Document]) -> Draft:
+def _of_process(process: ConfiguredProcess, files: list[ConfigDocument]) -> Draft:
     draft = Draft.of("etcd", process)
     flags = {name: entry for name in NAMES if (entry := process.flag(name))}
     variables = {name: entry for name in NAMES if (entry := process.variable(_variable(name)))}
@@ -105,7 +105,7 @@ def _of_process(process: Process, files: list[Document]) -> Draft:
 
 def _read(
     draft: Draft,
-    entries: dict[str, Entry],
+    entries: dict[str, ConfigEntry],
     pattern: str,
     template: str,
     elsewhere: str = "",
@@ -126,7 +126,7 @@ def _read(
         spelled = pattern.format(key if "_" in pattern else name)
         if pattern.startswith("ETCD"):
             spelled = spelled.upper()
-        default = Setting(spelled, value, unit, template)
+        default = FileSetting(spelled, value, unit, template)
         if unit == "flag":  # the default of pre-vote depends on the release
             draft.take(key, entries.get(name), default.as_guess(not version or bool(elsewhere)))
         else:
@@ -150,7 +150,7 @@ def _release(preset: str) -> tuple[int, ...]:
     return tuple(map(int, preset.removeprefix("etcd-").split(".")))
 
 
-def _count_members(draft: Draft, entries: dict[str, Entry]) -> None:
+def _count_members(draft: Draft, entries: dict[str, ConfigEntry]) -> None:
     """Count the names in `initial-cluster`, which lists the members of the day on which this one joined."""
     process = draft.process
     listed, state = (entries[name].node.text if name in entries else "" for name in NAMES[-2:])
@@ -171,7 +171,7 @@ def _count_members(draft: Draft, entries: dict[str, Entry]) -> None:
         draft.members = process.replicas
 
 
-def metrics(text: str, file: str) -> Metrics | None:
+def metrics(text: str, file: str) -> EtcdMetrics | None:
     """Return the latencies in a scrape of `/metrics`, which may be pasted into other text."""
     if histograms.ETCD_FSYNC not in text and histograms.ETCD_ROUND_TRIP not in text:
         return None
@@ -204,7 +204,9 @@ def metrics(text: str, file: str) -> Metrics | None:
     is_one_member = peers and all(sum('"+Inf"' in line for line in found) == 1 for found in peers.values())
     quartiles = {peer: _lower_quartile(histogram) for peer, histogram in trips.items()}
     notes = [note.removesuffix(" (set `maximum`)") for note in notes]
-    return Metrics(Location(file), fsync, quartiles, len(peers) + 1 if is_one_member else None, tuple(notes))
+    return EtcdMetrics(
+        Location(file), fsync, quartiles, len(peers) + 1 if is_one_member else None, tuple(notes)
+    )
 
 
 def _lower_quartile(histogram: Histogram) -> int:

@@ -13,7 +13,14 @@ from pathlib import Path
 
 from leadersim._checking.election import Location
 from leadersim._checking.project import FILE_NAMES, Project, repository_of
-from leadersim._checking.readers.documents import TOO_LARGE, Budget, Document, Node, Unreadable, parse
+from leadersim._checking.readers.documents import (
+    TOO_LARGE,
+    Budget,
+    ConfigDocument,
+    ConfigNode,
+    Unreadable,
+    parse,
+)
 from leadersim._checking.readers.ignored import Ignored
 from leadersim._checking.readers.programs import of_image
 from sim.file_kinds import FileKind, mismatch
@@ -53,7 +60,7 @@ _DEFINITION = "\nkind: CustomResourceDefinition"
 
 
 @dataclass(eq=False)
-class File:
+class InputFile:
     """One file, which is read and parsed when it is first needed.
 
     Attributes:
@@ -70,7 +77,7 @@ class File:
     root: Path | None
     errors: list[Unreadable] = field(default_factory=list)
     is_built: bool = False
-    lacks: list[Node] = field(default_factory=list)
+    lacks: list[ConfigNode] = field(default_factory=list)
 
     @property
     def is_named(self) -> bool:
@@ -93,9 +100,9 @@ class File:
         return text if self.is_named or not _is_code(text, self.path.suffix) else ""
 
     @cached_property
-    def whole(self) -> Document:
+    def whole(self) -> ConfigDocument:
         """The whole file as one document that has not been parsed."""
-        return Document(
+        return ConfigDocument(
             re.sub(r"\.(j2|tpl|tmpl|template|erb)$", "", self.path.name),
             Location(self.name, 1),
             self.text.split("\n"),
@@ -107,7 +114,7 @@ class File:
         )
 
     @cached_property
-    def documents(self) -> list[Document]:
+    def documents(self) -> list[ConfigDocument]:
         """The parsed documents in the file."""
         if self.name != STDIN and (wrong := mismatch(self.name, FileKind.CONFIGURATION, FileKind.MANIFEST)):
             if self.is_named:
@@ -154,16 +161,16 @@ def _is_code(text: str, suffix: str) -> bool:
     return is_script or is_unit_test or bool(is_kind)
 
 
-def collect(paths: Sequence[str], project: Project) -> tuple[dict[Path, File], list[Path]]:
+def collect(paths: Sequence[str], project: Project) -> tuple[dict[Path, InputFile], list[Path]]:
     """Return the files by absolute path, and the other project files. The path `-` is standard input."""
-    files: dict[Path, File] = {}
+    files: dict[Path, InputFile] = {}
     for path in paths:
         if path != "-" and is_folder(Path(path)):
             for name in _walk(Path(path), project):
-                file = File(name, project, Path(path))
+                file = InputFile(name, project, Path(path))
                 files.setdefault(file.path, file)
         elif not project.excludes(path):
-            file = File(STDIN if path == "-" else path, project, root=None)
+            file = InputFile(STDIN if path == "-" else path, project, root=None)
             files[file.path] = file
     files.pop(Path(os.path.abspath(project.path)), None)
     projects = [path for path in files if path.name in FILE_NAMES]

@@ -6,10 +6,10 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from leadersim._checking.election import Setting
-from leadersim._checking.readers.documents import UNKNOWN, Document, Node, replicas
+from leadersim._checking.election import FileSetting
+from leadersim._checking.readers.documents import UNKNOWN, ConfigDocument, ConfigNode, replicas
 from leadersim._checking.readers.draft import Draft, value_of
-from leadersim._checking.readers.processes import KEYED, Entry, Process, basename, in_file
+from leadersim._checking.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, basename, in_file
 from protocols.lease import consul as lock
 from protocols.raft.hashicorp import CONSUL, NOMAD, VAULT
 
@@ -25,7 +25,7 @@ _CHECKED = 'only "raft" and "consul" can be checked'
 _CLIENT = "this agent is not a server; pass the configuration of a server"
 
 
-def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
+def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield a draft for each server's configuration."""
     files = [document for document in documents if document.syntax == "hcl" or _is_json(document)]
     # Operators take the same in YAML, where a common word such as `server` does not identify it.
@@ -50,23 +50,23 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     yield from _consul(files, processes)
 
 
-def _last(documents: list[Document], *path: str) -> Entry | None:
+def _last(documents: list[ConfigDocument], *path: str) -> ConfigEntry | None:
     """Return the last value at a path, as later files override earlier ones."""
     found = [(document, node) for document in documents for node in document.root.all(*path) if node.text]
-    return Entry(path[-1], found[-1][1], _template(found[-1][0])) if found else None
+    return ConfigEntry(path[-1], found[-1][1], _template(found[-1][0])) if found else None
 
 
-def _is_json(document: Document) -> bool:
+def _is_json(document: ConfigDocument) -> bool:
     return document.syntax == "tree" and "".join(document.lines[:100]).lstrip().startswith("{")
 
 
-def _template(document: Document) -> str:
+def _template(document: ConfigDocument) -> str:
     if document.syntax == "hcl":
         return _HCL
     return '"{name}": {value}' if _is_json(document) else KEYED
 
 
-def _read(draft: Draft, documents: list[Document], *block: str, elsewhere: str = "") -> Draft:
+def _read(draft: Draft, documents: list[ConfigDocument], *block: str, elsewhere: str = "") -> Draft:
     spec = SPECS[draft.system]
     key = "performance_multiplier" if draft.system == "vault" else "raft_multiplier"
     entry = _last(documents, *block, key)
@@ -77,9 +77,9 @@ def _read(draft: Draft, documents: list[Document], *block: str, elsewhere: str =
             f"may be set by the value of {whole.name} (line {whole.location.line}); write the block out"
         )
     template = _template(documents[0]) if documents else _HCL
-    draft.take(key, entry, Setting(key, getattr(spec.parameters(), key), "count", template), elsewhere)
+    draft.take(key, entry, FileSetting(key, getattr(spec.parameters(), key), "count", template), elsewhere)
     if draft.system == "consul":
-        draft.optional[_NO_PRE_VOTE] = Setting(_NO_PRE_VOTE, False, "flag", template)
+        draft.optional[_NO_PRE_VOTE] = FileSetting(_NO_PRE_VOTE, False, "flag", template)
         if disabled := _last(documents, _NO_PRE_VOTE):
             draft.take(_NO_PRE_VOTE, disabled, draft.optional[_NO_PRE_VOTE])
     if (leaves := _last(documents, "leave_on_terminate")) and value_of(leaves, "flag"):
@@ -100,12 +100,12 @@ def _read(draft: Draft, documents: list[Document], *block: str, elsewhere: str =
     return draft
 
 
-def _folder(document: Document) -> str:
+def _folder(document: ConfigDocument) -> str:
     """Return what the files of one cluster have in common."""
     return f"{document.location.file} {document.namespace}" if document.outer else str(document.folder)
 
 
-def _vault(document: Document, files: list[Document]) -> Iterator[Draft]:
+def _vault(document: ConfigDocument, files: list[ConfigDocument]) -> Iterator[Draft]:
     """Yield the election of the storage backend that decides it, if the document has one."""
     kinds = ("raft", "consul", *OTHER_LOCKS, *WITHOUT_ELECTION)
     paths = [(key, kind) for key in ("ha_storage", "ha_backend", "storage", "backend") for kind in kinds]
@@ -115,7 +115,7 @@ def _vault(document: Document, files: list[Document]) -> Iterator[Draft]:
     block = document.root.all(key, kind)[0]
     draft = Draft.of("vault", document, at=block.location)
     draft.members = replicas(document.outer)
-    owner = document.outer[0][1] if document.outer else Node()
+    owner = document.outer[0][1] if document.outer else ConfigNode()
     if owner["kind"].text == "Vault" and owner["spec"]["size"]:  # the operator of Bank-Vaults
         draft.members = owner["spec"]["size"].count or None
     if kind == "raft":
@@ -129,7 +129,7 @@ def _vault(document: Document, files: list[Document]) -> Iterator[Draft]:
         yield draft.refuse("unsupported", f'Vault on {key} "{kind}" is not supported yet; {_CHECKED}')
 
 
-def _vault_on_consul(draft: Draft, document: Document, key: str, files: list[Document]) -> Draft:
+def _vault_on_consul(draft: Draft, document: ConfigDocument, key: str, files: list[ConfigDocument]) -> Draft:
     """Read the options of the lock, and the multiplier of Consul's servers if another file has it."""
     draft.variant = "vault"
     draft.cluster = draft.members, key, document.owner, _folder(document)
@@ -138,17 +138,21 @@ def _vault_on_consul(draft: Draft, document: Document, key: str, files: list[Doc
         entry = _last([document], key, "consul", name)
         # Vault reads a bare number as seconds, but passes session_ttl on as text, and the lock refuses it.
         is_bare = name == "lock_wait_time" and entry and entry.node.text.isdigit()
-        draft.take(name, entry, Setting(name, getattr(usual, name), "s" if is_bare else "duration", template))
+        draft.take(
+            name, entry, FileSetting(name, getattr(usual, name), "s" if is_bare else "duration", template)
+        )
         if misplaced := _last([document], name):
             draft.ignore(misplaced, f"it is outside the {key} consul block")
-    draft.optional["raft_multiplier"] = Setting("raft_multiplier", usual.raft_multiplier, "count", template)
+    draft.optional["raft_multiplier"] = FileSetting(
+        "raft_multiplier", usual.raft_multiplier, "count", template
+    )
     if multiplier := _last(files, "performance", "raft_multiplier"):
         draft.take("raft_multiplier", multiplier, draft.optional["raft_multiplier"])
     draft.verify = lambda draft: draft.validate(lambda **values: lock.check(replace(usual, **values)))
     return draft
 
 
-def _nomad(document: Document) -> Draft:
+def _nomad(document: ConfigDocument) -> Draft:
     expected, enabled = (_last([document], "server", key) for key in ("bootstrap_expect", "enabled"))
     draft = Draft.of("nomad", document)
     _count(draft, expected)
@@ -157,7 +161,7 @@ def _nomad(document: Document) -> Draft:
     return _read(draft, [document], "server")
 
 
-def _consul(files: list[Document], processes: list[Process]) -> Iterator[Draft]:
+def _consul(files: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield the servers. Consul merges the files of a folder, so those without `server` apply to all."""
     paths = ("server",), ("bootstrap_expect",), ("performance", "raft_multiplier"), (_NO_PRE_VOTE,)
     files = [document for document in files if any(_last([document], *path) for path in paths)]
@@ -179,7 +183,7 @@ def _consul(files: list[Document], processes: list[Process]) -> Iterator[Draft]:
             yield _consul_server(draft, beside)
 
 
-def _consul_process(process: Process, files: list[Document]) -> Iterator[Draft]:
+def _consul_process(process: ConfiguredProcess, files: list[ConfigDocument]) -> Iterator[Draft]:
     config = process.flag("config-file", "config-dir")
     mounted = (name for name in process.mounts if re.search(r"\.(json|hcl)$|^config$", name))
     path = config.node.text if config else next(mounted, "")
@@ -205,7 +209,7 @@ def _consul_process(process: Process, files: list[Document]) -> Iterator[Draft]:
 
 
 def _consul_server(
-    draft: Draft, documents: list[Document], expected: Entry | None = None, elsewhere: str = ""
+    draft: Draft, documents: list[ConfigDocument], expected: ConfigEntry | None = None, elsewhere: str = ""
 ) -> Draft:
     for document in documents:
         document.used = True
@@ -218,6 +222,6 @@ def _consul_server(
     return _read(draft, documents, "performance", elsewhere=elsewhere)
 
 
-def _count(draft: Draft, entry: Entry | None) -> None:
+def _count(draft: Draft, entry: ConfigEntry | None) -> None:
     draft.members = entry.node.count or None if entry else None
     draft.may_have_more_members = True  # more servers can join than a bootstrap expects

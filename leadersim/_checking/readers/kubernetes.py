@@ -6,25 +6,32 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from leadersim._checking.election import Setting, Unit
-from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, printable, replicas
+from leadersim._checking.election import FileSetting, Unit
+from leadersim._checking.readers.documents import (
+    UNKNOWN,
+    ConfigDocument,
+    ConfigNode,
+    Trail,
+    printable,
+    replicas,
+)
 from leadersim._checking.readers.draft import Draft, letters, value_of
 from leadersim._checking.readers.processes import (
     KEYED,
-    Entry,
-    Process,
+    ConfigEntry,
+    ConfiguredProcess,
     basename,
     image_of,
     in_file,
     version_of,
 )
-from leadersim._checking.readers.programs import Program, Version, known
+from leadersim._checking.readers.programs import KnownProgram, Version, known
 from protocols.api import SECOND
 from protocols.lease.kubernetes import KubernetesParameters, check
 
 TIMERS = ("lease_duration", "renew_deadline", "retry_period")
 
-Blocks = dict[Document, list[tuple[Trail, str, list[Entry]]]]
+Blocks = dict[ConfigDocument, list[tuple[Trail, str, list[ConfigEntry]]]]
 
 # Authors name these freely, so the patterns apply to names in lower case and without separators.
 _START = r"(.*(leader|elect|election)|vip)?"
@@ -54,7 +61,7 @@ def _version(image: str) -> Version | None:
     return version_of(image) or ((0, 0) if "@" in image else None)
 
 
-def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
+def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield the elections of processes, then those of the blocks that no process reads, and of Leases."""
     blocks = {document: found for document in documents if (found := list(_blocks(document)))}
     drafts = [draft for process in processes if (draft := _of_process(process, blocks, documents))]
@@ -75,7 +82,7 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
         yield from _leases(document)
 
 
-def other_workloads(processes: list[Process], drafts: list[Draft]) -> list[Draft]:
+def other_workloads(processes: list[ConfiguredProcess], drafts: list[Draft]) -> list[Draft]:
     """Return a draft for each container that shows no election, for the project file to complete.
 
     The first container of a workload that may write Leases is reported as skipped.
@@ -94,7 +101,7 @@ def other_workloads(processes: list[Process], drafts: list[Draft]) -> list[Draft
     return found
 
 
-def _of_block(document: Document, trail: Trail, prefix: str, entries: list[Entry]) -> Draft:
+def _of_block(document: ConfigDocument, trail: Trail, prefix: str, entries: list[ConfigEntry]) -> Draft:
     image = next(filter(None, (image_of(node) for _, node in reversed(trail))), "")
     program = known(image, version=_version(image), block=f"{prefix} {_kind(document)} {_map(trail)}")
     name = f"{document.label(trail)}:{printable(prefix)}".removesuffix(":")
@@ -114,17 +121,17 @@ def _completes(block: Draft, drafts: list[Draft]) -> bool:
     return True
 
 
-def _kind(document: Document) -> str:
+def _kind(document: ConfigDocument) -> str:
     return f"{document.root['apiVersion'].text} {document.root['kind'].text}"
 
 
 def _map(trail: Trail) -> str:
     """Return the name and namespace of the ConfigMap whose data this is, if any."""
-    metadata = trail[-2][1]["metadata"] if trail[-1][0] == "data" else Node()
+    metadata = trail[-2][1]["metadata"] if trail[-1][0] == "data" else ConfigNode()
     return f"{metadata['name'].text} {metadata['namespace'].text}"
 
 
-def _blocks(document: Document) -> Iterator[tuple[Trail, str, list[Entry]]]:
+def _blocks(document: ConfigDocument) -> Iterator[tuple[Trail, str, list[ConfigEntry]]]:
     """Yield the mappings with settings. Ansible variables are grouped by what precedes `leader_elect`."""
     has_block = False
     for trail in document.trails:
@@ -134,7 +141,7 @@ def _blocks(document: Document) -> Iterator[tuple[Trail, str, list[Entry]]]:
         if any(name in _READ_AS_PROCESSES for name, _ in trail):
             continue
         is_block = bool(_BLOCK.fullmatch(letters(key)) or "leader-election" in _map(trail))
-        groups: dict[str, list[Entry]] = {}
+        groups: dict[str, list[ConfigEntry]] = {}
         for entry in _entries(node, is_block):
             prefix = entry.name.partition("_leader_elect")[0] if "_leader_elect" in entry.name else ""
             groups.setdefault(prefix, []).append(entry)
@@ -158,31 +165,31 @@ def _blocks(document: Document) -> Iterator[tuple[Trail, str, list[Entry]]]:
         yield (("", root),), "", []
 
 
-def _entries(node: Node, is_block: bool) -> Iterator[Entry]:
+def _entries(node: ConfigNode, is_block: bool) -> Iterator[ConfigEntry]:
     """Yield the settings of a mapping. In a block, a key such as `ttl` is named `leaderElection.ttl`."""
     for name, value in node.keys.items():
         if _LIKE_A_TIMER.search(letters(name)):
             if value.keys:
-                value = Node(UNKNOWN, value.location, problem="is not a plain value; write it out")
+                value = ConfigNode(UNKNOWN, value.location, problem="is not a plain value; write it out")
         elif is_block:
             nested = [(f"{name}.{key}", child) for key, child in value.keys.items()] or [(name, value)]
-            named = (Entry(f"leaderElection.{key}", child, KEYED) for key, child in nested)
+            named = (ConfigEntry(f"leaderElection.{key}", child, KEYED) for key, child in nested)
             if timers := list(filter(_is_like_a_timer, named)):
                 yield from timers
                 continue
         if value and not value.keys and value.text != "0s":  # Kubernetes replaces zero with the default
-            yield Entry(
+            yield ConfigEntry(
                 f"leaderElection.{name}" if is_block and name in _SWITCHES_OF_BLOCKS else name, value, KEYED
             )
 
 
-def _is_like_a_timer(entry: Entry) -> bool:
+def _is_like_a_timer(entry: ConfigEntry) -> bool:
     name = letters(entry.name)
     is_timer = _LIKE_A_TIMER.search(name) or any(_last([entry], key) for key in TIMERS)
     return bool(is_timer or ("leaderelect" in name and value_of(entry, "duration")))
 
 
-def _timers(entries: list[Entry]) -> dict[str, Entry | None]:
+def _timers(entries: list[ConfigEntry]) -> dict[str, ConfigEntry | None]:
     """Return the written timers. A prefix that the only renew deadline has is accepted for all three."""
     written = {key: _last(entries, key) for key in TIMERS}
     prefixes = {m[1] for entry in entries if (m := re.match("(.*?)(lease)?renewdead", letters(entry.name)))}
@@ -191,7 +198,7 @@ def _timers(entries: list[Entry]) -> dict[str, Entry | None]:
     return written
 
 
-def _last(entries: list[Entry], key: str, prefix: str = "") -> Entry | None:
+def _last(entries: list[ConfigEntry], key: str, prefix: str = "") -> ConfigEntry | None:
     """Return the entry that counts. `--leader-elect-retry-period` is preferred to a `--retry-period`."""
     found = [
         entry for entry in entries if re.fullmatch(_NAMES[key], letters(entry.name).removeprefix(prefix))
@@ -199,11 +206,11 @@ def _last(entries: list[Entry], key: str, prefix: str = "") -> Entry | None:
     return max(reversed(found), key=lambda entry: "leader" in entry.name.lower(), default=None)
 
 
-def _switch(entries: list[Entry]) -> Entry | None:
+def _switch(entries: list[ConfigEntry]) -> ConfigEntry | None:
     return _last(entries, "off") or _last(entries, "switch")
 
 
-def _program(process: Process) -> Program:
+def _program(process: ConfiguredProcess) -> KnownProgram:
     """Return the program of a process.
 
     In a job, a chart or a script, a known image counts only if a flag shows that the process elects.
@@ -219,7 +226,7 @@ def _program(process: Process) -> Program:
     return program
 
 
-def _draft(process: Process) -> Draft:
+def _draft(process: ConfiguredProcess) -> Draft:
     draft = Draft.of("kubernetes", process)
     draft.members, draft.notes = process.replicas, list(process.notes)
     if process.workload:
@@ -228,7 +235,7 @@ def _draft(process: Process) -> Draft:
     return draft
 
 
-def _of_process(process: Process, blocks: Blocks, documents: list[Document]) -> Draft | None:
+def _of_process(process: ConfiguredProcess, blocks: Blocks, documents: list[ConfigDocument]) -> Draft | None:
     program, config = _program(process), process.flag("config", "config-file", "config-path")
     files = []
     if config or program.has_config_file or not (program.name or process.is_in_script):
@@ -256,7 +263,7 @@ def _of_process(process: Process, blocks: Blocks, documents: list[Document]) -> 
     elsewhere = _elsewhere(process, program, None if files else config, documents)
     is_complete = process.installer != "chart" and not (elsewhere or config or files)
     if is_complete and not program.elects_by_default and not _switch(entries):
-        _turn_off(draft, program, Entry(program.switch[0], Node(location=process.location)))
+        _turn_off(draft, program, ConfigEntry(program.switch[0], ConfigNode(location=process.location)))
     _read(draft, program, entries, _version(process.image), bool(files), elsewhere)
     used = [entry.node.text for entry in entries]  # as in --leader-elect-retry-period=$(RETRY_PERIOD)
     for entry in _timers([each for name in process.variables if (each := process.variable(name))]).values():
@@ -265,7 +272,7 @@ def _of_process(process: Process, blocks: Blocks, documents: list[Document]) -> 
     return draft
 
 
-def _arguments(process: Process, program: Program) -> list[Entry]:
+def _arguments(process: ConfiguredProcess, program: KnownProgram) -> list[ConfigEntry]:
     """Return the variables and flags that a program reads. Later ones override earlier ones."""
     names = program.variables if program.name else list(process.variables)
     variables = [entry for name in names if (entry := process.variable(name))]
@@ -277,7 +284,12 @@ def _arguments(process: Process, program: Program) -> list[Entry]:
     return process.flags + variables + switches
 
 
-def _elsewhere(process: Process, program: Program, config: Entry | None, documents: list[Document]) -> str:
+def _elsewhere(
+    process: ConfiguredProcess,
+    program: KnownProgram,
+    config: ConfigEntry | None,
+    documents: list[ConfigDocument],
+) -> str:
     """Return where a process may have settings that cannot be seen, with the fix."""
     if config and (program.has_config_file or not program.name):
         # A file without timers may have been passed. In a ConfigMap, it is not a document.
@@ -287,7 +299,7 @@ def _elsewhere(process: Process, program: Program, config: Entry | None, documen
     return process.more_flags or (process.more_variables if program.variables or not program.name else "")
 
 
-def _turn_off(draft: Draft, program: Program, switch: Entry) -> None:
+def _turn_off(draft: Draft, program: KnownProgram, switch: ConfigEntry) -> None:
     name, value = printable(switch.name), "false" if _last([switch], "off") else "true"
     draft.switch = switch.template.format(name=name, value=value)
     workload = draft.process and draft.process.workload
@@ -303,8 +315,8 @@ def _turn_off(draft: Draft, program: Program, switch: Entry) -> None:
 
 def _read(
     draft: Draft,
-    program: Program,
-    entries: list[Entry],
+    program: KnownProgram,
+    entries: list[ConfigEntry],
     version: Version | None = None,
     has_block: bool = False,
     elsewhere: str = "",
@@ -337,7 +349,7 @@ def _read(
     return draft
 
 
-def _default(draft: Draft, program: Program, key: str, has_block: bool) -> Setting:
+def _default(draft: Draft, program: KnownProgram, key: str, has_block: bool) -> FileSetting:
     """Return the default of a setting. It is named like client-go's field, unless its real name is known."""
     name, template = key.title().replace("_", ""), KEYED
     unit: Unit = "duration" if key in TIMERS else "flag"
@@ -349,10 +361,10 @@ def _default(draft: Draft, program: Program, key: str, has_block: bool) -> Setti
         if name.startswith("--"):
             prefix, template = draft.process.flag_style
             name = prefix + name.removeprefix("--")
-    return Setting(name, program.values[key], unit, template)
+    return FileSetting(name, program.values[key], unit, template)
 
 
-def _unit(draft: Draft, program: Program, key: str, entry: Entry) -> Unit:
+def _unit(draft: Draft, program: KnownProgram, key: str, entry: ConfigEntry) -> Unit:
     """Return the unit of a written timer: that of its program, of its value, or of the end of its name."""
     if program.name and draft.process:
         return program.unit
@@ -371,7 +383,7 @@ def _unit(draft: Draft, program: Program, key: str, entry: Entry) -> Unit:
     return "ms"
 
 
-def _verify(draft: Draft, program: Program, elsewhere: str) -> None:
+def _verify(draft: Draft, program: KnownProgram, elsewhere: str) -> None:
     if elsewhere and not program.name and any(draft.settings[key].origin == "guessed" for key in TIMERS):
         draft.notes.append(f"the timers {elsewhere}")
     if leading := draft.settings.get(program.scales_with):
@@ -385,7 +397,7 @@ def _verify(draft: Draft, program: Program, elsewhere: str) -> None:
         draft.adjust("lease_duration", draft.settings["lease_duration"].value // SECOND * SECOND)
 
 
-def _leases(document: Document) -> Iterator[Draft]:
+def _leases(document: ConfigDocument) -> Iterator[Draft]:
     for trail in document.trails:
         node = trail[-1][1]
         metadata, duration = node["metadata"], node["spec"]["leaseDurationSeconds"]
@@ -396,5 +408,5 @@ def _leases(document: Document) -> Iterator[Draft]:
             draft = Draft.of(
                 "kubernetes", document, printable(f"{namespace}/{name}".lstrip("/")), node.location
             )
-            entries = [Entry("leaseDurationSeconds", duration, KEYED)]
+            entries = [ConfigEntry("leaseDurationSeconds", duration, KEYED)]
             yield _read(draft, known(name).model_copy(update={"name": ""}), entries)

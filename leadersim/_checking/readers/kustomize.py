@@ -1,7 +1,7 @@
 """Applies the patches, replica counts and images of a kustomization, and keeps the line of each value.
 
 A base alone, or a patch alone, says something else than what is deployed. Objects keep the names that their
-files give them. What cannot be applied here makes the workloads skipped, with `Document.skip_reason`.
+files give them. What cannot be applied here makes the workloads skipped, with `ConfigDocument.skip_reason`.
 
 Source: the reference of `kustomization.yaml` for Kustomize 5, and RFC 6902.
 """
@@ -16,8 +16,8 @@ from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from pathlib import Path
 
-from leadersim._checking.readers.documents import Document, Node, Unreadable, parse, with_root
-from leadersim._checking.readers.files import File
+from leadersim._checking.readers.documents import ConfigDocument, ConfigNode, Unreadable, parse, with_root
+from leadersim._checking.readers.files import InputFile
 
 NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _LISTS_BY_NAME = ("containers", "initContainers", "env", "volumes", "volumeMounts")
@@ -25,7 +25,7 @@ _NOT_APPLIED = "a kustomization changes it in a way that is not read; pass the o
 _CHANGES_ELECTION = re.compile(r"(?i)spec[./]replicas|\breplicas:|leader.?elect|[./]args\b")
 
 
-def build_all(files: dict[Path, File]) -> tuple[list[list[Document]], set[File]]:
+def build_all(files: dict[Path, InputFile]) -> tuple[list[list[ConfigDocument]], set[InputFile]]:
     """Return the documents of each kustomization that no other includes, and the files that all consume."""
     tops = [file for file in files.values() if file.path.name in NAMES and not file.chart]
     inputs = {top: _inputs(top, files, set()) for top in tops}
@@ -44,27 +44,27 @@ def build_all(files: dict[Path, File]) -> tuple[list[list[Document]], set[File]]
     return built, {*tops, *included, *unused}
 
 
-def _is_patch(file: File) -> bool:
+def _is_patch(file: InputFile) -> bool:
     is_partial = "containers:" in file.text and "selector:" not in file.text and "patch" in file.path.name
     return not file.is_named and (is_partial or "- op:" in file.text)
 
 
-def _root(file: File) -> Node:
-    return next((document.root for document in file.documents if document.root), Node())
+def _root(file: InputFile) -> ConfigNode:
+    return next((document.root for document in file.documents if document.root), ConfigNode())
 
 
-def _referenced(file: File, reference: Node, files: dict[Path, File]) -> File | None:
+def _referenced(file: InputFile, reference: ConfigNode, files: dict[Path, InputFile]) -> InputFile | None:
     text = (reference["path"] or reference).text.rpartition("=")[2]
     path = Path(os.path.normpath(file.path.parent / text))
     candidates = (path, *(path / name for name in NAMES)) if text else ()
     return next((files[each] for each in candidates if each in files), None)
 
 
-def _patches(root: Node) -> list[Node]:
+def _patches(root: ConfigNode) -> list[ConfigNode]:
     return [*root["patchesStrategicMerge"].items, *root["patches"].items, *root["patchesJson6902"].items]
 
 
-def _missing(file: File, references: list[Node], files: dict[Path, File]) -> list[Node]:
+def _missing(file: InputFile, references: list[ConfigNode], files: dict[Path, InputFile]) -> list[ConfigNode]:
     """Return the paths and URLs that are neither among the files nor excluded."""
     paths = (each["path"] or each for each in references if not _referenced(file, each, files))
     return [
@@ -75,10 +75,10 @@ def _missing(file: File, references: list[Node], files: dict[Path, File]) -> lis
     ]
 
 
-def _inputs(file: File, files: dict[Path, File], found: set[File]) -> set[File]:
+def _inputs(file: InputFile, files: dict[Path, InputFile], found: set[InputFile]) -> set[InputFile]:
     """Add a file to `found`, and all that it refers to if it is a kustomization."""
     found.add(file)
-    root = _root(file) if file.path.name in NAMES else Node()
+    root = _root(file) if file.path.name in NAMES else ConfigNode()
     references = [each for key in ("resources", "bases", "components") for each in root[key].items]
     file.lacks = _missing(file, references + _patches(root), files)
     file.lacks += root["helmCharts"].items + root["helmChartInflationGenerator"].items
@@ -92,13 +92,13 @@ def _inputs(file: File, files: dict[Path, File], found: set[File]) -> set[File]:
 class _Build:
     """The build of one kustomization. Its objects are copies of documents, whose nodes are never changed."""
 
-    files: dict[Path, File]
-    top: File
-    generated: list[Document] = field(default_factory=list)
+    files: dict[Path, InputFile]
+    top: InputFile
+    generated: list[ConfigDocument] = field(default_factory=list)
     affixes: list[tuple[str, str]] = field(default_factory=list)
     is_partial: bool = False
 
-    def documents(self) -> list[Document]:
+    def documents(self) -> list[ConfigDocument]:
         """Return the objects, and the configuration files inside them."""
         objects = self._built(self.top, [], ())
         # Overlays that one kustomization joins have the same names here, so their ConfigMaps are ambiguous.
@@ -112,7 +112,9 @@ class _Build:
         found = [each for built in objects for each in with_root(built)] + self.generated
         return [replace(each, folder=self.top.path.parent, overlay=self.top.whole.path) for each in found]
 
-    def _built(self, file: File, objects: list[Document], above: tuple[File, ...]) -> list[Document]:
+    def _built(
+        self, file: InputFile, objects: list[ConfigDocument], above: tuple[InputFile, ...]
+    ) -> list[ConfigDocument]:
         self.top.whole.budget.spend(100)
         if file in above:
             raise Unreadable(file.whole.location, "this kustomization includes itself; remove the cycle")
@@ -135,12 +137,12 @@ class _Build:
         self.affixes.append((root["namePrefix"].text, root["nameSuffix"].text))
         return objects
 
-    def _each(self, file: File, references: list[Node]) -> Iterator[File]:
+    def _each(self, file: InputFile, references: list[ConfigNode]) -> Iterator[InputFile]:
         return filter(None, (_referenced(file, reference, self.files) for reference in references))
 
-    def _generate(self, file: File, generator: Node, objects: list[Document]) -> None:
+    def _generate(self, file: InputFile, generator: ConfigNode, objects: list[ConfigDocument]) -> None:
         name = generator["name"]
-        root = Node(keys={"kind": Node("ConfigMap"), "metadata": Node(keys={"name": name})})
+        root = ConfigNode(keys={"kind": ConfigNode("ConfigMap"), "metadata": ConfigNode(keys={"name": name})})
         for reference in generator["files"].items:
             key = Path(reference.text.partition("=")[0]).name
             self.generated = [d for d in self.generated if (d.owner, d.name) != (name.text, key)]
@@ -149,15 +151,17 @@ class _Build:
                     replace(d, name=key, outer=(("", root), *d.outer)) for d in other.documents
                 ]
         pairs = ((each, *each.text.partition("=")) for each in generator["literals"].items)
-        root.keys["data"] = Node(keys={key: each.saying(value.strip('"')) for each, key, _, value in pairs})
+        root.keys["data"] = ConfigNode(
+            keys={key: each.saying(value.strip('"')) for each, key, _, value in pairs}
+        )
         root.keys["data"].location = generator.location
-        for earlier in self._targets(Node(keys={"kind": root["kind"], "name": name}), objects):
+        for earlier in self._targets(ConfigNode(keys={"kind": root["kind"], "name": name}), objects):
             objects.remove(earlier)
             root = _merged(earlier.root, root) if generator["behavior"].text == "merge" else root
         if not generator["envs"]:  # otherwise its content is not known, like that of a missing ConfigMap
             objects.append(replace(file.documents[0], root=root))
 
-    def _patch(self, file: File, patch: Node, objects: list[Document]) -> None:
+    def _patch(self, file: InputFile, patch: ConfigNode, objects: list[ConfigDocument]) -> None:
         if other := _referenced(file, patch, self.files):
             parts = other.documents
             file.errors += other.errors
@@ -166,7 +170,7 @@ class _Build:
             start = text.location.below(1) if text.source else text.location
             parts = list(parse(replace(file.whole, location=start, lines=text.text.split("\n")), file.errors))
         for part in (each for each in parts if each.root and not each.outer):
-            own = Node(keys=part.root["metadata"].keys | {"kind": part.root["kind"]})
+            own = ConfigNode(keys=part.root["metadata"].keys | {"kind": part.root["kind"]})
             targets = self._targets(patch["target"] or own, objects)
             if not targets and not self.is_partial:  # a missing base is reported only once
                 objects.append(replace(part, skip_reason=_NOT_APPLIED))
@@ -177,7 +181,7 @@ class _Build:
                 elif _CHANGES_ELECTION.search("\n".join(part.lines)):
                     target.skip_reason = _NOT_APPLIED
 
-    def _targets(self, target: Node, objects: list[Document]) -> list[Document]:
+    def _targets(self, target: ConfigNode, objects: list[ConfigDocument]) -> list[ConfigDocument]:
         """Return the objects with a kind and a name. Of a pattern, only `.*` and `|` are understood."""
 
         def matches(key: str, text: str) -> bool:
@@ -193,12 +197,12 @@ class _Build:
                 found.append(each)
         return [each for each in found if matches("namespace", each.namespace)] or found
 
-    def _transform(self, file: File, objects: list[Document]) -> None:
+    def _transform(self, file: InputFile, objects: list[ConfigDocument]) -> None:
         root = _root(file)
         workloads = [each for each in objects if each.root["spec"]["template"]]
         for entry in root["replicas"].items:
             for target in self._targets(entry, workloads):
-                _apply(Node(keys={"spec": Node(keys={"replicas": entry["count"]})}), target)
+                _apply(ConfigNode(keys={"spec": ConfigNode(keys={"replicas": entry["count"]})}), target)
         texts = [
             node.text for node in root.all("replacements", "targets", "fieldPaths") + root.all("transformers")
         ]
@@ -212,7 +216,7 @@ class _Build:
                 workload.skip_reason = _NOT_APPLIED
 
 
-def _set_image(workload: Document, entry: Node) -> None:
+def _set_image(workload: ConfigDocument, entry: ConfigNode) -> None:
     path = ["spec", "template", "spec", "containers"]
     for index, container in enumerate(workload.root["spec"]["template"]["spec"]["containers"].items):
         name = re.sub("[:@][^/]*$", "", container["image"].text)  # a colon before a slash begins a port
@@ -226,11 +230,11 @@ def _set_image(workload: Document, entry: Node) -> None:
             workload.root = _edited(workload.root, [*path, str(index), "image"], "replace", image)
 
 
-def _apply(patch: Node, target: Document) -> None:
+def _apply(patch: ConfigNode, target: ConfigDocument) -> None:
     """Apply a strategic merge patch, or the operations of a JSON patch."""
     if patch.keys:
         content = {key: node for key, node in patch.keys.items() if key not in ("kind", "metadata")}
-        target.root = _merged(target.root, Node(keys=content))
+        target.root = _merged(target.root, ConfigNode(keys=content))
     for step in patch.items:
         try:
             path = step["path"].text.split("/", 50)[1:]
@@ -239,9 +243,9 @@ def _apply(patch: Node, target: Document) -> None:
             target.skip_reason = _NOT_APPLIED
 
 
-def _merged(base: Node, patch: Node, key: str = "") -> Node:
+def _merged(base: ConfigNode, patch: ConfigNode, key: str = "") -> ConfigNode:
     if patch["$patch"].text == "delete":
-        return Node()
+        return ConfigNode()
     if patch.is_null:
         return patch
     if base.keys and (patch.keys or not patch) and not patch["$patch"]:
@@ -250,11 +254,11 @@ def _merged(base: Node, patch: Node, key: str = "") -> Node:
     if key not in _LISTS_BY_NAME or any(item["$patch"].text == "replace" for item in patch.items):
         return patch
     earlier = {item["name"].text: item for item in base.items}
-    patched = [_merged(earlier.pop(item["name"].text, Node()), item) for item in patch.items]
+    patched = [_merged(earlier.pop(item["name"].text, ConfigNode()), item) for item in patch.items]
     return replace(patch, items=[*filter(None, patched), *earlier.values()])
 
 
-def _edited(node: Node, path: list[str], operation: str, value: Node) -> Node:
+def _edited(node: ConfigNode, path: list[str], operation: str, value: ConfigNode) -> ConfigNode:
     if operation == "test":
         return node
     if operation not in ("add", "replace", "remove"):

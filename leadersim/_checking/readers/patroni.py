@@ -13,26 +13,33 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from leadersim._checking.election import FileFinding, Setting
+from leadersim._checking.election import FileFinding, FileSetting
 from leadersim._checking.project import SKIP
-from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, printable, replicas
+from leadersim._checking.readers.documents import (
+    UNKNOWN,
+    ConfigDocument,
+    ConfigNode,
+    Trail,
+    printable,
+    replicas,
+)
 from leadersim._checking.readers.draft import Draft, is_placeholder
-from leadersim._checking.readers.processes import KEYED, Entry, Process
+from leadersim._checking.readers.processes import KEYED, ConfigEntry, ConfiguredProcess
 from protocols.api import SECOND
 
 _BOOLEAN = ("false", "true")
 DEFAULTS = {setting.name: setting for setting in (
-    Setting("ttl", 30 * SECOND, "s", KEYED),
-    Setting("loop_wait", 10 * SECOND, "s", KEYED),
-    Setting("retry_timeout", 10 * SECOND, "s", KEYED),
-    Setting("primary_start_timeout", 300 * SECOND, "s", KEYED),
-    Setting("maximum_lag_on_failover", 1 << 20, "count", KEYED),
-    Setting("failsafe_mode", 0, "count", KEYED, words=_BOOLEAN),
-    Setting("synchronous_mode", 0, "count", KEYED, words=(*_BOOLEAN, "quorum")),
-    Setting("synchronous_mode_strict", 0, "count", KEYED, words=_BOOLEAN),
+    FileSetting("ttl", 30 * SECOND, "s", KEYED),
+    FileSetting("loop_wait", 10 * SECOND, "s", KEYED),
+    FileSetting("retry_timeout", 10 * SECOND, "s", KEYED),
+    FileSetting("primary_start_timeout", 300 * SECOND, "s", KEYED),
+    FileSetting("maximum_lag_on_failover", 1 << 20, "count", KEYED),
+    FileSetting("failsafe_mode", 0, "count", KEYED, words=_BOOLEAN),
+    FileSetting("synchronous_mode", 0, "count", KEYED, words=(*_BOOLEAN, "quorum")),
+    FileSetting("synchronous_mode_strict", 0, "count", KEYED, words=_BOOLEAN),
 )}  # fmt: skip
 """The dynamic configuration, which all members share."""
-WATCHDOG = Setting("watchdog.mode", 1, "count", KEYED, words=("off", "automatic", "required"))
+WATCHDOG = FileSetting("watchdog.mode", 1, "count", KEYED, words=("off", "automatic", "required"))
 STORES = ("consul", "etcd", "etcd3", "exhibitor", "kubernetes", "raft", "zookeeper")
 """The sections that choose a DCS. Of several, Patroni takes the first in this order."""
 
@@ -42,11 +49,11 @@ _WORDS = dict.fromkeys(("on", "true", "yes", "1"), 1) | dict.fromkeys(("off", "f
 _WATCHDOG_WORDS = {"auto": 1, "automatic": 1, "require": 2, "required": 2}
 _GUESSES = {key: usual.as_guess() for key, usual in DEFAULTS.items()}
 _WAL_SEGMENT = 16 << 20
-_STANDBY = Node(keys={"host": Node("primary")})
+_STANDBY = ConfigNode(keys={"host": ConfigNode("primary")})
 _SHOW_CONFIG = "pass the output of `patronictl show-config`"
 
 
-def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
+def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield a draft for each member's file and each cluster. The variant is the section of the DCS."""
     forms = [found for document in documents for found in _forms(document)]
     scopes = {trail[-1][1]["scope"].text for form, _, trail in forms if form == "member"}
@@ -68,32 +75,34 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
         elif form != "dynamic":
             yield {"zalando": _of_zalando, "crunchy": _of_crunchy, "ansible": _of_ansible}[form](draft, node)
         elif node is not live:
-            _watchdog(draft, Node(), is_known=False)
+            _watchdog(draft, ConfigNode(), is_known=False)
             yield _completed(draft, node, _entries(node), DEFAULTS if len(trail) == 1 else _GUESSES)
     if forms:
         return
     for process in processes:
         if process.runs(r"patroni|spilo.*") or process.variables.keys() & {"PATRONI_SCOPE", "PATRONI_NAME"}:
             draft = Draft.of("patroni", process)
-            group = (process.variables.get(f"PATRONI_{key}", Node()).text for key in ("SCOPE", "CITUS_GROUP"))
+            group = (
+                process.variables.get(f"PATRONI_{key}", ConfigNode()).text for key in ("SCOPE", "CITUS_GROUP")
+            )
             draft.variant, draft.cluster = store, (process.location.file, process.workload, *group)
             draft.refuse(
                 "unresolved", f"Patroni's timers are not in this file; {_SHOW_CONFIG}", missing=_TIMERS
             )
-            _watchdog(draft, Node(), is_known=False)
-            yield _completed(draft, Node(), {}, _GUESSES)
+            _watchdog(draft, ConfigNode(), is_known=False)
+            yield _completed(draft, ConfigNode(), {}, _GUESSES)
 
 
-def _forms(document: Document) -> Iterator[tuple[str, Document, Trail]]:
+def _forms(document: ConfigDocument) -> Iterator[tuple[str, ConfigDocument, Trail]]:
     """Yield the outermost mappings that configure Patroni, each with its form."""
-    done: set[Node] = set()
+    done: set[ConfigNode] = set()
     for trail in document.trails:
         if not any(node in done for _, node in trail) and (form := _form(*trail[-1])):
             done.add(trail[-1][1])
             yield form, document, trail
 
 
-def _form(key: str, node: Node) -> str:
+def _form(key: str, node: ConfigNode) -> str:
     keys, kind = node.keys.keys(), node["kind"].text
     if kind == "postgresql" or ("numberOfInstances" in node["spec"].keys and node["spec"]["postgresql"]):
         return "zalando"
@@ -112,17 +121,17 @@ def _form(key: str, node: Node) -> str:
     return "dynamic" if is_dynamic or is_named or (key == "patroni" and "ttl" in keys) else ""
 
 
-def _entries(node: Node, prefix: str = "") -> dict[str, Entry]:
+def _entries(node: ConfigNode, prefix: str = "") -> dict[str, ConfigEntry]:
     names = {"primary_start_timeout": "master_start_timeout"}, {name: name for name in DEFAULTS}
     return {
-        key: Entry(prefix + name, node[prefix + name], KEYED)
+        key: ConfigEntry(prefix + name, node[prefix + name], KEYED)
         for spelling in names
         for key, name in spelling.items()
         if node[prefix + name]
     }
 
 
-def _strictly(draft: Draft, document: Document) -> Mapping[str, Any]:
+def _strictly(draft: Draft, document: ConfigDocument) -> Mapping[str, Any]:
     """Return a member's file as Patroni parses it, which is less tolerant. A template gives nothing."""
     from sim.hosted.patroni.config import parse  # imported late: few files need it
 
@@ -136,7 +145,7 @@ def _strictly(draft: Draft, document: Document) -> Mapping[str, Any]:
         return {}
 
 
-def _of_member(draft: Draft, node: Node, live: Node | None, parsed: Mapping[str, Any]) -> Draft:
+def _of_member(draft: Draft, node: ConfigNode, live: ConfigNode | None, parsed: Mapping[str, Any]) -> Draft:
     dynamic, scope = node["bootstrap"]["dcs"], node["scope"].text
     draft.cluster = (scope, draft.document.namespace, draft.document.owner) if scope else None
     if not draft.document.owner:
@@ -153,17 +162,17 @@ def _of_member(draft: Draft, node: Node, live: Node | None, parsed: Mapping[str,
     return _completed(draft, live or dynamic, _entries(live or dynamic), DEFAULTS, node, parsed.get("tags"))
 
 
-def _of_zalando(draft: Draft, node: Node) -> Draft:
+def _of_zalando(draft: Draft, node: ConfigNode) -> Draft:
     spec, lag = node["spec"], replace(DEFAULTS["maximum_lag_on_failover"], value=32 << 20)
     draft.variant, draft.members = "kubernetes", spec["numberOfInstances"].count
     written = {name: node for name, node in spec["patroni"].keys.items() if node.text != "0"}
-    postgresql = Node(keys={"parameters": spec["postgresql"]["parameters"]})
-    standby = _STANDBY if spec["standby"] else Node()
-    dynamic = Node(keys=written | {"postgresql": postgresql, "standby_cluster": standby})
+    postgresql = ConfigNode(keys={"parameters": spec["postgresql"]["parameters"]})
+    standby = _STANDBY if spec["standby"] else ConfigNode()
+    dynamic = ConfigNode(keys=written | {"postgresql": postgresql, "standby_cluster": standby})
     return _completed(draft, dynamic, _entries(dynamic), DEFAULTS | {lag.name: lag})
 
 
-def _of_crunchy(draft: Draft, node: Node) -> Draft:
+def _of_crunchy(draft: Draft, node: ConfigNode) -> Draft:
     spec = node["spec"] or node  # the values of the chart are the spec
     counts = [each["replicas"].count if each["replicas"] else 1 for each in spec["instances"].items]
     total = sum(filter(None, counts)) or spec["instanceReplicas"].count
@@ -171,18 +180,18 @@ def _of_crunchy(draft: Draft, node: Node) -> Draft:
     written = dict(spec["patroni"]["dynamicConfiguration"].keys)
     if spec["standby"]["enabled"].text == "true":
         written["standby_cluster"] = _STANDBY
-    entries, defaults = _entries(Node(keys=written)), dict(DEFAULTS)
+    entries, defaults = _entries(ConfigNode(keys=written)), dict(DEFAULTS)
     for key, name in _CRUNCHY_TIMERS.items():
         if key in entries:
             draft.ignore(entries.pop(key), f"the operator overwrites it with {name}")
             del written[key]
         if spec["patroni"][name]:
-            entries[key] = Entry(name, spec["patroni"][name], KEYED)
+            entries[key] = ConfigEntry(name, spec["patroni"][name], KEYED)
         defaults[key] = replace(DEFAULTS[key], name=name)
-    return _completed(draft, Node(keys=written), entries, defaults)
+    return _completed(draft, ConfigNode(keys=written), entries, defaults)
 
 
-def _of_ansible(draft: Draft, node: Node) -> Draft:
+def _of_ansible(draft: Draft, node: ConfigNode) -> Draft:
     """Read variables such as `patroni_ttl`. The role is not known, and neither are its defaults."""
     bare = {key: entry for key, entry in _entries(node).items() if "_mode" in key or "synchronous" in key}
     store = (node["dcs_type"] or node["patroni_dcs"]).text
@@ -191,28 +200,30 @@ def _of_ansible(draft: Draft, node: Node) -> Draft:
     entries = bare | _entries(node, "patroni_")
     defaults = {key: replace(usual, name=f"patroni_{key}") for key, usual in _GUESSES.items()}
     return _completed(
-        draft, Node(keys={key: entry.node for key, entry in entries.items()}), entries, defaults
+        draft, ConfigNode(keys={key: entry.node for key, entry in entries.items()}), entries, defaults
     )
 
 
-def _watchdog(draft: Draft, mode: Node, is_known: bool = True, name: str = WATCHDOG.name) -> None:
+def _watchdog(draft: Draft, mode: ConfigNode, is_known: bool = True, name: str = WATCHDOG.name) -> None:
     usual = replace(WATCHDOG, name=name).as_guess(not is_known)
     if mode and not _is_template(mode):
-        draft.choose("watchdog", Entry(name, mode, KEYED), usual, _WATCHDOG_WORDS.get(mode.text.lower(), 0))
+        draft.choose(
+            "watchdog", ConfigEntry(name, mode, KEYED), usual, _WATCHDOG_WORDS.get(mode.text.lower(), 0)
+        )
     else:
-        draft.take("watchdog", Entry(name, mode, KEYED) if mode else None, usual)
+        draft.take("watchdog", ConfigEntry(name, mode, KEYED) if mode else None, usual)
 
 
-def _is_template(node: Node) -> bool:
+def _is_template(node: ConfigNode) -> bool:
     return is_placeholder(node.saying(node.text.lower() if node.text.isalpha() else node.text))
 
 
 def _completed(
     draft: Draft,
-    dynamic: Node,
-    entries: dict[str, Entry],
-    defaults: Mapping[str, Setting],
-    member: Node | None = None,
+    dynamic: ConfigNode,
+    entries: dict[str, ConfigEntry],
+    defaults: Mapping[str, FileSetting],
+    member: ConfigNode | None = None,
     tags: Any = None,
 ) -> Draft:
     """Add the settings of `DEFAULTS`. The protocol's own reader then takes the others, or rejects them.
@@ -238,11 +249,13 @@ def _completed(
         _setting(draft, key, entries.get(key), usual)
     draft.settings |= watchdog
     templates = [key for key in _TIMERS if _is_template(dynamic[key])]  # which are refused above
-    dynamic = Node(keys={key: node for key, node in dynamic.keys.items() if key not in templates})
-    tree = Node(keys={"ttl": Node("30")} | {key: node for key, node in dynamic.keys.items() if node})
+    dynamic = ConfigNode(keys={key: node for key, node in dynamic.keys.items() if key not in templates})
+    tree = ConfigNode(
+        keys={"ttl": ConfigNode("30")} | {key: node for key, node in dynamic.keys.items() if node}
+    )
     if member:
         bootstrap = replace(member["bootstrap"], keys=member["bootstrap"].keys | {"dcs": dynamic})
-        tree = Node(keys=member.keys | {"bootstrap": bootstrap})
+        tree = ConfigNode(keys=member.keys | {"bootstrap": bootstrap})
     assert SPEC.read_config is not None
     try:
         content = _plain(tree) | ({"tags": tags} if tags else {})
@@ -262,11 +275,11 @@ def _completed(
         {key: value for key, value in written.items() if key not in STORES}, sort_keys=True
     )
     parameters = dynamic["postgresql"]["parameters"].keys | tree["postgresql"]["parameters"].keys
-    draft.verify = lambda draft: _verify(draft, Node(keys=parameters))
+    draft.verify = lambda draft: _verify(draft, ConfigNode(keys=parameters))
     return draft
 
 
-def _verify(draft: Draft, parameters: Node) -> None:
+def _verify(draft: Draft, parameters: ConfigNode) -> None:
     from sim.hosted.patroni import SPEC  # imported late: few files need it
 
     if draft.status != "ok":
@@ -279,7 +292,7 @@ def _verify(draft: Draft, parameters: Node) -> None:
         draft.report("wal-archiving", mode.location, setting=lag.spelled(2 * _WAL_SEGMENT))
 
 
-def _setting(draft: Draft, key: str, entry: Entry | None, usual: Setting) -> None:
+def _setting(draft: Draft, key: str, entry: ConfigEntry | None, usual: FileSetting) -> None:
     text = entry.node.text.lower() if entry else ""
     number = re.fullmatch(r"(\d+)(\.\d*)?", text)
     if entry is None or _is_template(entry.node):
@@ -297,7 +310,7 @@ def _setting(draft: Draft, key: str, entry: Entry | None, usual: Setting) -> Non
         draft.settings[key] = usual
 
 
-def _plain(node: Node) -> Any:
+def _plain(node: ConfigNode) -> Any:
     """Return a node as Patroni's YAML parser would, as far as its settings need. A template is None."""
     if node.keys or node.items:
         return {key: _plain(each) for key, each in node.keys.items()} or [*map(_plain, node.items)]

@@ -21,14 +21,14 @@ from leadersim._checking.election import Location
 from leadersim._checking.readers.documents import (
     UNKNOWN,
     Budget,
-    Document,
-    Node,
+    ConfigDocument,
+    ConfigNode,
     Trail,
     Unreadable,
     printable,
     replicas,
 )
-from leadersim._checking.readers.workloads import Objects, Workload
+from leadersim._checking.readers.workloads import KubernetesWorkload, Objects
 
 ASSIGNED, KEYED = "{name}={value}", "{name}: {value}"
 QUOTED, LISTED = '{name}: "{value}"', '{{name: {name}, value: "{value}"}}'
@@ -58,11 +58,11 @@ _COMPONENTS = {
 """The keys under which kubeadm, Talos, RKE and k3s configure the control plane."""
 
 
-class Entry(NamedTuple):
+class ConfigEntry(NamedTuple):
     """A setting as it is written. `is_bare`: a flag without `=`, which is true if it is a switch."""
 
     name: str
-    node: Node
+    node: ConfigNode
     template: str = ASSIGNED
     is_bare: bool = False
 
@@ -74,7 +74,7 @@ class Entry(NamedTuple):
 
 
 @dataclass(slots=True)
-class Process:
+class ConfiguredProcess:
     """One program as it is started.
 
     Attributes:
@@ -101,12 +101,12 @@ class Process:
     """
 
     name: str
-    document: Document
+    document: ConfigDocument
     location: Location
     executable: str = ""
     image: str = ""
-    flags: list[Entry] = field(default_factory=list)
-    variables: dict[str, Node] = field(default_factory=dict)
+    flags: list[ConfigEntry] = field(default_factory=list)
+    variables: dict[str, ConfigNode] = field(default_factory=dict)
     replicas: int | None = None
     mounts: tuple[str, ...] = ()
     installer: str = ""
@@ -117,7 +117,7 @@ class Process:
     more_variables: str = ""
     notes: tuple[str, ...] = ()
     subcommand: str = ""
-    workload: Workload | None = None
+    workload: KubernetesWorkload | None = None
     volumes: tuple[str, ...] = ()
 
     @property
@@ -131,15 +131,15 @@ class Process:
             return bool(re.fullmatch(program, self.executable))
         return bool(re.fullmatch(program, re.split("[:@]", basename(self.image))[0]))
 
-    def flag(self, *names: str) -> Entry | None:
+    def flag(self, *names: str) -> ConfigEntry | None:
         """Return the last of the flags with these names, which is the one that counts."""
         return next((flag for flag in reversed(self.flags) if flag.name.lstrip("-") in names), None)
 
-    def variable(self, name: str) -> Entry | None:
+    def variable(self, name: str) -> ConfigEntry | None:
         """Return a variable, unless it is empty."""
-        return Entry(name, node, self.variable_template) if (node := self.variables.get(name)) else None
+        return ConfigEntry(name, node, self.variable_template) if (node := self.variables.get(name)) else None
 
-    def files(self, documents: list[Document], path: str = "") -> list[Document]:
+    def files(self, documents: list[ConfigDocument], path: str = "") -> list[ConfigDocument]:
         """Return the documents that it mounts, or else those with the name of this path."""
         if exact := [found for found in documents if self.volumes and self.hosts(found)]:
             return [found for found in exact if found.name == basename(path)] or exact
@@ -147,9 +147,9 @@ class Process:
         named = [found for found in documents if path and found.name == basename(path) and not found.owner]
         return self.document.nearest(mounted or named)
 
-    def hosts(self, source: Document | Process) -> bool:
+    def hosts(self, source: ConfigDocument | ConfiguredProcess) -> bool:
         """Return whether a draft's source is this process, or a document that its container has."""
-        if isinstance(source, Process):
+        if isinstance(source, ConfiguredProcess):
             return source is self
         if any(node.location == self.location for _, node in source.outer):  # the value of a variable
             return True
@@ -160,14 +160,14 @@ class Process:
         return not source.outer and (path in self.volumes or os.path.dirname(path) in self.volumes)
 
 
-def _volume(document: Document) -> str:
+def _volume(document: ConfigDocument) -> str:
     """Return the name under which a document is mounted."""
     if document.root["kind"].text == "ConfigMap":
         return document.root["metadata"]["name"].text
     return document.owner or document.name
 
 
-def running(processes: list[Process]) -> int | None:
+def running(processes: list[ConfiguredProcess]) -> int | None:
     """Return how many pods or Compose services run these processes, if the files say."""
     pods = {each.workload: each.replicas for each in processes if each.workload and not each.workload.is_job}
     if pods:
@@ -189,20 +189,22 @@ def basename(path: str) -> str:
     return path.rpartition("/")[2]
 
 
-def in_file(path: str | Entry) -> str:
+def in_file(path: str | ConfigEntry) -> str:
     """Return the fix for settings in a file that was not named. It never has the value of a variable."""
     shown = printable(path if isinstance(path, str) else path.node.text)
-    if isinstance(path, Entry) and (path.node.is_expanded or shown == "..."):
+    if isinstance(path, ConfigEntry) and (path.node.is_expanded or shown == "..."):
         shown = f"the file of {printable(path.name)}"
     return f"may be set in {shown}; pass that file too, under the same name"
 
 
-def processes(documents: list[Document], errors: dict[str, list[Unreadable]]) -> list[Process]:
+def processes(
+    documents: list[ConfigDocument], errors: dict[str, list[Unreadable]]
+) -> list[ConfiguredProcess]:
     """Return the processes that the documents start. A file that is too complex adds to its `errors`."""
     objects = Objects(documents)
-    found: list[Process] = []
+    found: list[ConfiguredProcess] = []
     for document in documents:
-        base, file = Process(document.label(), document, document.location), document.location.file
+        base, file = ConfiguredProcess(document.label(), document, document.location), document.location.file
         try:
             if document.syntax == "text":
                 found += _of_text(base, documents)
@@ -217,7 +219,7 @@ def processes(documents: list[Document], errors: dict[str, list[Unreadable]]) ->
     return [process for process in found if not process.document.used]
 
 
-def _of_text(base: Process, documents: list[Document]) -> Iterator[Process]:
+def _of_text(base: ConfiguredProcess, documents: list[ConfigDocument]) -> Iterator[ConfiguredProcess]:
     if base.document.is_template and not (base.document.is_named or base.document.outer):
         base.more_flags = _IN_TEMPLATE
     if any(line.strip() == "[Service]" or line.startswith("ExecStart=") for line in base.document.lines):
@@ -232,7 +234,9 @@ def _of_text(base: Process, documents: list[Document]) -> Iterator[Process]:
     return _script(base, _logical_lines(base.document), documents, is_file=True)
 
 
-def _of_tree(base: Process, documents: list[Document], objects: Objects) -> Iterator[Process]:
+def _of_tree(
+    base: ConfiguredProcess, documents: list[ConfigDocument], objects: Objects
+) -> Iterator[ConfiguredProcess]:
     # A list of flags alone, or the JSON patch with which Kustomize adds them.
     listed = [word for item in base.document.root.items for word in (item["value"] or item).each]
     if any(word.text.startswith("--") for word in listed):
@@ -242,7 +246,7 @@ def _of_tree(base: Process, documents: list[Document], objects: Objects) -> Iter
         for name, node in (each for each in commands.items() if re.match(r"\S+ +-", each[1].text)):
             here = replace(base, name=printable(name), location=node.location)
             yield from _script(here, iter([node]), documents)
-    done: set[Node] = set()
+    done: set[ConfigNode] = set()
     for trail in base.document.trails:
         if any(node in done for _, node in trail):
             continue
@@ -267,12 +271,15 @@ def _of_tree(base: Process, documents: list[Document], objects: Objects) -> Iter
 
 
 def _expanded(
-    node: Node, variables: dict[str, Node], budget: Budget, pattern: re.Pattern[str] = _SHELL_VARIABLE
-) -> Node:
+    node: ConfigNode,
+    variables: dict[str, ConfigNode],
+    budget: Budget,
+    pattern: re.Pattern[str] = _SHELL_VARIABLE,
+) -> ConfigNode:
     result = node.saying(node.text)
 
     def value(match: re.Match[str]) -> str:
-        found = variables.get(name := match[match.lastindex or 0], Node(match[0]))
+        found = variables.get(name := match[match.lastindex or 0], ConfigNode(match[0]))
         budget.spend(len(found.text))  # variables that refer to each other grow exponentially
         result.problem = found.problem or result.problem
         result.is_expanded = True
@@ -282,7 +289,7 @@ def _expanded(
     return result
 
 
-def _words(node: Node) -> list[Node]:
+def _words(node: ConfigNode) -> list[ConfigNode]:
     """Split a command into words and the operators between commands. Prose with a lone quote has none."""
     # The shell starts a comment only at the start of a word, and shlex anywhere.
     text = re.sub(r"""("[^"]*"|'[^']*')|(?<!\S)#.*""", lambda match: match[1] or "", node.text)
@@ -295,16 +302,16 @@ def _words(node: Node) -> list[Node]:
         return []
 
 
-def _logical_lines(source: Document | Node) -> Iterator[Node]:
+def _logical_lines(source: ConfigDocument | ConfigNode) -> Iterator[ConfigNode]:
     """Yield the lines of a script or unit, without comment lines, and with continued lines joined."""
-    lines = source.lines if isinstance(source, Document) else source.text.split("\n")
+    lines = source.lines if isinstance(source, ConfigDocument) else source.text.split("\n")
     start, parts = 0, []
     for index, line in enumerate([*lines, ""]):
         if not line.lstrip().startswith(("#", ";")):
             parts.append(line.strip().rstrip("\\"))
         if parts and not line.rstrip().endswith("\\") and not line.lstrip().startswith(("#", ";")):
-            if isinstance(source, Document):
-                yield Node(" ".join(parts), source.at(start), source=source.source(start, index))
+            if isinstance(source, ConfigDocument):
+                yield ConfigNode(" ".join(parts), source.at(start), source=source.source(start, index))
             else:
                 yield source.saying(" ".join(parts))
             parts = []
@@ -312,8 +319,11 @@ def _logical_lines(source: Document | Node) -> Iterator[Node]:
 
 
 def _script(
-    base: Process, lines: Iterator[Node], documents: list[Document], is_file: bool = False
-) -> Iterator[Process]:
+    base: ConfiguredProcess,
+    lines: Iterator[ConfigNode],
+    documents: list[ConfigDocument],
+    is_file: bool = False,
+) -> Iterator[ConfiguredProcess]:
     """Yield the commands of a shell script. Every assignment is taken to be exported."""
     base, has_etcd = replace(base, variables=dict(base.variables), is_in_script=True), False
     for command in _commands(lines, base.variables, base.document.budget):
@@ -331,13 +341,15 @@ def _script(
         yield from _environment(base)
 
 
-def _commands(lines: Iterator[Node], variables: dict[str, Node], budget: Budget) -> Iterator[list[Node]]:
+def _commands(
+    lines: Iterator[ConfigNode], variables: dict[str, ConfigNode], budget: Budget
+) -> Iterator[list[ConfigNode]]:
     """Yield the words of each command. Assigned values are known only up to the first compound command."""
     is_plain = True
     for statement in (line.saying(text) for line in lines for text in _STATEMENT.findall(line.text)):
         is_plain = is_plain and not _NOT_PLAIN.match(statement.text)
-        command, is_certain = list[Node](), is_plain
-        for word in [*_words(_expanded(statement, variables, budget)), Node(";")]:
+        command, is_certain = list[ConfigNode](), is_plain
+        for word in [*_words(_expanded(statement, variables, budget)), ConfigNode(";")]:
             if word.text and not word.text.strip(";&|"):
                 if command and not command[0].text.startswith("-"):  # which continues an array
                     yield command
@@ -352,11 +364,11 @@ def _commands(lines: Iterator[Node], variables: dict[str, Node], budget: Budget)
                 command.append(word)
 
 
-def _unknown(node: Node) -> Node:
+def _unknown(node: ConfigNode) -> ConfigNode:
     return replace(node, text=UNKNOWN, problem=_IN_SCRIPT)
 
 
-def _forget(process: Process, command: list[Node]) -> None:
+def _forget(process: ConfiguredProcess, command: list[ConfigNode]) -> None:
     """Make the variables unknown that a command such as `source` or `read` may set."""
     names = [word.text.partition("=")[0] for word in command[1:]]
     if command[0].text in (".", "source", "eval"):
@@ -365,7 +377,9 @@ def _forget(process: Process, command: list[Node]) -> None:
     process.variables.update(dict.fromkeys(names, _unknown(command[0])))
 
 
-def _command(base: Process, words: list[Node], documents: list[Document]) -> Iterator[Process]:
+def _command(
+    base: ConfiguredProcess, words: list[ConfigNode], documents: list[ConfigDocument]
+) -> Iterator[ConfiguredProcess]:
     """Yield the process of a command line, or those of the script or container that it runs."""
     base.document.budget.spend(100 + len(base.variables) + sum(1 + len(word.text) // 2 for word in words))
     words = list(dropwhile(lambda word: _WRAPPER.fullmatch(basename(word.text)), words))
@@ -381,7 +395,9 @@ def _command(base: Process, words: list[Node], documents: list[Document]) -> Ite
         yield _with_flags(replace(base, executable=executable), words[1:] if executable else words)
 
 
-def _container(base: Process, words: list[Node], documents: list[Document]) -> Iterator[Process]:
+def _container(
+    base: ConfiguredProcess, words: list[ConfigNode], documents: list[ConfigDocument]
+) -> Iterator[ConfiguredProcess]:
     """Yield the process of `docker run`."""
     base, rest = replace(base, variables={}, more_variables="", notes=()), iter(words)
     for word in rest:
@@ -391,14 +407,14 @@ def _container(base: Process, words: list[Node], documents: list[Document]) -> I
         elif not has_value and not re.fullmatch(r"-[ditP]+|--(rm|detach|privileged|init|tty)", option):
             value = next(rest, word).text
         if option in ("-e", "--env"):
-            base.variables |= _pairs(Node(items=[word.saying(value)]))
+            base.variables |= _pairs(ConfigNode(items=[word.saying(value)]))
         elif option == "--env-file":
-            _include(base, Entry(option, word.saying(value)), documents)
+            _include(base, ConfigEntry(option, word.saying(value)), documents)
 
 
-def _with_flags(process: Process, words: list[Node]) -> Process:
+def _with_flags(process: ConfiguredProcess, words: list[ConfigNode]) -> ConfiguredProcess:
     process.flags, is_value = [], False
-    for word, following in zip(words, [*words[1:], Node()], strict=False):
+    for word, following in zip(words, [*words[1:], ConfigNode()], strict=False):
         name, equals, value = word.text.partition("=")
         if name.startswith(f"--{UNKNOWN}"):
             process.more_flags = _IN_TEMPLATE
@@ -406,7 +422,7 @@ def _with_flags(process: Process, words: list[Node]) -> Process:
             node = word.saying(value if equals else following.text)
             if not equals:
                 node.problem, node.is_expanded = following.problem, following.is_expanded
-            process.flags.append(Entry(name, node, process.flag_style[1], is_bare=not equals))
+            process.flags.append(ConfigEntry(name, node, process.flag_style[1], is_bare=not equals))
         elif _WHOLE_VARIABLE.fullmatch(word.text) and (not is_value or _MANY_FLAGS.search(word.text)):
             fix = process.more_variables or "may be set by a variable; write the flags out"
             process.more_flags = re.sub("^comes from", "may be set in", word.problem) or fix
@@ -419,11 +435,11 @@ def _with_flags(process: Process, words: list[Node]) -> Process:
 # Environment files and systemd ------------------------------------------------------------------
 
 
-def _dotenv(document: Document) -> dict[str, Node] | None:
+def _dotenv(document: ConfigDocument) -> dict[str, ConfigNode] | None:
     """Return the variables of an environment file, or None if it has anything else."""
     from dotenv.parser import parse_stream  # imported late: few files need it
 
-    variables: dict[str, Node] = {}
+    variables: dict[str, ConfigNode] = {}
     for binding in parse_stream(io.StringIO("\n".join(document.lines))):
         if binding.error or (binding.key and (binding.value is None or not binding.key.isidentifier())):
             return None
@@ -432,14 +448,16 @@ def _dotenv(document: Document) -> dict[str, Node] | None:
             blank = written[: len(written) - len(written.lstrip())].count("\n")
             location = document.at(binding.original.line - 1 + blank)
             text = re.sub(r"\\+\n", " ", binding.value or "")
-            node = Node(text, location, source=written.strip().split("\n") if document.has_lines else ())
+            node = ConfigNode(
+                text, location, source=written.strip().split("\n") if document.has_lines else ()
+            )
             variables[binding.key] = _expanded(node, variables, document.budget)
     return variables
 
 
-def _environment(base: Process) -> Iterator[Process]:
+def _environment(base: ConfiguredProcess) -> Iterator[ConfiguredProcess]:
     """Yield the programs that variables such as `ETCD_DATA_DIR` or `KUBE_SCHEDULER_OPTS` are meant for."""
-    options: dict[str, list[Node]] = {}
+    options: dict[str, list[ConfigNode]] = {}
     for name, node in base.variables.items():
         if match := _OPTIONS.fullmatch(name):
             options.setdefault(match[1].lower().replace("_", "-"), []).extend(_words(node))
@@ -449,7 +467,7 @@ def _environment(base: Process) -> Iterator[Process]:
         yield _with_flags(replace(base, executable=executable, installer="environment"), words)
 
 
-def _include(process: Process, path: Entry, documents: list[Document]) -> None:
+def _include(process: ConfiguredProcess, path: ConfigEntry, documents: list[ConfigDocument]) -> None:
     """Add the variables of an environment file, if it is among the documents."""
     for document in process.document.nearest([d for d in documents if d.name == basename(path.node.text)]):
         if (variables := _dotenv(document)) is not None:
@@ -461,14 +479,14 @@ def _include(process: Process, path: Entry, documents: list[Document]) -> None:
         process.notes += (f"other values for the variables {in_file(path)}",)
 
 
-def _unit(base: Process, documents: list[Document]) -> Iterator[Process]:
-    base.variable_template, command, paths = "Environment={name}={value}", Node(), []
+def _unit(base: ConfiguredProcess, documents: list[ConfigDocument]) -> Iterator[ConfiguredProcess]:
+    base.variable_template, command, paths = "Environment={name}={value}", ConfigNode(), []
     for line in _logical_lines(base.document):
         key, _, value = (part.strip() for part in line.text.partition("="))
         if key == "Environment":
-            base.variables |= _pairs(Node(items=_words(line.saying(value))))
+            base.variables |= _pairs(ConfigNode(items=_words(line.saying(value))))
         elif key == "EnvironmentFile" and value:
-            paths.append(Entry(key, Node(value.lstrip("-"))))
+            paths.append(ConfigEntry(key, ConfigNode(value.lstrip("-"))))
         elif key == "ExecStart":
             command = line.saying(value.lstrip("-@+!:"))
     for path in paths:  # they override Environment, wherever they stand
@@ -485,7 +503,7 @@ def _unit(base: Process, documents: list[Document]) -> Iterator[Process]:
 # Kubernetes, Compose and installers -------------------------------------------------------------
 
 
-def _pairs(node: Node) -> dict[str, Node]:
+def _pairs(node: ConfigNode) -> dict[str, ConfigNode]:
     """Return a mapping, a list of `name=value`, or a list of `{name, value}` as a mapping."""
     if node.keys:
         return dict(node.keys)
@@ -501,7 +519,9 @@ def _pairs(node: Node) -> dict[str, Node]:
     return pairs
 
 
-def _pod(base: Process, trail: Trail, documents: list[Document], objects: Objects) -> Iterator[Process]:
+def _pod(
+    base: ConfiguredProcess, trail: Trail, documents: list[ConfigDocument], objects: Objects
+) -> Iterator[ConfiguredProcess]:
     spec = trail[-1][1]
     owner = next(
         (node for _, node in reversed(trail) if node["metadata"]["name"] and node["kind"]), trail[0][1]
@@ -512,7 +532,7 @@ def _pod(base: Process, trail: Trail, documents: list[Document], objects: Object
     if owner["kind"].text == "ClusterServiceVersion":  # it lists deployments, each with a name and a spec
         owner = next((node for key, node in reversed(trail) if key == "deployments"), owner)
         metadata = owner
-    base.workload = workload = Workload(owner, spec, objects)
+    base.workload = workload = KubernetesWorkload(owner, spec, objects)
     volumes = {volume["name"].text: volume["configMap"]["name"].text for volume in spec["volumes"].items}
     for container in spec["containers"].items:
         names = metadata["namespace"], metadata["generateName"] or metadata["name"], container["name"]
@@ -525,7 +545,7 @@ def _pod(base: Process, trail: Trail, documents: list[Document], objects: Object
         mounts = (volumes.get(mount["name"].text) for mount in container["volumeMounts"].items)
         process.mounts = tuple(filter(None, mounts))
         _pod_variables(process, container, workload)
-        command = container["command"].each or [Node("-")]
+        command = container["command"].each or [ConfigNode("-")]
         words = [
             _expanded(word, process.variables, base.document.budget, _POD_VARIABLE)
             for word in command + container["args"].each
@@ -535,8 +555,8 @@ def _pod(base: Process, trail: Trail, documents: list[Document], objects: Object
         yield from _command(process, words, documents)
 
 
-def _pod_variables(process: Process, container: Node, workload: Workload) -> None:
-    def referenced(source: Node, suffix: str) -> tuple[dict[str, Node] | None, str]:
+def _pod_variables(process: ConfiguredProcess, container: ConfigNode, workload: KubernetesWorkload) -> None:
+    def referenced(source: ConfigNode, suffix: str) -> tuple[dict[str, ConfigNode] | None, str]:
         """Return the data of the ConfigMap or Secret, and the fix if a value is not there."""
         if name := source[f"configMap{suffix}"]["name"].text:
             found = workload.objects.get("ConfigMap", name, workload.owner)
@@ -544,7 +564,7 @@ def _pod_variables(process: Process, container: Node, workload: Workload) -> Non
         if name := source[f"secret{suffix}"]["name"].text:
             found = workload.objects.get("Secret", name, workload.owner)
             where = f"the Secret {printable(name)}, which is not read; write it out"
-            hidden = Node(UNKNOWN, source.location, problem=f"comes from {where}")
+            hidden = ConfigNode(UNKNOWN, source.location, problem=f"comes from {where}")
             data = dict.fromkeys(found["data"].keys | found["stringData"].keys, hidden)
             return data if found else None, where
         return None, "a field of the pod; write it out"
@@ -560,11 +580,11 @@ def _pod_variables(process: Process, container: Node, workload: Workload) -> Non
         if source := variable["valueFrom"]:
             data, where = referenced(source, "KeyRef")
             key = (source["configMapKeyRef"] or source["secretKeyRef"])["key"].text
-            node = (data or {}).get(key, Node(UNKNOWN, source.location, problem=f"comes from {where}"))
+            node = (data or {}).get(key, ConfigNode(UNKNOWN, source.location, problem=f"comes from {where}"))
         process.variables[variable["name"].text] = node
 
 
-def _services(node: Node) -> dict[str, Node]:
+def _services(node: ConfigNode) -> dict[str, ConfigNode]:
     return {
         name: each
         for name, each in node.keys.items()
@@ -572,15 +592,17 @@ def _services(node: Node) -> dict[str, Node]:
     }
 
 
-def _service(process: Process, service: Node, documents: list[Document]) -> Iterator[Process]:
-    def interpolated(node: Node) -> Node:
+def _service(
+    process: ConfiguredProcess, service: ConfigNode, documents: list[ConfigDocument]
+) -> Iterator[ConfiguredProcess]:
+    def interpolated(node: ConfigNode) -> ConfigNode:
         """Compose takes `$NAME` from the caller's environment, and leaves `$$NAME` to the container."""
         pattern = r"\$(?:(\$)|\{(\w*+)[^{}]*\}|(\w+))"
         text = re.sub(pattern, lambda match: match[1] or UNKNOWN + (match[2] or match[3] or ""), node.text)
         problem = "depends on a variable; pass the output of `docker compose config`"
         return replace(node, text=text, problem=problem if "$" in node.text else "")
 
-    def words(node: Node) -> list[Node]:
+    def words(node: ConfigNode) -> list[ConfigNode]:
         one_line = node.saying(node.text.replace("\\\n", ""))
         return list(map(interpolated, node.items)) or _words(interpolated(one_line))
 
@@ -593,7 +615,7 @@ def _service(process: Process, service: Node, documents: list[Document]) -> Iter
     process.volumes = tuple(volumes_of(service))
     process.variable_template = KEYED if service["environment"].keys else ASSIGNED
     for file in service["env_file"].each:
-        _include(process, Entry("env_file", file["path"] or file), documents)
+        _include(process, ConfigEntry("env_file", file["path"] or file), documents)
     if service["extends"]:
         process.more_flags = "may be set in the extended service; pass the output of `docker compose config`"
     for name, node in _pairs(service["environment"]).items():
@@ -603,7 +625,7 @@ def _service(process: Process, service: Node, documents: list[Document]) -> Iter
     yield from _command(process, words(service["entrypoint"]) + words(service["command"]), documents)
 
 
-def volumes_of(service: Node) -> Iterator[str]:
+def volumes_of(service: ConfigNode) -> Iterator[str]:
     """Yield the absolute paths that a Compose service mounts, reads variables from, or is built from."""
     folder = os.path.dirname(service.location.file)
     for node in (*service["volumes"].items, *service["env_file"].each, *service["build"].each):
@@ -633,7 +655,7 @@ def _installer(trail: Trail) -> str:
     return "k3s" if is_k3s else ""
 
 
-def _control_plane(base: Process, node: Node) -> Iterator[Process]:
+def _control_plane(base: ConfiguredProcess, node: ConfigNode) -> Iterator[ConfiguredProcess]:
     has_lists = "v1beta4" in node["apiVersion"].text or any(
         block["extraArgs"].items for block in node.keys.values()
     )
@@ -641,7 +663,7 @@ def _control_plane(base: Process, node: Node) -> Iterator[Process]:
     if base.installer == "k3s":
         base.flag_style = ("", ASSIGNED)
     for executable, names in _COMPONENTS.items():
-        block = next(filter(None, (node[name + plus] for name in names for plus in ("", "+"))), Node())
+        block = next(filter(None, (node[name + plus] for name in names for plus in ("", "+"))), ConfigNode())
         process = replace(base, name=executable, executable=executable, location=(block or node).location)
         block = block["local"] or block
         process.image = f":{block['imageTag'].text}" if block["imageTag"] else block["image"].text
@@ -654,7 +676,7 @@ def _control_plane(base: Process, node: Node) -> Iterator[Process]:
             yield _with_arguments(process, block)
 
 
-def _helm_values(process: Process, trail: Trail) -> Iterator[Process]:
+def _helm_values(process: ConfiguredProcess, trail: Trail) -> Iterator[ConfiguredProcess]:
     """Yield the program whose flags or variables are in this mapping."""
     node = trail[-1][1]
     arguments = node["extraArgs"] or node["args"]
@@ -666,7 +688,7 @@ def _helm_values(process: Process, trail: Trail) -> Iterator[Process]:
         yield _with_arguments(process, arguments)
 
 
-def image_of(values: Node) -> str:
+def image_of(values: ConfigNode) -> str:
     """Return the image in Helm values, which is one string or has parts."""
     image = values["image"]
     return image.text or (
@@ -674,7 +696,7 @@ def image_of(values: Node) -> str:
     )
 
 
-def _with_arguments(process: Process, arguments: Node) -> Process:
+def _with_arguments(process: ConfiguredProcess, arguments: ConfigNode) -> ConfiguredProcess:
     first = (arguments.each or [arguments])[0]
     if first.text.startswith("-"):
         return _with_flags(process, arguments.items or _words(arguments))
@@ -682,7 +704,9 @@ def _with_arguments(process: Process, arguments: Node) -> Process:
         process.flag_style = ("", QUOTED)
     elif arguments:
         process.flag_style = ("", LISTED if first.keys else ASSIGNED)
-    process.flags = [Entry(name, node, process.flag_style[1]) for name, node in _pairs(arguments).items()]
+    process.flags = [
+        ConfigEntry(name, node, process.flag_style[1]) for name, node in _pairs(arguments).items()
+    ]
     if any(re.search(rf"{UNKNOWN}|[${{]", flag.name) for flag in process.flags):
         process.more_flags = _IN_TEMPLATE
     return process

@@ -18,7 +18,7 @@ Version = tuple[int, int]
 _START = r"(^|[/_]|mirrored-(\w+-|sig-storage-)?)"
 
 
-class Program(Settings):
+class KnownProgram(Settings):
     """One entry of `programs.yaml`. One without a name stands for a program that is not known."""
 
     name: str = ""
@@ -50,20 +50,20 @@ class Program(Settings):
 
 
 @cache
-def programs() -> tuple[Program, ...]:
+def programs() -> tuple[KnownProgram, ...]:
     """Return the entries of `programs.yaml`. The last is that of all other programs."""
     path = Path(__file__).parents[1] / "programs.yaml"
     document = yaml_document.parse(path.read_text("utf-8"), path.name)
-    return tuple(map(Program.model_validate, document.values["programs"]))
+    return tuple(map(KnownProgram.model_validate, document.values["programs"]))
 
 
-def of_image(image: str) -> list[Program]:
+def of_image(image: str) -> list[KnownProgram]:
     """Return the programs of an image or executable, from any registry and for any architecture."""
     name = re.sub(r"(-(amd64|arm64|fips|ubi\d*))*(:[^/]*)?$", "", image[:300].partition("@")[0])
     return [each for each in programs() if each.image and re.search(f"{_START}({each.image})$", name)]
 
 
-def known(image: str, command: str = "", version: Version | None = None, block: str = "") -> Program:
+def known(image: str, command: str = "", version: Version | None = None, block: str = "") -> KnownProgram:
     """Return the program that a block is meant for, or that an image runs with this subcommand."""
     found = [each for each in programs() if each.block and re.search(each.block, block[:1000], re.IGNORECASE)]
     found += [each for each in of_image(image) if re.fullmatch(each.command, command)]

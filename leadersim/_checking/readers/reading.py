@@ -8,14 +8,21 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from leadersim._checking.election import Configuration, Election, FileFinding, Location, Metrics, Options
+from leadersim._checking.election import (
+    ConfiguredElection,
+    EtcdMetrics,
+    FileFinding,
+    Location,
+    Options,
+    ParsedFiles,
+)
 from leadersim._checking.project import Project, Statement, find, joined, passed_over
 from leadersim._checking.readers import etcd, hashicorp, kubernetes, patroni, sentinel, unread, zookeeper
 from leadersim._checking.readers.completion import clusters, completed, lines_in_use, statements_about
 from leadersim._checking.readers.deployments import deployments
 from leadersim._checking.readers.documents import RENDER, Unreadable
 from leadersim._checking.readers.draft import Draft
-from leadersim._checking.readers.files import File, collect
+from leadersim._checking.readers.files import InputFile, collect
 from leadersim._checking.readers.kustomize import NAMES
 from leadersim._checking.readers.processes import processes
 from leadersim._symptoms import describe_log
@@ -33,7 +40,7 @@ def read(
     options: Options = Options(),  # noqa: B008
     project: str | Path | None = None,
     may_be_empty: bool = False,
-) -> Configuration:
+) -> ParsedFiles:
     """Return the elections and metrics in these files and directories. The path `-` is standard input.
 
     A bad configuration raises nothing: it is a finding, of the whole or of an election. So is a named file
@@ -55,7 +62,7 @@ def read(
     if options.require and not may_be_empty:
         findings += _unused_paths(names, stated, files.values(), matches)
     findings += [*stated.findings, *passed_over(stated, names, projects, is_chosen=project is not None)]
-    return Configuration(
+    return ParsedFiles(
         tuple(_elections(matches, stated, options)),
         tuple(metrics.values()),
         tuple(findings),
@@ -65,7 +72,7 @@ def read(
     )
 
 
-def _metrics(file: File) -> Metrics | None:
+def _metrics(file: InputFile) -> EtcdMetrics | None:
     """Read a scrape only if it is named, because it applies to every election."""
     try:
         return etcd.metrics(file.text, file.name) if file.is_named else None
@@ -74,7 +81,7 @@ def _metrics(file: File) -> Metrics | None:
         return None
 
 
-def _matches(files: dict[Path, File], project: Project) -> tuple[Matches, set[str]]:
+def _matches(files: dict[Path, InputFile], project: Project) -> tuple[Matches, set[str]]:
     """Return the clusters in the order of the files, and the names of the files that are of use."""
     errors = {file.name: file.errors for file in files.values()}
     found: list[list[Draft]] = []
@@ -101,14 +108,14 @@ def _matches(files: dict[Path, File], project: Project) -> tuple[Matches, set[st
     return matches, useful | {file.name for file in files.values() if file.is_built}
 
 
-def _elections(matches: Matches, project: Project, options: Options) -> Iterator[Election]:
+def _elections(matches: Matches, project: Project, options: Options) -> Iterator[ConfiguredElection]:
     found = [
         (completed(members, statements, project.options, options), members[0], statements)
         for members, statements in matches
         if (statements or not members[0].is_latent) and not any(each.facts.skip for each in statements)
     ]
     used = {line for election, _, statements in found for line in lines_in_use(election, statements)}
-    seen: list[Election] = []
+    seen: list[ConfiguredElection] = []
     for election, draft, _ in found:
         election = _told_apart(
             election, draft, [other for other, _, _ in found if other.name == election.name]
@@ -124,7 +131,9 @@ def _elections(matches: Matches, project: Project, options: Options) -> Iterator
             yield replace(election, notes=election.notes + notes, findings=findings)
 
 
-def _told_apart(election: Election, draft: Draft, namesakes: list[Election]) -> Election:
+def _told_apart(
+    election: ConfiguredElection, draft: Draft, namesakes: list[ConfiguredElection]
+) -> ConfiguredElection:
     """Qualify an ambiguous name, and name its overlay in the findings that other overlays lack."""
     name = f"{draft.paths[0]}:{election.name}"
     if len({(other.system, other.status) for other in namesakes}) > 1:
@@ -148,7 +157,7 @@ def _reject_foreign_settings(matches: Matches, project: Project) -> None:
 
 
 def _unused_paths(
-    paths: list[str], project: Project, files: Iterable[File], matches: Matches
+    paths: list[str], project: Project, files: Iterable[InputFile], matches: Matches
 ) -> Iterator[FileFinding]:
     """Yield the paths that are named for a requirement, but are left out or have no election.
 
@@ -204,7 +213,7 @@ def _unused_entries(matches: Matches, project: Project, paths: list[str]) -> Ite
                 yield FileFinding(code, {"name": each.pattern}, location=each.location())
 
 
-def _unreadable(file: File, useful: set[str], matches: Matches) -> FileFinding | None:
+def _unreadable(file: InputFile, useful: set[str], matches: Matches) -> FileFinding | None:
     is_kustomization = file.is_built and file.path.name in NAMES
     if file.errors and (file.is_named or is_kustomization or file.shows_election):
         location, reason = file.errors[0].args
@@ -217,7 +226,7 @@ def _unreadable(file: File, useful: set[str], matches: Matches) -> FileFinding |
     return FileFinding("unreadable-file", {"reason": f"{reason}."}, location=location)
 
 
-def _nothing_in(file: File, matches: Matches) -> str:
+def _nothing_in(file: InputFile, matches: Matches) -> str:
     if file.whole.is_template:
         return f"no election was found in this template; {RENDER}"
     if names := [members[0].name for members, _ in matches if members[0].location.file == file.name]:

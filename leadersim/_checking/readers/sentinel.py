@@ -12,32 +12,32 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 
-from leadersim._checking.election import Setting
+from leadersim._checking.election import FileSetting
 from leadersim._checking.readers.documents import (
     COMMAND_KEYS,
     RENDER,
     UNKNOWN,
-    Document,
-    Node,
+    ConfigDocument,
+    ConfigNode,
     Trail,
     printable,
 )
 from leadersim._checking.readers.draft import Draft, is_placeholder
-from leadersim._checking.readers.processes import KEYED, Entry, Process, running
+from leadersim._checking.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, running
 from protocols.api import SECOND
 
 SPACED = "{name} {value}"
 OF_SENTINEL = {
-    "quorum": Setting("quorum", 2, "count"),
-    "down_after_milliseconds": Setting("down-after-milliseconds", 30 * SECOND, "ms"),
-    "failover_timeout": Setting("failover-timeout", 180 * SECOND, "ms"),
-    "parallel_syncs": Setting("parallel-syncs", 1, "count"),
+    "quorum": FileSetting("quorum", 2, "count"),
+    "down_after_milliseconds": FileSetting("down-after-milliseconds", 30 * SECOND, "ms"),
+    "failover_timeout": FileSetting("failover-timeout", 180 * SECOND, "ms"),
+    "parallel_syncs": FileSetting("parallel-syncs", 1, "count"),
 }
 OF_SERVER = {
-    "min_replicas_to_write": Setting("min-replicas-to-write", 0, "count", template=SPACED),
-    "min_replicas_max_lag": Setting("min-replicas-max-lag", 10 * SECOND, "s", template=SPACED),
+    "min_replicas_to_write": FileSetting("min-replicas-to-write", 0, "count", template=SPACED),
+    "min_replicas_max_lag": FileSetting("min-replicas-max-lag", 10 * SECOND, "s", template=SPACED),
 }
-PERSISTENCE = Setting(
+PERSISTENCE = FileSetting(
     "appendonly",
     0,
     "count",
@@ -61,7 +61,7 @@ DISTRIBUTIONS = {
     },
 }
 
-Directives = dict[str, Entry]
+Directives = dict[str, ConfigEntry]
 """The last of each directive, by its name in lower case and with `replica` for `slave`."""
 
 _SENTINEL = re.compile(
@@ -76,7 +76,7 @@ _DECISIVE = ("quorum", "down_after_milliseconds", "failover_timeout")
 _NOT_SIMULATED = {"replica-priority": "100", "repl-timeout": "60", "repl-ping-replica-period": "10"}
 
 
-def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
+def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield a draft for each master that a sentinel monitors. Its members are the sentinels."""
     statements = {document: list(_statements(document)) for document in documents}
     files = {
@@ -112,13 +112,13 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     return iter(drafts)
 
 
-def _near(document: Document, processes: list[Process]) -> list[Process]:
+def _near(document: ConfigDocument, processes: list[ConfiguredProcess]) -> list[ConfiguredProcess]:
     documents = document.nearest([process.document for process in processes])
     return [process for process in processes if process.document in documents]
 
 
 def _of_servers(
-    document: Document, files: Mapping[Document, Directives], servers: list[Process]
+    document: ConfigDocument, files: Mapping[ConfigDocument, Directives], servers: list[ConfiguredProcess]
 ) -> list[Directives]:
     """Return the directives of the servers that a sentinel monitors, from their files and their flags."""
     near = document.nearest(list(files))
@@ -130,7 +130,7 @@ def _of_servers(
     return found + [_flags(server) for server in servers if not any(map(server.hosts, near))]
 
 
-def _flags(server: Process) -> Directives:
+def _flags(server: ConfiguredProcess) -> Directives:
     return {_normal(flag.name): flag._replace(template=SPACED) for flag in server.flags}
 
 
@@ -140,7 +140,9 @@ def _edits(draft: Draft, other: Draft) -> bool:
     return is_script and is_same_master and draft.status == "unresolved"
 
 
-def _count(draft: Draft, drafts: list[Draft], sentinels: list[Process], servers: list[Process]) -> None:
+def _count(
+    draft: Draft, drafts: list[Draft], sentinels: list[ConfiguredProcess], servers: list[ConfiguredProcess]
+) -> None:
     """Count the sentinels and replicas that run beside a draft, unless some may belong to another master."""
     near = draft.document.nearest([other.document for other in drafts])
     if all(other.cluster == draft.cluster for other in drafts if other.document in near):
@@ -155,24 +157,26 @@ def _normal(name: str) -> str:
     return name.lstrip("-").lower().replace("slave", "replica")
 
 
-def _lines(document: Document) -> Iterator[Node]:
-    return (Node(line.strip(), document.at(index)) for index, line in enumerate(document.lines))
+def _lines(document: ConfigDocument) -> Iterator[ConfigNode]:
+    return (ConfigNode(line.strip(), document.at(index)) for index, line in enumerate(document.lines))
 
 
-def _words(line: Node) -> list[Node]:
+def _words(line: ConfigNode) -> list[ConfigNode]:
     with suppress(ValueError):  # an unbalanced quote
         return [line.saying(word) for word in shlex.split(line.text[:1000])]
     return []
 
 
-def _directives(lines: Iterable[Node]) -> Directives:
+def _directives(lines: Iterable[ConfigNode]) -> Directives:
     split = (_words(line) for line in lines if re.match(r"[A-Za-z-]+\s", line.text))
     return {
-        _normal(words[0].text): Entry(words[0].text.lower(), words[1], SPACED) for words in split if words[1:]
+        _normal(words[0].text): ConfigEntry(words[0].text.lower(), words[1], SPACED)
+        for words in split
+        if words[1:]
     }
 
 
-def _command_lines(container: Node) -> Iterator[Node]:
+def _command_lines(container: ConfigNode) -> Iterator[ConfigNode]:
     """Yield the lines of a container's command, each with its line in the file."""
     words = [word for key in COMMAND_KEYS for word in container[key].each]
     if words and not any(word.source for word in words):
@@ -182,10 +186,10 @@ def _command_lines(container: Node) -> Iterator[Node]:
         for index, text in enumerate(word.source or [word.text]):
             opens_block = word.source and index == 0 and text.rstrip()[-1:] in "|>-"
             if not opens_block:
-                yield Node(text.strip(), word.location.below(index))
+                yield ConfigNode(text.strip(), word.location.below(index))
 
 
-def _statements(document: Document) -> Iterator[list[Node]]:
+def _statements(document: ConfigDocument) -> Iterator[list[ConfigNode]]:
     """Yield the words after `sentinel` of each directive, in a file or in a command that writes one."""
     lines = list(_lines(document)) if document.syntax == "text" else []
     lines += [line for trail in document.trails for line in _command_lines(trail[-1][1])]
@@ -198,9 +202,11 @@ def _statements(document: Document) -> Iterator[list[Node]]:
                 yield words[1:]
 
 
-def _by_master(statements: list[list[Node]]) -> tuple[dict[str, list[list[Node]]], list[Node]]:
+def _by_master(
+    statements: list[list[ConfigNode]],
+) -> tuple[dict[str, list[list[ConfigNode]]], list[ConfigNode]]:
     """Return the directives of each master, and apart from them the names that are surely not monitored."""
-    masters: dict[str, list[list[Node]]] = {}
+    masters: dict[str, list[list[ConfigNode]]] = {}
     for words in statements:
         masters.setdefault(words[1].text, []).append(words)
     monitored = {words[1].text for words in statements if words[0].text.lower() == "monitor"}
@@ -211,7 +217,7 @@ def _by_master(statements: list[list[Node]]) -> tuple[dict[str, list[list[Node]]
 
 
 def _of_statements(
-    document: Document, statements: list[list[Node]], servers: list[Directives]
+    document: ConfigDocument, statements: list[list[ConfigNode]], servers: list[Directives]
 ) -> Iterator[Draft]:
     masters, strays = _by_master(statements)
     for master, lines in masters.items():
@@ -219,7 +225,7 @@ def _of_statements(
         draft = Draft.of("sentinel", document, name, lines[0][0].location)
         is_embedded = document.outer or document.syntax == "tree"
         draft.cluster = (master, document.owner, document.namespace, document.path) if is_embedded else master
-        entries, known = dict[str, Entry](), {"known-sentinel": set[str](), "known-replica": set[str]()}
+        entries, known = dict[str, ConfigEntry](), {"known-sentinel": set[str](), "known-replica": set[str]()}
         for option, _, *arguments in lines:
             word = _normal(option.text)
             if word in known:
@@ -235,7 +241,7 @@ def _of_statements(
                 )
             elif arguments:
                 key = "quorum" if word == "monitor" else word.replace("-", "_")
-                entries[key] = Entry(word, arguments[-1])
+                entries[key] = ConfigEntry(word, arguments[-1])
         if strays:
             why = 'Sentinel rejects this line ("No such master with specified name")'
             fix = f"replace {printable(strays[0].text)} with a name that is monitored, such as {name}"
@@ -258,7 +264,9 @@ def _of_statements(
         yield _read(draft, entries, names | {"quorum": "quorum"}, SPACED, servers)
 
 
-def _of_values(document: Document, trail: Trail, files: Mapping[Document, Directives]) -> Draft | None:
+def _of_values(
+    document: ConfigDocument, trail: Trail, files: Mapping[ConfigDocument, Directives]
+) -> Draft | None:
     """Read the values of a chart, or the resource of an operator, from the mapping that has `sentinel`."""
     node = trail[-1][1]
     sentinel, redis = node["sentinel"], node["redis"]
@@ -287,7 +295,7 @@ def _of_values(document: Document, trail: Trail, files: Mapping[Document, Direct
         source, servers = sentinel["config"], node["replicas"]
         defaults = DISTRIBUTIONS["DandyDeveloper/charts"]
         inner = inner or [
-            {_normal(name): Entry(name, value, KEYED) for name, value in redis["config"].keys.items()}
+            {_normal(name): ConfigEntry(name, value, KEYED) for name, value in redis["config"].keys.items()}
         ]
     elif sentinel.keys.keys() & {"downAfterMilliseconds", "failoverTimeout", "masterSet", "primarySet"} or (
         sentinel["enabled"].text == "true" and (sentinel["quorum"] or node["architecture"] or node["replica"])
@@ -301,11 +309,11 @@ def _of_values(document: Document, trail: Trail, files: Mapping[Document, Direct
     draft.members = servers.count if servers else 3  # each pod has a server and a sentinel
     draft.replicas = draft.members and draft.members - 1
     written_nodes = {key: (sentinel if key == "quorum" else source)[name] for key, name in names.items()}
-    entries = {key: Entry(names[key], value) for key, value in written_nodes.items() if value}
+    entries = {key: ConfigEntry(names[key], value) for key, value in written_nodes.items() if value}
     return _read(draft, entries, names, KEYED, inner or [{}], defaults)
 
 
-def _of_container(process: Process, servers: list[Directives]) -> Draft:
+def _of_container(process: ConfiguredProcess, servers: list[Directives]) -> Draft:
     draft = Draft.of("sentinel", process)
     draft.cluster = process.location.file
     if not re.search(r"bitnami\w*/redis-sentinel", process.image) or "sentinel.conf" in process.mounts:
@@ -323,7 +331,7 @@ def _of_container(process: Process, servers: list[Directives]) -> Draft:
 
 def _read(
     draft: Draft,
-    entries: dict[str, Entry],
+    entries: dict[str, ConfigEntry],
     names: Mapping[str, str],
     template: str,
     servers: list[Directives],
@@ -357,13 +365,13 @@ def _read(
     return draft
 
 
-def _persistence(draft: Draft, server: Directives, usual: Setting) -> None:
+def _persistence(draft: Draft, server: Directives, usual: FileSetting) -> None:
     texts = {name: entry.node.text.lower() for name, entry in server.items()}
     if texts.get("appendonly") in ("yes", "true"):
         value = 3 if texts.get("appendfsync") == "always" else 2
     else:
         value = int(texts.get("save") == "")
-    if any(is_placeholder(Node(texts.get(name, ""))) for name in ("appendonly", "appendfsync")):
+    if any(is_placeholder(ConfigNode(texts.get(name, ""))) for name in ("appendonly", "appendfsync")):
         draft.settings["persistence"] = replace(usual, value=value, origin="guessed")
     elif entry := server.get("appendonly") or (server["save"] if value else None):
         draft.choose("persistence", entry._replace(name=usual.name, template=SPACED), usual, value)

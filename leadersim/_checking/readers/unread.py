@@ -9,15 +9,15 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from leadersim._checking.election import Location
-from leadersim._checking.readers.documents import RENDER, Document, Node, printable
+from leadersim._checking.readers.documents import RENDER, ConfigDocument, ConfigNode, printable
 from leadersim._checking.readers.draft import Draft
-from leadersim._checking.readers.files import CLOUD_NATIVE_PG, UNREAD_KINDS, File, has_word_of_election
+from leadersim._checking.readers.files import CLOUD_NATIVE_PG, UNREAD_KINDS, InputFile, has_word_of_election
 
 _RELEASES = ("HelmRelease", "HelmChart", "HelmChartConfig", "Application", "ApplicationSet")
 """The resources with which Flux, k3s and Argo CD install charts."""
 
 
-def files(found: Iterable[File]) -> Iterable[Draft]:
+def files(found: Iterable[InputFile]) -> Iterable[Draft]:
     """Return a draft for each chart, template, kustomization and other file that cannot be read as it is."""
     drafts: dict[Path, Draft] = {}
     for file in found:
@@ -35,7 +35,7 @@ def files(found: Iterable[File]) -> Iterable[Draft]:
     return drafts.values()
 
 
-def _lack(reference: Node) -> str:
+def _lack(reference: ConfigNode) -> str:
     fix = "the output of `kustomize build`"
     if reference.keys:
         return f"the chart {printable(reference['name'].text)} is not rendered; pass {fix}"
@@ -44,7 +44,7 @@ def _lack(reference: Node) -> str:
     return f"{reference.text} is not among the files; pass it too, or {fix}"
 
 
-def resources(documents: list[Document], drafts: list[Draft]) -> Iterator[Draft]:
+def resources(documents: list[ConfigDocument], drafts: list[Draft]) -> Iterator[Draft]:
     """Yield a draft for each release of a chart and each cluster of an operator that no reader has read."""
     read = {draft.document.root for draft in drafts}
     read |= {node for draft in drafts for _, node in draft.document.outer}
@@ -58,11 +58,11 @@ def resources(documents: list[Document], drafts: list[Draft]) -> Iterator[Draft]
             yield _skipped(document, name, f"the values of this {kind} mention an election; {RENDER}")
 
 
-def _content(document: Document) -> str:
+def _content(document: ConfigDocument) -> str:
     """Return the keys and values in lower case. Unlike the lines, they include those of patches."""
     pairs = (pair for trail in document.trails for pair in trail[-1][1].keys.items())
     return "\n".join(f"{key}: {each.text}" for key, node in pairs for each in node.each).lower()
 
 
-def _skipped(document: Document, name: str, reason: str, at: Location | None = None) -> Draft:
+def _skipped(document: ConfigDocument, name: str, reason: str, at: Location | None = None) -> Draft:
     return Draft.of("kubernetes", document, name, at).refuse("skipped", reason)

@@ -5,43 +5,43 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from leadersim._checking.readers.documents import Document, Node
+from leadersim._checking.readers.documents import ConfigDocument, ConfigNode
 
 
 class Objects:
     """The Kubernetes objects of one deployment."""
 
-    def __init__(self, documents: list[Document]) -> None:
-        self._by_kind: dict[str, list[Node]] = {}
+    def __init__(self, documents: list[ConfigDocument]) -> None:
+        self._by_kind: dict[str, list[ConfigNode]] = {}
         for document in documents:
             for node in (document.root, *document.root["items"].items):
                 self._by_kind.setdefault(node["kind"].text, []).append(node)
 
-    def of_kind(self, kind: str) -> list[Node]:
+    def of_kind(self, kind: str) -> list[ConfigNode]:
         """Return all objects of a kind."""
         return self._by_kind.get(kind, [])
 
-    def get(self, kind: str, name: str, user: Node) -> Node:
+    def get(self, kind: str, name: str, user: ConfigNode) -> ConfigNode:
         """Return the object that `user` refers to, or an empty node if it is not clear which that is."""
         found = _nearest([node for node in self.of_kind(kind) if node["metadata"]["name"].text == name], user)
-        return found[0] if len(found) == 1 else Node()
+        return found[0] if len(found) == 1 else ConfigNode()
 
 
-def _nearest(nodes: list[Node], user: Node) -> list[Node]:
+def _nearest(nodes: list[ConfigNode], user: ConfigNode) -> list[ConfigNode]:
     nodes = [node for node in nodes if _may_share_namespace(node["metadata"], user["metadata"])]
     return [node for node in nodes if node.location.file == user.location.file] or nodes
 
 
-def _may_share_namespace(one: Node, other: Node) -> bool:
+def _may_share_namespace(one: ConfigNode, other: ConfigNode) -> bool:
     return len({one["namespace"].text, other["namespace"].text} - {""}) < 2
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Workload:
+class KubernetesWorkload:
     """An object, such as a Deployment, with the specification of its pods."""
 
-    owner: Node
-    pod: Node
+    owner: ConfigNode
+    pod: ConfigNode
     objects: Objects
 
     @property
@@ -55,16 +55,16 @@ class Workload:
         return self.pod["restartPolicy"].text in ("Never", "OnFailure")
 
     @property
-    def autoscaler(self) -> Node:
+    def autoscaler(self) -> ConfigNode:
         """The specification of its HorizontalPodAutoscaler, if it has one."""
         for node in _nearest(self.objects.of_kind("HorizontalPodAutoscaler"), self.owner):
             target = node["spec"]["scaleTargetRef"]
             if (target["kind"].text, target["name"].text) == (self.kind, self.owner["metadata"]["name"].text):
                 return node["spec"]
-        return Node()
+        return ConfigNode()
 
     @property
-    def written_replicas(self) -> Node:
+    def written_replicas(self) -> ConfigNode:
         """The smallest number of pods, if it is written."""
         return self.autoscaler["minReplicas"] or self.owner["spec"]["replicas"]
 
@@ -74,10 +74,10 @@ class Workload:
         volumes = self.pod.all("volumes") + self.pod.all("volumes", "projected", "sources")
         return [name for volume in volumes if (name := volume["configMap"]["name"].text)]
 
-    def file(self, name: str) -> Node:
+    def file(self, name: str) -> ConfigNode:
         """Return the content of a file in one of its ConfigMaps."""
         found = (self.objects.get("ConfigMap", each, self.owner)["data"][name] for each in self.config_maps)
-        return next(filter(None, found), Node())
+        return next(filter(None, found), ConfigNode())
 
     @property
     def may_write_leases(self) -> bool:
@@ -89,7 +89,7 @@ class Workload:
             for rule in role["rules"].items
         )
 
-    def _roles(self) -> Iterator[Node]:
+    def _roles(self) -> Iterator[ConfigNode]:
         account = (self.pod["serviceAccountName"] or self.pod["serviceAccount"]).text or "default"
         for kind in ("Role", "ClusterRole"):
             yield self.objects.get(kind, account, self.owner)  # its binding may be in another file

@@ -10,10 +10,24 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from leadersim._checking.election import Setting, Unit
-from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, printable, replicas
+from leadersim._checking.election import FileSetting, Unit
+from leadersim._checking.readers.documents import (
+    UNKNOWN,
+    ConfigDocument,
+    ConfigNode,
+    Trail,
+    printable,
+    replicas,
+)
 from leadersim._checking.readers.draft import Draft
-from leadersim._checking.readers.processes import ASSIGNED, KEYED, Entry, Process, basename, in_file
+from leadersim._checking.readers.processes import (
+    ASSIGNED,
+    KEYED,
+    ConfigEntry,
+    ConfiguredProcess,
+    basename,
+    in_file,
+)
 from protocols.api import MS
 from protocols.zookeeper.parameters import ZooKeeperParameters, check, check_ensemble
 
@@ -48,7 +62,7 @@ _PROPERTIES = {key: name for key, (name, _) in SETTINGS.items()}
 _PROPERTY = re.compile(r"\s*([^#!\s=:][^\s=:]*)\s*[=:]?\s*(.*)")
 
 
-def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
+def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield a draft for each server's configuration."""
     files = {document: _properties(document) for document in documents}
     static = [
@@ -71,8 +85,8 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
                 draft.notes.append(f"the servers are listed in {printable(path.text)}; pass that file too")
         if any(re.match(r"(group|weight)\.", key) for key in found):
             draft.refuse("unsupported", "quorums of groups or weights are not simulated; only majorities are")
-        entries = {key: Entry(name, found[name]) for key, name in _PROPERTIES.items() if name in found}
-        draft.ignore_misspelled((Entry(*each) for each in found.items()), _PROPERTIES.values())
+        entries = {key: ConfigEntry(name, found[name]) for key, name in _PROPERTIES.items() if name in found}
+        draft.ignore_misspelled((ConfigEntry(*each) for each in found.items()), _PROPERTIES.values())
         inserted = [f"{key}=" for key in found if key.startswith((UNKNOWN, "${"))]  # whole lines
         elsewhere = "may be set by a template; render it first" if inserted else ""
         yield _read(draft, entries, servers + inserted, _PROPERTIES, ASSIGNED, {}, elsewhere=elsewhere)
@@ -89,20 +103,22 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     )
 
 
-def _properties(document: Document) -> dict[str, Node]:
+def _properties(document: ConfigDocument) -> dict[str, ConfigNode]:
     """Return Java properties. A comment after a value is part of the value."""
     matches = enumerate(map(_PROPERTY.match, document.lines if document.syntax == "text" else ()))
-    return {match[1]: Node(match[2].strip(), document.at(index)) for index, match in matches if match}
+    return {match[1]: ConfigNode(match[2].strip(), document.at(index)) for index, match in matches if match}
 
 
-def _servers(properties: dict[str, Node]) -> list[str]:
+def _servers(properties: dict[str, ConfigNode]) -> list[str]:
     return [f"{key}={node.text}" for key, node in properties.items() if re.match(r"server\.[\d$_{%]", key)]
 
 
-def _of_values(document: Document, trail: Trail) -> Draft | None:
+def _of_values(document: ConfigDocument, trail: Trail) -> Draft | None:
     """Read the same keys in YAML, as charts and operators take them. Their defaults are not known."""
     node = trail[-1][1]
-    entries = {key: Entry(name, node[name], KEYED) for key, name in _PROPERTIES.items() if node[name].text}
+    entries = {
+        key: ConfigEntry(name, node[name], KEYED) for key, name in _PROPERTIES.items() if node[name].text
+    }
     if not entries.keys() & {"tick_time", "init_limit", "sync_limit"}:
         return None
     draft = Draft.of("zookeeper", document, document.label(trail), node.location)
@@ -110,7 +126,7 @@ def _of_values(document: Document, trail: Trail) -> Draft | None:
     return _read(draft, entries, [UNKNOWN], _PROPERTIES, KEYED, SAMPLE, is_known=False)
 
 
-def _of_container(process: Process) -> Draft:
+def _of_container(process: ConfiguredProcess) -> Draft:
     draft = Draft.of("zookeeper", process)
     image = next(
         (found for pattern, found in IMAGES.items() if re.search(pattern, process.image[:500])), None
@@ -120,11 +136,11 @@ def _of_container(process: Process) -> Draft:
     entries = {
         key: entry for key, name in names.items() if (entry := process.flag(key) or process.variable(name))
     }
-    extra = process.variables.get("ZOO_CFG_EXTRA", Node())
+    extra = process.variables.get("ZOO_CFG_EXTRA", ConfigNode())
     for key, name in _PROPERTIES.items():
         for value in re.findall(rf"\b{name}=(\S+)", extra.text):
-            entries[key] = Entry(name, extra.saying(value))
-    listed = process.variables.get(f"{prefix}SERVERS", Node()).text
+            entries[key] = ConfigEntry(name, extra.saying(value))
+    listed = process.variables.get(f"{prefix}SERVERS", ConfigNode()).text
     servers = [word for word in re.split(r"[\s,;]", listed) if word.count(":") > 1]
     if len(servers) > 1:  # each container may list itself under another address
         draft.cluster = (process.location.file, len(servers))
@@ -149,7 +165,7 @@ def _count(draft: Draft, servers: list[str]) -> None:
 
 def _read(
     draft: Draft,
-    entries: dict[str, Entry],
+    entries: dict[str, ConfigEntry],
     servers: list[str],
     names: dict[str, str],
     template: str,
@@ -170,7 +186,7 @@ def _read(
         draft.take(
             key,
             entry,
-            Setting(names[key], value, unit, template).as_guess(is_missing or not is_known),
+            FileSetting(names[key], value, unit, template).as_guess(is_missing or not is_known),
             elsewhere,
         )
     draft.verify = lambda draft: _verify(draft, defaults)

@@ -59,7 +59,7 @@ OF_COORDINATOR = ("coordinator_outage", "coordinator_hang", "coordinator_latency
 OF_ENSEMBLE = ("zone_partition", "coordinator_failover")
 
 
-class Coordination(System):
+class CoordinationSystem(System):
     """A system of which only the leadership is measured. The seed of a run decides when its fault strikes."""
 
     @property
@@ -124,7 +124,7 @@ class Coordination(System):
         }
 
 
-class Consensus(Coordination):
+class ConsensusSystem(CoordinationSystem):
     """Servers that elect one of themselves by Raft. A stale leader cannot commit, so none is sought."""
 
     members_vote = True
@@ -157,7 +157,7 @@ class Consensus(Coordination):
         return values | {"faults": [*values["faults"], {"at": "0s", "campaign": "n1"}]}
 
 
-class Lease(Coordination):
+class LeaseSystem(CoordinationSystem):
     """Candidates that compete for a lease or a lock in a coordinator."""
 
     @property

@@ -37,12 +37,12 @@ _FAILOVERS = (*WITHOUT_LAG, "replication_lag", "graceful_stop")
 
 
 @dataclass(frozen=True)
-class Database(System):
+class DatabaseSystem(System):
     """A primary with replicas.
 
     Attributes:
         health_check_ns: The interval at which clients ask for the primary, or 0 if they do not.
-        config: See `Election.config`.
+        config: See `ConfiguredElection.config`.
     """
 
     health_check_ns: int = 0

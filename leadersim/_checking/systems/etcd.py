@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from leadersim._checking.systems.base import FigureName, Values
-from leadersim._checking.systems.coordination import Consensus
+from leadersim._checking.systems.coordination import ConsensusSystem
 from protocols.api import MS
 
 
-class Etcd(Consensus):
+class Etcd(ConsensusSystem):
     """An etcd cluster."""
 
     title, protocol = "etcd", "etcd-cluster"

@@ -10,15 +10,15 @@ from leadersim._checking.systems.coordination import (
     OF_COORDINATOR,
     OF_ENSEMBLE,
     OF_LEADER,
-    Consensus,
-    Lease,
+    ConsensusSystem,
+    LeaseSystem,
 )
 from protocols.api import SECOND
 from protocols.lease.consul import TTL_MIN, TTL_MULTIPLIER
 from protocols.lease.consul_rpc import KEEP_ALIVE_INTERVAL
 
 
-class Consul(Consensus):
+class Consul(ConsensusSystem):
     """The servers of a Consul datacenter."""
 
     title, protocol, member_noun = "Consul", "consul-cluster", "server"
@@ -72,7 +72,7 @@ class Vault(Consul):
         return [*super().assumptions(), setup]
 
 
-class VaultOnConsul(Lease):
+class VaultOnConsul(LeaseSystem):
     """The servers of Vault with Consul storage. The active one holds a lock in three servers of Consul."""
 
     title, protocol, coordinator, member_noun = "Vault on Consul", "consul-lock", "Consul", "server"

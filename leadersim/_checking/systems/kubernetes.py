@@ -13,14 +13,14 @@ from leadersim._checking.systems.base import (
     System,
     Values,
 )
-from leadersim._checking.systems.coordination import NO_STANDBY, OF_COORDINATOR, OF_LEADER, Lease
+from leadersim._checking.systems.coordination import NO_STANDBY, OF_COORDINATOR, OF_LEADER, LeaseSystem
 from protocols.api import SECOND
 from protocols.lease.kubernetes import READ_IDLE_TIMEOUT, KubernetesParameters
 
 
 @dataclass(frozen=True)
-class Kubernetes(Lease):
-    """The replicas of a controller that uses client-go. For `only_timer`, see `Election`."""
+class Kubernetes(LeaseSystem):
+    """The replicas of a controller that uses client-go. For `only_timer`, see `ConfiguredElection`."""
 
     only_timer: str = ""
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from analysis.formatting import counted
 from leadersim._checking.systems.base import Alternative, Case, FaultRow, FigureName, Values
-from leadersim._checking.systems.database import FAULTS, LAGGING, NO_REPLICA, Database
+from leadersim._checking.systems.database import FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
 from protocols.api import SECOND
 from sim.errors import UserError, install_command
 from sim.schema.quantities import written_duration
@@ -36,7 +36,7 @@ ALL_FAULTS = FAULTS | {
 }
 
 
-class Patroni(Database):
+class Patroni(DatabaseSystem):
     """A Patroni cluster. The members are the database machines, and the variant is the section of the DCS."""
 
     title, protocol, leader_noun = "Patroni", "patroni", "primary"

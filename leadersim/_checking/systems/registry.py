@@ -1,13 +1,13 @@
 """The systems that `check` can simulate, by the name that their reader gives them."""
 
-from leadersim._checking.election import Election
+from leadersim._checking.election import ConfiguredElection
 from leadersim._checking.systems import coordination, patroni, sentinel
 from leadersim._checking.systems.base import System
 from leadersim._checking.systems.etcd import Etcd
 from leadersim._checking.systems.hashicorp import Consul, Nomad, Vault, VaultOnConsul
 from leadersim._checking.systems.kubernetes import Kubernetes
 from leadersim._checking.systems.patroni import Patroni
-from leadersim._checking.systems.sentinel import Sentinel
+from leadersim._checking.systems.sentinel import RedisSentinel
 from leadersim._checking.systems.zookeeper import ZooKeeper
 
 SYSTEMS: dict[str, type[System]] = {
@@ -18,12 +18,12 @@ SYSTEMS: dict[str, type[System]] = {
     "nomad": Nomad,
     "vault": Vault,
     "patroni": Patroni,
-    "sentinel": Sentinel,
+    "sentinel": RedisSentinel,
 }
 FAULT_NAMES = tuple(coordination.FAULTS | patroni.ALL_FAULTS | sentinel.ALL_FAULTS)
 
 
-def system_of(election: Election) -> type[System]:
+def system_of(election: ConfiguredElection) -> type[System]:
     """Return the class that simulates an election."""
     if election.system == "vault" and "session_ttl" in election.settings:
         return VaultOnConsul

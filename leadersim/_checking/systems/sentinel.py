@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from leadersim._checking.systems.base import HARMS, Alternative, Case, FaultRow, FigureName, Values
-from leadersim._checking.systems.database import FAULTS, LAGGING, NO_REPLICA, Database
+from leadersim._checking.systems.database import FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
 from protocols.api import MS, SECOND
 from protocols.sentinel.parameters import PERSISTENCE
 
@@ -22,7 +22,7 @@ ALL_FAULTS = FAULTS | {
 }
 
 
-class Sentinel(Database):
+class RedisSentinel(DatabaseSystem):
     """Redis with Sentinel. The members are the sentinels."""
 
     title, protocol, coordinator = "Redis Sentinel", "redis-sentinel", "sentinel"
@@ -161,6 +161,6 @@ class Sentinel(Database):
     def block(self) -> dict[str, Any]:
         """Return the protocol, which counts sentinels and replicas instead of nodes."""
         numbers = tuple(item for item in self.settings if item[0] != "persistence")
-        block = Database.block(replace(self, settings=numbers))
+        block = DatabaseSystem.block(replace(self, settings=numbers))
         del block["nodes"]
         return block | {"sentinels": self.members, "persistence": PERSISTENCE[self.values["persistence"]]}

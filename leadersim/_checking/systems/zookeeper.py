@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping
 from typing import Any, ClassVar
 
 from analysis.formatting import counted
-from leadersim._checking.election import Setting
+from leadersim._checking.election import FileSetting
 from leadersim._checking.systems.base import Case, FaultRow, FigureName, Values
-from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_ENSEMBLE, OF_LEADER, Lease
+from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_ENSEMBLE, OF_LEADER, LeaseSystem
 from protocols.api import SECOND
 from protocols.zookeeper.parameters import CURATOR
 from sim.schema.quantities import written_duration
@@ -18,15 +18,15 @@ _OF_SERVERS = ("server_dead", "server_killed")
 """The faults that measure the election among the servers themselves."""
 
 
-class ZooKeeper(Lease):
+class ZooKeeper(LeaseSystem):
     """An ensemble, and clients that use Curator's LeaderLatch. The members are the servers."""
 
     title, protocol, coordinator = "ZooKeeper client", "zookeeper-election", "ZooKeeper"
     member_noun = "server"
     timers = ("session_timeout", "max_session_timeout")
     concerns = (FigureName("survives", "pause"), FigureName("survives", "coordinator_outage"))
-    client_settings: ClassVar[Mapping[str, Setting]] = {
-        "session_timeout": Setting(
+    client_settings: ClassVar[Mapping[str, FileSetting]] = {
+        "session_timeout": FileSetting(
             "sessionTimeout", CURATOR.values()["session_timeout"], "ms", origin="guessed"
         )
     }

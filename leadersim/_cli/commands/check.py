@@ -107,7 +107,7 @@ def check(
     from leadersim._checking.assessment import Detail
     from leadersim._checking.election import Options
     from leadersim._checking.results import Check
-    from leadersim._checking.runner import Runner
+    from leadersim._checking.runner import ExperimentRunner
 
     if as_json and form not in (None, "json"):
         raise UserError(f"--json and --format {form} exclude each other")
@@ -127,7 +127,7 @@ def check(
     shown = result.findings if form == "text" else []
     sys.stdout.write(formats.lines(shown, current_look()))
     sys.stdout.flush()
-    runner = Runner(jobs)
+    runner = ExperimentRunner(jobs)
 
     def progress(elapsed_s: float) -> str:
         return f"checking: {len(runner.results)}/{runner.asked} measurements, {elapsed_s:.0f}s"

@@ -9,9 +9,9 @@ import pytest
 import leadersim
 from leadersim._checking import battery, replays
 from leadersim._checking.measurements import measure
-from leadersim._checking.runner import Runner
+from leadersim._checking.runner import ExperimentRunner
 from leadersim._checking.systems.base import Case, LimitKind, System
-from leadersim._checking.systems.coordination import Lease
+from leadersim._checking.systems.coordination import LeaseSystem
 from leadersim._checking.systems.hashicorp import VaultOnConsul
 from leadersim._checking.systems.registry import SYSTEMS
 from protocols.api import MS, SECOND
@@ -45,7 +45,7 @@ NOMAD = system("nomad", raft_multiplier=1)
 
 
 def found(configuration: System, fault: str, kind: LimitKind) -> float:
-    return battery.Search(configuration, fault, kind, tuple(range(100))).run().size / (
+    return battery.LimitSearch(configuration, fault, kind, tuple(range(100))).run().size / (
         1 if fault == "clock_drift" else SECOND
     )
 
@@ -148,7 +148,7 @@ def test_every_recommendable_kubernetes_timer_is_safe(releases: bool) -> None:
 @pytest.mark.slow
 def test_the_guaranteed_pause_is_safe_for_a_partitioned_leader_and_the_observed_limit_is_not() -> None:
     controller = kubernetes(15, 10, 2, members=5)
-    assert isinstance(controller, Lease)
+    assert isinstance(controller, LeaseSystem)
 
     def is_stale(pause_ns: int | None) -> bool:
         faults = [
@@ -173,7 +173,7 @@ def test_longer_etcd_timeouts_keep_the_heartbeat_and_are_not_rounded() -> None:
 def test_nine_limits_in_ten_hold_on_fresh_seeds_and_all_replay(name: str) -> None:
     configuration, shares = DEFAULTS[name], {}
     limits = [(fault, kind) for fault in configuration.faults for kind in configuration.limit_kinds(fault)]
-    measured = measure(Runner(1), configuration, {}, configuration.cases(), limits)
+    measured = measure(ExperimentRunner(1), configuration, {}, configuration.cases(), limits)
     for values in replays.scenarios(measured):
         assert leadersim.run(values).verdict.status != "inconclusive", values["name"]
     for (fault, kind), (size, _, witness) in measured.limits.items():

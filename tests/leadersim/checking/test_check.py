@@ -206,7 +206,7 @@ def test_findings_are_printed_before_the_simulation_starts(run: Run, monkeypatch
     def fail(*_: object) -> None:
         raise UserError("the simulation")
 
-    monkeypatch.setattr(runner.Runner, "run", fail)
+    monkeypatch.setattr(runner.ExperimentRunner, "run", fail)
     Path("b.yaml").write_text(deployment("shop", "15s", "14s"))
 
     assert "[unsafe-timers]" in run("b.yaml")[1]
@@ -254,7 +254,7 @@ def test_a_comparison_names_elections_that_come_and_go(simulated: list[str], ear
 
 def test_rendering_simulates_nothing(simulated: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     result = leadersim.check("a.yaml", before="a.yaml")
-    monkeypatch.delattr(runner.Runner, "run")
+    monkeypatch.delattr(runner.ExperimentRunner, "run")
 
     assert all((str(result), result.as_markdown(), result.as_dict(), result.save("out")))
 

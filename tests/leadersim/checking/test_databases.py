@@ -17,7 +17,7 @@ from leadersim._checking.readers import read
 from leadersim._checking.systems.base import FigureName
 from leadersim._checking.systems.database import LAGGING
 from leadersim._checking.systems.patroni import Patroni
-from leadersim._checking.systems.sentinel import Sentinel
+from leadersim._checking.systems.sentinel import RedisSentinel
 from sim.hosted import patroni
 from tests.leadersim.checking.test_check import CASES, CONFIGS, Run
 from tests.leadersim.checking.test_check import run as run
@@ -40,7 +40,7 @@ postgresql: {listen: ':5432', data_dir: /data, authentication: {superuser: {pass
 @pytest.fixture
 def sentinel(run: Run, monkeypatch: pytest.MonkeyPatch) -> Run:
     """Return the command for a sentinel.conf, with one run of each fault."""
-    monkeypatch.setattr(Sentinel, "runs", lambda *_: 1)
+    monkeypatch.setattr(RedisSentinel, "runs", lambda *_: 1)
     Path("sentinel.conf").write_text(SENTINEL)
     Path("redis.conf").write_text("appendonly no")
     return lambda *arguments: run("sentinel.conf", "redis.conf", "--members=3", "--replicas=2", *arguments)
@@ -174,10 +174,11 @@ def test_a_requirement_that_depends_on_a_dcs_that_is_not_simulated_is_inconclusi
 ) -> None:
     """Each run is made up: it has an outage of 30 s, and loses 10 writes unless it is synchronous."""
 
-    def made_up(trials: battery.Trials) -> list[battery.Outcome]:
+    def made_up(trials: battery.Trials) -> list[battery.TrialResult]:
         lost = Observed(0 if trials.system.values["synchronous_mode"] else 10)
         return [
-            battery.Outcome(n, False, False, Observed(30), Observed(30), lost, lost) for n in trials.numbers
+            battery.TrialResult(n, False, False, Observed(30), Observed(30), lost, lost)
+            for n in trials.numbers
         ]
 
     monkeypatch.setattr(battery.Trials, "run", made_up)

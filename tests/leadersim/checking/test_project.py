@@ -7,7 +7,7 @@ from textwrap import dedent, indent
 
 import pytest
 
-from leadersim._checking.election import Configuration, Location, Options
+from leadersim._checking.election import Location, Options, ParsedFiles
 from leadersim._checking.project import FILE_NAME, snippet
 from leadersim._checking.readers import read
 from leadersim._checking.readers.programs import programs
@@ -41,11 +41,11 @@ def deployment(args: str = "--leader-elect", replicas: int = 2, name: str = "sho
     )
 
 
-def codes(found: Configuration) -> list[str]:
+def codes(found: ParsedFiles) -> list[str]:
     return [each.code for part in (found.findings, *(e.findings for e in found.elections)) for each in part]
 
 
-def with_project(text: str, project: str) -> Configuration:
+def with_project(text: str, project: str) -> ParsedFiles:
     write({"a.yaml": text, FILE_NAME: project})
     return read(["a.yaml"])
 

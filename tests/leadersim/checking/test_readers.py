@@ -13,7 +13,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from leadersim._checking.election import Configuration, Election, Setting
+from leadersim._checking.election import ConfiguredElection, FileSetting, ParsedFiles
 from leadersim._checking.readers import read
 from protocols.api import MS
 from tests.support.paths import ROOT
@@ -22,13 +22,13 @@ SAMPLES = ROOT / "tests" / "data" / "configs"
 SECRET = "hunter2"
 
 
-def brief(election: Election) -> str:
+def brief(election: ConfiguredElection) -> str:
     """Return the system, members (`2+`: at least), status and values.
 
     A default is in parentheses, a guess ends in `?`, and `>` precedes an adjusted value. Durations are ms.
     """
 
-    def shown(setting: Setting) -> str:
+    def shown(setting: FileSetting) -> str:
         scale = 1 if setting.unit in ("count", "flag") else MS
         text = f"{setting.value // scale}" + (f">{setting.adjusted // scale}" if setting.adjusted else "")
         return {"written": text, "default": f"({text})", "guessed": f"{text}?"}[setting.origin]
@@ -41,25 +41,25 @@ def brief(election: Election) -> str:
     )
 
 
-def summary(found: Configuration) -> list[str]:
+def summary(found: ParsedFiles) -> list[str]:
     assert SECRET not in repr(found)
     assert "\n" not in told(found)
     assert all(election.name for election in found.elections)
     return [*map(brief, found.elections), *("error" for _ in found.findings)]
 
 
-def told(found: Configuration) -> str:
+def told(found: ParsedFiles) -> str:
     """Return the findings, each after its place, and the notes."""
     findings = [*found.findings, *(each for e in found.elections for each in e.findings)]
     notes = (note for election in found.elections for note in election.notes)
     return " ".join([*(f"{each.location}: {each.text}" for each in findings), *notes])
 
 
-def sample(*names: str) -> Configuration:
+def sample(*names: str) -> ParsedFiles:
     return read(SAMPLES / name for name in names)
 
 
-def written(folder: Path, *texts: str, **files: str) -> Configuration:
+def written(folder: Path, *texts: str, **files: str) -> ParsedFiles:
     """Read these texts. A keyword names its file, with `_` for `.`."""
     named = {f"file{n}": text for n, text in enumerate(texts)} | files
     for name, text in named.items():
