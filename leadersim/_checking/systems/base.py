@@ -14,6 +14,7 @@ from leadersim._loading import from_dict
 from protocols import registry
 from protocols.api import MS, SECOND, Hazard, ProtocolSpec
 from sim.rng.distributions import Histogram
+from sim.schema import histograms
 from sim.schema.quantities import written_duration
 from sim.trace.expectation import PERCENTILES
 
@@ -241,8 +242,7 @@ class System(ABC):
             median, p99 = written_duration(max(1, self.fsync // 8)), written_duration(self.fsync)
             fsync: dict[str, Any] = {"lognormal": {"median": median, "p99": p99}}
         else:
-            edges = map(written_duration, self.fsync.edges[1:])
-            fsync = {"histogram": {"buckets": dict(zip(edges, self.fsync.counts[1:], strict=True))}}
+            fsync = histograms.written(self.fsync)
         latency = {"uniform": [written_duration(self.rtt_ns * percent // 100) for percent in (45, 55)]}
         return {"protocol": self.block(), "network": {"latency": latency}, "disk": {"fsync": fsync}}
 

@@ -333,6 +333,18 @@ def test_options_and_metrics_reach_the_simulation() -> None:
     assert "histogram" in scenario(Options(), "etcd.conf.yml", "etcd-metrics.txt").written["disk"]["fsync"]
 
 
+def test_fsyncs_beyond_the_last_bucket_are_simulated_as_its_bound(tmp_path: Path) -> None:
+    counts = {"0.001": 90, "8": 90, "+Inf": 100}
+    lines = (f'etcd_disk_wal_fsync_duration_seconds_bucket{{le="{le}"}} {n}\n' for le, n in counts.items())
+    (tmp_path / "metrics.txt").write_text("".join(lines))
+    files = read([CONFIGS / "etcd.conf.yml", tmp_path / "metrics.txt"])
+    system = deployment_of(files.elections[0], files.metrics).system
+
+    fsync = leadersim.from_dict(system.scenario(Case("pause", SECOND), 0)).written["disk"]["fsync"]
+
+    assert fsync["histogram"]["buckets"] == {"1ms": 90, "8s": 90, "+Inf": 100}
+
+
 def test_python_gives_what_the_command_prints(run: Run) -> None:
     result = leadersim.check("a.yaml")
 
