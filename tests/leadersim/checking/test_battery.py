@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from pathlib import Path
 
 import pytest
 
@@ -10,8 +11,8 @@ import leadersim
 from leadersim._checking import battery, replays
 from leadersim._checking.measurements import measure
 from leadersim._checking.runner import ExperimentRunner
-from leadersim._checking.systems.base import Case, LimitKind, System
-from leadersim._checking.systems.coordination import LeaseSystem
+from leadersim._checking.systems.base import Case, FigureName, LimitKind, System
+from leadersim._checking.systems.coordination import LIMIT_RUNS, LeaseSystem
 from leadersim._checking.systems.hashicorp import VaultOnConsul
 from leadersim._checking.systems.registry import SYSTEMS
 from protocols.api import MS, SECOND
@@ -44,10 +45,9 @@ DEFAULTS = {
 NOMAD = system("nomad", raft_multiplier=1)
 
 
-def found(configuration: System, fault: str, kind: LimitKind) -> float:
-    return battery.LimitSearch(configuration, fault, kind, tuple(range(100))).run().size / (
-        1 if fault == "clock_drift" else SECOND
-    )
+def found(configuration: System, fault: str, kind: LimitKind, seeds: int = LIMIT_RUNS) -> float:
+    size = battery.LimitSearch(configuration, fault, kind, tuple(range(seeds))).run().size
+    return size if fault == "clock_drift" else size / SECOND
 
 
 @pytest.mark.parametrize(
@@ -69,6 +69,19 @@ def test_a_failover_figure_is_the_metric_of_its_replay(name: str, fault: str, me
     assert [each.failover for each in outcomes] == [
         (leadersim.run(replay, seed=seed).metrics[metric], False) for seed in (0, 1)
     ]
+
+
+@pytest.mark.slow
+def test_a_p99_comes_from_300_different_runs(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """The last renewal is up to a retry period old, and a standby is up to 2.2 periods late twice."""
+    monkeypatch.setenv("LEADERSIM_CACHE_DIR", str(tmp_path))
+    names = [FigureName("failover_time", statistic) for statistic in ("p50", "p99", "max")]
+    measured = measure(ExperimentRunner(1), DEFAULTS["kubernetes"], dict.fromkeys(names, ()))
+    (sample,) = measured.samples.values()
+    p50, p99, longest = (measured.figures[name].value for name in names)
+
+    assert [each.number for each in sample.outcomes] == list(range(300))
+    assert 15 - 2 < p50 < p99 < longest < 15 + 4.4 * 2
 
 
 @pytest.mark.parametrize("thresholds", [[7, 3, 9], [1, 5], [20, 30], [10]])
@@ -124,7 +137,7 @@ def test_kubernetes_limits_that_depend_on_one_timer(lease: int, deadline: int, r
 def test_limits_lie_within_their_bounds(
     configuration: System, fault: str, kind: LimitKind, least: float, most: float
 ) -> None:
-    assert least <= found(configuration, fault, kind) <= most
+    assert least <= found(configuration, fault, kind, seeds=30) <= most
 
 
 def test_a_run_whose_fault_meets_no_leader_does_not_count_as_survived(

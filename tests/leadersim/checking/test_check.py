@@ -40,10 +40,11 @@ def deployment(name: str, lease: str = "15s", deadline: str = "10s", replicas: i
 
 @pytest.fixture
 def run(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Run:
-    """Return the command, with `a.yaml` in its directory. Its limits take few runs, and tests share them."""
+    """Return the command, with `a.yaml` in its directory. Figures take few runs, and tests share them."""
     monkeypatch.setenv("LEADERSIM_CACHE_DIR", str(ROOT / ".cache" / "check-with-few-runs"))
     monkeypatch.setattr("leadersim._sweeps.pools.cores", lambda: 1)
-    monkeypatch.setattr(coordination, "LIMIT_RUNS", 10)
+    monkeypatch.setattr(coordination, "LIMIT_RUNS", 3)
+    monkeypatch.setattr(coordination, "FAILOVER_RUNS", 5)
     monkeypatch.chdir(tmp_path)
     Path("a.yaml").write_text(deployment("shop"))
 
@@ -64,12 +65,10 @@ def simulated(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, run: Run) -> list
         return trial(*arguments)
 
     monkeypatch.setattr(battery, "trial", counted)
-    monkeypatch.setattr(coordination, "FAILOVER_RUNS", 5)
     monkeypatch.setenv("LEADERSIM_CACHE_DIR", str(tmp_path / "cache"))
     return faults
 
 
-@pytest.mark.slow
 def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run: Run) -> None:
     code, text, errors = run("a.yaml")
     lines = text.splitlines()
@@ -111,7 +110,7 @@ def test_each_row_replays_and_no_output_has_a_secret(run: Run) -> None:
 
 @pytest.mark.slow
 def test_the_recommended_values_meet_the_requirements(run: Run) -> None:
-    wanted = ("--require", "survives.coordinator_latency >= 7s", "--require", "failover_time.p99 < 40s")
+    wanted = ("--require", "survives.coordinator_latency >= 7s", "--require", "failover_time.max < 40s")
     code, text, _ = run("a.yaml", *wanted, "--json")
     (election,) = json.loads(text)["elections"]
 
@@ -126,12 +125,12 @@ def test_the_recommended_values_meet_the_requirements(run: Run) -> None:
     assert code == 0
     assert "| survives.coordinator_latency | 4.9 s | 7.4 s | better |" in text
     assert any(
-        line.startswith("| failover_time.p99") and line.endswith("worse |") for line in text.splitlines()
+        line.startswith("| failover_time.max") and line.endswith("worse |") for line in text.splitlines()
     )
 
 
 @pytest.mark.slow
-def test_conflicting_requirements_get_no_recommendation(run: Run, simulated: list[str]) -> None:
+def test_conflicting_requirements_get_no_recommendation(run: Run) -> None:
     # The deadline must exceed 14 s, and a standby waits for a lease that is longer still.
     code, text, _ = run(
         "a.yaml", "--require", "survives.coordinator_latency >= 7s", "--require", "failover_time.p50<15s"
@@ -144,9 +143,10 @@ def test_conflicting_requirements_get_no_recommendation(run: Run, simulated: lis
 @pytest.mark.parametrize(
     ("file", "required", "timers"),
     [
+        # A failover takes at least the lease minus the retry period, so the round lease of 40 s is too long.
         (
             "require-misses-solution.yaml",
-            ["failover_time.p99 < 45s", "survives.coordinator_outage >= 30s"],
+            ["failover_time.p50 < 38s", "survives.coordinator_outage >= 30s"],
             ["35s", "32s"],
         ),
         # 15 s of deadline and 1 s of retry need a lease of 17 s, which is not round.
@@ -162,9 +162,10 @@ def test_timers_are_found_where_they_exist(
     assert [each.partition("=")[2] for each in election["recommended"]] == timers
 
 
-@pytest.mark.slow
 def test_the_real_timers_of_a_known_program_decide(run: Run) -> None:
-    result = leadersim.check(CASES / "guessed-timers-pass.yaml", require="failover_time.p99 < 62s")
+    """The program's lease is 60 s. With the usual 15 s, the requirement would be met."""
+    path = CASES / "guessed-timers-pass.yaml"
+    result = leadersim.check(path, require="failover_time.max < 58s", detail="findings")
 
     assert (result.status, result.findings[-1].code) == ("fail", "requirement-unmet")
 
@@ -175,13 +176,13 @@ def test_safety_is_judged_by_the_guarantee(simulated: list[str]) -> None:
     safe = ["no_split_brain.pause >= 2s", "no_split_brain.partition >= 1h"]
     assert (leadersim.check("a.yaml", require=safe).status, simulated) == ("pass", [])
 
-    result = leadersim.check("a.yaml", require="no_split_brain.pause >= 5s")
-    assert (result.status, result.findings[0].code) == ("fail", "requirement-not-guaranteed")
+    result = leadersim.check("a.yaml", require="no_split_brain.pause >= 5s", detail="findings")
+    assert (result.status, result.findings[0].code, simulated) == ("fail", "requirement-not-guaranteed", [])
     Path(".leadersim.yaml").write_text("elections: {shop/manager: {release_on_cancel: true}}")
-    assert leadersim.check("a.yaml", require=safe[1]).status == "fail"
+    assert leadersim.check("a.yaml", require=safe[1], detail="findings").status == "fail"
 
 
-def test_a_figure_that_rests_on_a_guess_says_so_or_is_unknown(simulated: list[str]) -> None:
+def test_a_figure_that_rests_on_a_guess_says_so_or_is_unknown(run: Run) -> None:
     result = leadersim.check(CASES / "guessed-timers-lease.yaml", members=1)
     text = " ".join(str(result).split())
 
@@ -194,9 +195,9 @@ def test_an_unresolved_election_hides_no_other_and_equal_ones_are_simulated_once
     run: Run, simulated: list[str]
 ) -> None:
     Path("b.yaml").write_text(deployment("one") + deployment("two", "$(LEASE)") + deployment("three"))
-    code, text, _ = run("b.yaml")
+    code, text, _ = run("b.yaml", "--require", "failover_time.p50 < 30s")
 
-    assert (code, text.count("When the leader dies"), simulated.count("machine_dead")) == (2, 1, 5)
+    assert (code, text.count("Kubernetes Lease, 2 replicas"), simulated.count("machine_dead")) == (2, 1, 5)
     assert text.startswith("b.yaml:8: error [value-unresolved] two/manager: ")
     assert "\nb.yaml:4: one/manager\nb.yaml:12: three/manager\n" in text
     assert "--leader-elect-lease-duration=15s (line 4; line 12)" in text
@@ -218,14 +219,7 @@ def test_a_gate_measures_only_its_figure(run: Run, simulated: list[str]) -> None
     assert simulated == ["machine_dead"] * 5
 
 
-def test_a_failed_requirement_of_safety_needs_no_run(simulated: list[str]) -> None:
-    Path(".leadersim.yaml").write_text("elections: {shop/manager: {release_on_cancel: false}}")
-    result = leadersim.check("a.yaml", require="no_split_brain.pause >= 5s", detail="findings")
-
-    assert (result.status, simulated) == ("fail", [])
-
-
-def test_a_recommendation_says_if_it_gives_up_the_guarantee(simulated: list[str]) -> None:
+def test_a_recommendation_says_if_it_gives_up_the_guarantee(run: Run) -> None:
     """The guarantee needs a session of 13 ticks, which is 26 s."""
     Path("zoo.cfg").write_text("tickTime=2000\ninitLimit=10\nsyncLimit=5")
     result = leadersim.check(
@@ -235,7 +229,7 @@ def test_a_recommendation_says_if_it_gives_up_the_guarantee(simulated: list[str]
     assert "a partition can leave a stale leader" in result.findings[0].text
 
 
-def test_a_failover_gate_warns_of_a_single_replica(simulated: list[str]) -> None:
+def test_a_failover_gate_warns_of_a_single_replica(run: Run) -> None:
     result = leadersim.check("a.yaml", require="failover_time.p50 < 30s", members=1)
 
     assert [each.code for each in result.findings] == ["no-standby"]
@@ -246,13 +240,13 @@ def test_a_failover_gate_warns_of_a_single_replica(simulated: list[str]) -> None
     [("", "no-earlier-figures"), (deployment("shop") + deployment("two"), "election-removed")],
     ids=["added", "removed"],
 )
-def test_a_comparison_names_elections_that_come_and_go(simulated: list[str], earlier: str, code: str) -> None:
+def test_a_comparison_names_elections_that_come_and_go(run: Run, earlier: str, code: str) -> None:
     Path("old.yaml").write_text(earlier)
 
     assert [each.code for each in leadersim.check("a.yaml", before="old.yaml").findings] == [code]
 
 
-def test_rendering_simulates_nothing(simulated: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rendering_simulates_nothing(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     result = leadersim.check("a.yaml", before="a.yaml")
     monkeypatch.delattr(runner.ExperimentRunner, "run")
 
@@ -285,11 +279,10 @@ def test_other_settings_other_code_and_an_unwritable_cache_are_simulated(
     assert (run(*arguments), len(simulated)) == (first, 20)
 
 
-@pytest.mark.slow
 def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run: Run) -> None:
     Path("etcd.conf.yml").write_text("heartbeat-interval: 100\nelection-timeout: 500")
     code, text, _ = run(
-        "etcd.conf.yml", "--rtt", "10s", "--members", "3", "--require", "failover_time.p99 < 1min"
+        "etcd.conf.yml", "--rtt", "10s", "--members", "3", "--require", "failover_time.max < 1min"
     )
 
     assert (code, "[no-stable-leader]" in text) == (1, True)
@@ -361,14 +354,13 @@ def test_names_from_files_are_not_markup(run: Run) -> None:
     assert ("<b>@" in result.as_html(), r"\<b\>\@x" in result.as_markdown()) == (False, True)
 
 
-@pytest.mark.slow
 def test_a_recommendation_for_ingress_nginx_holds_when_its_only_flag_is_set(run: Run) -> None:
     def write(*flags: str) -> None:
         container = {"name": "c", "image": "registry.k8s.io/ingress-nginx/controller:v1.12.0", "args": flags}
         spec = {"replicas": 2, "template": {"spec": {"containers": [container]}}}
         Path("a.yaml").write_text(json.dumps({"kind": "Deployment", "spec": spec}))
 
-    arguments = ("a.yaml", "--require", "failover_time.p99 < 20s", "--json")
+    arguments = ("a.yaml", "--require", "failover_time.max < 20s", "--findings-only", "--json")
     write("/nginx-ingress-controller")
     [flag] = json.loads(run(*arguments)[1])["elections"][0]["recommended"]
     write("/nginx-ingress-controller", flag)

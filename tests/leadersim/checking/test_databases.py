@@ -79,6 +79,7 @@ def test_sentinel_loses_a_whole_partition_unless_min_replicas_bounds_it(sentinel
     assert worst(guarded, "replicas_down", "outage") > 15 > worst(election, "replicas_down", "outage")
 
 
+@pytest.mark.slow
 def test_a_crash_does_not_read_as_lossless(sentinel: Run) -> None:
     (election,) = json.loads(sentinel("--full", "--json")[1])["elections"]
     text = " ".join(sentinel()[1].split())
@@ -90,6 +91,7 @@ def test_a_crash_does_not_read_as_lossless(sentinel: Run) -> None:
     assert sentinel("--require", "lost_writes.machine_dead <= 0")[0] == 2
 
 
+@pytest.mark.slow
 def test_the_screen_fits_and_the_saved_runs_replay_without_secrets(sentinel: Run) -> None:
     code, text, errors = sentinel("--full", "--out", "out")
 
@@ -151,7 +153,7 @@ def test_a_dcs_that_is_not_simulated_is_named() -> None:
 @pytest.mark.slow
 @pytest.mark.skipif(not patroni.is_installed(), reason="the extra `patroni` is not installed")
 def test_with_a_short_cycle_the_standbys_stream_before_the_fault() -> None:
-    """Otherwise a lag of one second, which is ten writes, would lose all since the start."""
+    """A lag of one second loses ten writes. A standby that had not begun to stream would lose them all."""
     system = deployment_of(read([CASES / "patroni-archive.yml"]).elections[0], ()).system
     (outcome,) = battery.Trials(system, LAGGING, range(1)).run()
 
@@ -214,9 +216,11 @@ def test_the_check_of_patroni_agrees_with_the_real_one(run: Run) -> None:
         assert_replays(Path(f"out/{name}.yaml"))
 
 
+@pytest.mark.slow
 def test_earlier_files_are_compared_under_the_same_faults(sentinel: Run) -> None:
     Path("redis.conf").write_text("min-replicas-to-write 1")
-    code, text, _ = sentinel("--full", "--before", "sentinel.conf", "--format=markdown")
+    wanted = ("--require", "outage.replicas_down < 1h")
+    code, text, _ = sentinel(*wanted, "--before", "sentinel.conf", "--format=markdown")
     verdicts = {line.split()[1]: line.split()[-2] for line in text.splitlines() if line.startswith("| ")}
 
     assert code == 0

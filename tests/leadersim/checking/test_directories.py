@@ -278,7 +278,7 @@ def test_the_kind_of_a_resource_cannot_control_the_terminal() -> None:
     ],
 )
 def test_null_in_a_patch_deletes_and_an_empty_collection_changes_nothing(pod: str, lease: str) -> None:
-    """This is what Kustomize 5.5 does."""
+    """The expected result is that of Kustomize 5.5."""
     write(
         {
             "a.yaml": deployment(more="env: [{name: LEADER_ELECTION_LEASE_DURATION, value: 20s}]"),

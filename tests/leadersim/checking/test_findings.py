@@ -17,7 +17,7 @@ from tests.leadersim.checking.test_check import CASES, Run, deployment
 from tests.leadersim.checking.test_check import run as run
 from tests.support.paths import ROOT
 
-GATE = "--require 'failover_time.p99 < 30s'"
+GATE = "--require 'failover_time.p50 < 30s'"
 ETCD = "election-timeout: 1000\nheartbeat-interval: 100"
 ZOOKEEPER = "tickTime=2000\ninitLimit=10\nsyncLimit=5"
 SENTINEL = "sentinel monitor shop 10.0.0.1 6379 {}"
@@ -173,7 +173,6 @@ def test_the_fix_of_unsafe_timers_removes_the_finding(run: Run) -> None:
     assert outcome(run, "a.yaml") == (0, [])
 
 
-@pytest.mark.slow
 def test_pasting_what_is_printed_decides_the_requirement(run: Run) -> None:
     line = f"{CASES / 'default-on-controller-is-dropped.yaml'} {GATE}"
     text = run(*shlex.split(line))[1]
@@ -193,7 +192,7 @@ def test_a_code_is_ignored_only_for_its_election(run: Run) -> None:
 
 def test_ignoring_a_guess_does_not_make_it_a_fact(run: Run) -> None:
     Path("b.yaml").write_text(controller("x", "--leader-elect"))
-    Path(".leadersim.yaml").write_text("ignore: [guessed-timers]\nrequire: ['failover_time.p99 < 30s']")
+    Path(".leadersim.yaml").write_text("ignore: [guessed-timers]\nrequire: ['failover_time.p50 < 30s']")
 
     assert outcome(run, "b.yaml") == (3, ["requirement-rests-on-guess"])
 

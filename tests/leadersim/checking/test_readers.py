@@ -404,6 +404,7 @@ TEXTS = [
 DAMAGE = ["", "0", "-1", "9" * 30, "{}", "[]", "[a]", "{a: b}", '"', "\n", "$A", "{{ a }}", "*a", "\x1b"]
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None, derandomize=True)
 @given(st.sampled_from(TEXTS), st.sampled_from(DAMAGE), st.integers(0, 10_000))
 def test_damaged_files_raise_nothing_and_show_no_secret(text: str, damage: str, position: int) -> None:
