@@ -52,14 +52,12 @@ class Trial:
         case: The test case, as the mapping of a scenario or of a step file.
         steps: The number of engine steps after which the run ends.
         source: The user's file from which it was read, or None.
-        branches: The branches of the protocol that it takes, once it has run.
         ignore: The properties whose violations neither end the run nor count.
     """
 
     case: dict[str, Any]
     steps: int
     source: Path | None = None
-    branches: frozenset[int] = frozenset()
     ignore: tuple[str, ...] = ()
 
 

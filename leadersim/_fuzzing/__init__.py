@@ -1,7 +1,7 @@
 """The fuzzer: searches for a test case in which a protocol violates one of its guarantees.
 
-`fuzz` is the entry point. `search` alternates between two kinds of test case, on several cores, while
-`branches` records which branches of the protocol they take. `corpus` reads either kind from files.
+`fuzz` is the entry point. `search` alternates between two kinds of test case, on several cores, and
+`corpus` reads either kind from files.
 
 - A list of steps tests safety. `step_cases` draws its `random_parameters`, `scheduler` chooses each step, and
   `step_shrink` reduces a counterexample. `leadersim._steps` judges and draws it.

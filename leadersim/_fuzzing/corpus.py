@@ -1,14 +1,11 @@
-"""The corpus: a few test cases that take all branches reached, and the files that a search starts from.
+"""The files that a search starts from: past counterexamples, the user's files and shipped scenarios.
 
-For each branch of the protocol, the corpus keeps the test case that takes it most often for its cost.
-
-Between runs the corpus is a folder of ordinary scenario files, which are untrusted input.
+The corpus is a folder in which counterexamples are kept between searches. Its files are untrusted input.
 """
 
 from __future__ import annotations
 
 import re
-from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from hashlib import blake2b
@@ -16,15 +13,14 @@ from pathlib import Path
 from typing import Any
 
 from leadersim._cases.editing import Case
-from leadersim._cases.oracle import DEADLINE_FACTOR, STEPS, Trial, step_budget
-from leadersim._fuzzing.branches import Hits
+from leadersim._cases.oracle import DEADLINE_FACTOR, STEPS, Trial
 from leadersim._loading import from_dict
 from leadersim._replay_command import quoted
 from leadersim._steps.replay import load_steps, replay
 from protocols import registry
 from sim.errors import ScenarioError, UserError
 from sim.file_kinds import FileKind, kind_of
-from sim.files import delete, entries, write_text
+from sim.files import entries, write_text
 from sim.rng.streams import Stream
 from sim.scenario import Scenario
 from sim.scenario.components import Component
@@ -34,42 +30,13 @@ from sim.schema.yaml_document import to_yaml
 from sim.steps.file import has_steps
 from sim.workloads.registry import keeps_log
 
-HITS_MAX = 8
-"""A test case that takes a branch more often than this offers no further use for that branch."""
-COUNTEREXAMPLE, CASE = "counterexample", "case"
-"""The prefixes of the files that the fuzzer writes."""
+COUNTEREXAMPLE = "counterexample"
+"""The prefix of the files that the fuzzer writes."""
 _NOT_FOR_TEST_CASES = ("expect", "preconditions", "must_tolerate", "stop_when", "stop_after_faults")
 
 
 class _Unsuitable(UserError):
     """A file is about another protocol, or changes a kept setting, so the search does not depend on it."""
-
-
-class Corpus:
-    """The best test case for each branch, and how many test cases have taken it."""
-
-    def __init__(self) -> None:
-        self._best: dict[int, tuple[float, Trial]] = {}
-        self._taken: Counter[int] = Counter()
-
-    def add(self, trial: Trial, hits: Hits, events: int) -> None:
-        """Consider a test case that took these branches in so many simulated events."""
-        self._taken.update(hits.keys())
-        for branch, count in hits.items():
-            score = min(count, HITS_MAX) / events
-            if branch not in self._best or score > self._best[branch][0]:
-                self._best[branch] = score, trial
-
-    def cases(self) -> list[dict[str, Any]]:
-        """Return a few test cases that together take all branches, chosen from the rarest branch on."""
-        rarest_first = sorted(self._best, key=self._taken.__getitem__)
-        chosen: list[Trial] = []
-        covered: set[int] = set()
-        for branch in rarest_first:
-            if branch not in covered:
-                chosen.append(self._best[branch][1])
-                covered |= chosen[-1].branches
-        return [trial.case for trial in chosen]
 
 
 @dataclass(slots=True)
@@ -137,10 +104,7 @@ class Seeds:
                 if isinstance(error, _Unsuitable):
                     self._unsuitable.add(path)
                 continue
-            steps = (
-                step_budget(case) if _is_ours(path) and not has_steps(case) else DEADLINE_FACTOR * max(STEPS)
-            )
-            yield Trial(case, steps, source=path)
+            yield Trial(case, DEADLINE_FACTOR * max(STEPS), source=path)
 
     def skip(self, path: Path | str, error: UserError | str) -> None:
         """Note that a file cannot be used."""
@@ -208,16 +172,12 @@ class Seeds:
         if changed := [name for name in self.keep if getattr(parameters, name) != getattr(defaults, name)]:
             raise _Unsuitable(f"it changes {changed[0]}, which is to be kept")
 
-    def save(self, counterexample: Case | None, cases: Iterable[Case], replayed: Iterable[Path]) -> None:
-        """Write to the folder, if there is one. `cases` replace the `replayed` files of earlier searches."""
-        if self.folder is None:
-            return
-        if counterexample:
-            _write(self.folder, COUNTEREXAMPLE, counterexample)
-        written = {_write(self.folder, CASE, case) for case in cases}
-        for path in replayed:
-            if _is_ours(path) and path.parent == self.folder and path not in written:
-                delete(path)
+    def save(self, counterexample: Case) -> None:
+        """Write a counterexample to the folder, if there is one, under a name that its content determines."""
+        if self.folder is not None:
+            text = to_yaml(counterexample)
+            digest = blake2b(text.encode(), digest_size=8).hexdigest()
+            write_text(self.folder / f"{COUNTEREXAMPLE}-{digest}.yaml", text)
 
 
 def _reason(path: Path | str, error: UserError | str) -> str:
@@ -249,16 +209,3 @@ def _is_quiescent(case: Case) -> bool:
     """
     is_generated = re.match(r"Test case \d+ of leadersim fuzz |\w+ is violated", case.get("description", ""))
     return bool(is_generated) and set(case.get("network") or ()) <= {"latency"} and not case.get("disk")
-
-
-def _write(folder: Path, prefix: str, case: Case) -> Path:
-    """Write a scenario under a name that its content determines."""
-    text = to_yaml(case)
-    path = folder / f"{prefix}-{blake2b(text.encode(), digest_size=8).hexdigest()}.yaml"
-    write_text(path, text)
-    return path
-
-
-def _is_ours(path: Path) -> bool:
-    """Return whether the fuzzer wrote this file as a test case that did not fail."""
-    return re.fullmatch(rf"{CASE}-[0-9a-f]{{16}}\.yaml", path.name) is not None

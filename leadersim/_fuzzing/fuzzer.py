@@ -89,8 +89,8 @@ def fuzz(
 
     Args:
         protocol: The name of a registered protocol, or "module:SPEC" for your own.
-        corpus: A folder in which counterexamples and useful test cases are kept. The next search runs them
-            first. Files in it are not trusted, and one that cannot be used is listed in `FuzzResult.skipped`.
+        corpus: A folder in which counterexamples are kept. The next search runs them first.
+            Files in it are not trusted, and one that cannot be used is listed in `FuzzResult.skipped`.
         start_with: Scenarios, step files or folders of your own, which are run first.
         cases: The maximum number of test cases.
         seconds: The CPU time of the search, in seconds per job. Finishing the last test case and shrinking
@@ -181,11 +181,11 @@ class Campaign:
         except OutOfTime:
             self.skipped.append(say("fuzz-cut-short-shrinking"))
         finally:
-            is_new = self.counterexample and self.counterexample.source not in seeds.counterexamples()
-            try:
-                seeds.save(self.scenario if is_new else None, search.corpus.cases(), search.replayed)
-            except UserError as error:  # the result matters more
-                self.skipped.append(f"saving the corpus: {error}")
+            if self.counterexample and self.counterexample.source not in seeds.counterexamples():
+                try:
+                    seeds.save(self.scenario)
+                except UserError as error:  # the result matters more
+                    self.skipped.append(f"saving the corpus: {error}")
 
     def _shrink(self, found: Counterexample) -> None:
         self.counterexample, self.scenario = found, _not_shrunk(found, found.case, found.finding.evidence)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from analysis.answers import (
     LABELS,
@@ -23,7 +23,6 @@ from analysis.answers import (
     say,
 )
 from analysis.verdict import decide
-from leadersim._fuzzing.branches import Branch, branches_of
 from leadersim._fuzzing.search import Counterexample, FuzzStats, FuzzTarget
 from leadersim._replay_command import quoted
 from leadersim._steps.replay import Replay
@@ -33,15 +32,12 @@ from sim.run import EXCEPTION
 from sim.schema.yaml_document import to_yaml
 from sim.steps.file import has_steps
 
-if TYPE_CHECKING:
-    import pandas as pd
-
 DRAWN_MAX = 150
 """A counterexample with more steps, as when the shrinking was cut short, is only saved."""
 CASES_MIN = 100
 """The fewest test cases with which a search passes. They find 95 % of the bugs that 3 % of cases show."""
 LINES = 8
-"""How many missed branches, and how many skipped files, are printed."""
+"""How many lines about skipped files are printed."""
 
 
 @dataclass(frozen=True, repr=False, eq=False)
@@ -57,7 +53,7 @@ class FuzzResult(Displayed):
             `cpu_s`, excluding shrinking. `unconfirmed` is true if the time ran out before a missed recovery
             deadline was confirmed or excused, and `is_finished` if the search reached its limit. `missed`
             lists the user's scenarios and past counterexamples that it did not run.
-        corpus: The folder in which test cases are kept between searches, or None.
+        corpus: The folder in which counterexamples are kept between searches, or None.
         scenarios: The scenario files and folders from which the search started, besides those in that folder.
         skipped: One line for each of these files, or part of one, that could not be used, with the reason,
             and for whatever the time limit cut short.
@@ -125,23 +121,6 @@ class FuzzResult(Displayed):
         return None
 
     @property
-    def coverage(self) -> pd.DataFrame:
-        """A DataFrame with one row for each branch in the code of the protocol. The columns are:
-
-        - `file` (string) and `line` (integer): where the branch is.
-        - `function` (string): its function, with the name of the class.
-        - `condition` (string): what must happen for it to be taken, such as "`term < self.term` is true".
-        - `cases` (integer): the number of test cases that took it.
-
-        Classes and top-level functions that never ran are left out. For a hosted program there are no rows.
-        """  # noqa: D415
-        import pandas as pd
-
-        branches, taken = branches_of(self.protocol), self.stats.branches
-        rows = [_described(branches.all[index]) | {"cases": taken[index]} for index in branches.in_use(taken)]
-        return pd.DataFrame(rows, columns=["file", "line", "function", "condition", "cases"])
-
-    @property
     def command(self) -> str:
         """The command that continues the search, or that finds and shrinks the counterexample again."""
         arguments = ["leadersim", "fuzz", self.protocol, *map(str, self.scenarios)]
@@ -154,11 +133,10 @@ class FuzzResult(Displayed):
         """Return the result as `--json` prints it.
 
         Returns:
-            A dict with the `status`, the `counterexample` or None, the counts of the search, the branches
-            that were `never_taken`, the files that were `skipped`, the command to `continue`, the `findings`,
-            and under `text` what the screen shows.
+            A dict with the `status`, the `counterexample` or None, the counts of the search, the files that
+            were `skipped`, the command to `continue`, the `findings`, and under `text` what the screen shows.
         """
-        stats, found, branches = self.stats, self.counterexample, branches_of(self.protocol)
+        stats, found = self.stats, self.counterexample
         reported = found and {
             "property": found.finding.property,
             "evidence": found.finding.evidence,
@@ -172,9 +150,6 @@ class FuzzResult(Displayed):
             "counterexample": reported,
             "cases": stats.cases,
             "elections": stats.elections,
-            "branches": len(branches.in_use(stats.branches)),
-            "branches_taken": len(stats.branches),
-            "never_taken": [_described(branch) for branch in branches.missed(stats.branches)],
             "skipped": list(self.skipped),
             "cpu_s": round(stats.cpu_s, 1),
             "continue": self.command,
@@ -202,7 +177,7 @@ class FuzzResult(Displayed):
 
     def _answer(self) -> Answer:
         if self.counterexample is None:
-            blocks = [*self._coverage(), *self._skipped()]
+            blocks = list(self._skipped())
             conclusion = self._nothing_found()
             steps = [Step("continue", command=self.command)]
         else:
@@ -262,29 +237,11 @@ class FuzzResult(Displayed):
             return [*steps, Step("next", say("fuzz-verbose"))]
         return [*steps, Step("why", command=quoted(["leadersim", "explain", *arguments]))]
 
-    def _coverage(self) -> Iterator[Block]:
-        branches, taken = branches_of(self.protocol), self.stats.branches
-        if not taken:
-            if not branches.all:
-                yield Paragraph(say("fuzz-unmeasured"))
-            return
-        yield Paragraph(say("fuzz-coverage", taken=len(taken), count=len(branches.in_use(taken))))
-        if missed := branches.missed(taken):
-            rows = [[f"{branch.file}:{branch.line}", branch.condition] for branch in missed[:LINES]]
-            yield Section(
-                say("heading-never-taken"), [Table([Column(), Column()], rows), *_left_out(len(missed))]
-            )
-
     def _skipped(self) -> Iterator[Block]:
-        if self.skipped:
-            table = Table([Column()], [[line] for line in self.skipped[:LINES]])
-            yield Section(say("heading-skipped"), [table, *_left_out(len(self.skipped))])
-
-
-def _left_out(count: int) -> Iterator[Paragraph]:
-    if count > LINES:
-        yield Paragraph(say("fuzz-left-out", shown=LINES, count=count), minor=True)
-
-
-def _described(branch: Branch) -> dict[str, Any]:
-    return {name: getattr(branch, name) for name in ("file", "line", "function", "condition")}
+        if not self.skipped:
+            return
+        blocks: list[Block] = [Table([Column()], [[line] for line in self.skipped[:LINES]])]
+        if len(self.skipped) > LINES:
+            text = f"These are the first {LINES} of {len(self.skipped):,}. --json lists all."
+            blocks.append(Paragraph(text, minor=True))
+        yield Section("Skipped", blocks)

@@ -4,14 +4,13 @@ A worker runs a *family* of test cases at a time: one file, or a few generated s
 Results are taken in the order in which the families were planned. Timing and the number of workers
 therefore cannot change the result; a time limit only truncates the sequence.
 
-Coverage is reported, but does not guide the search. Mutating the test cases that take rare branches, with
-faults aimed at those branches, found no more held-out mutants in the same CPU time.
+Coverage does not guide the search. Mutating the test cases that take rare branches, with faults aimed at
+those branches, found no more held-out mutants in the same CPU time.
 """
 
 from __future__ import annotations
 
 import time  # noqa: TID251  CPU time ends the search, but never influences a test case
-from collections import Counter
 from collections.abc import Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
@@ -34,14 +33,13 @@ from leadersim._cases.oracle import (
     run_trial,
     step_budget,
 )
-from leadersim._fuzzing.branches import Branches, Hits, branches_of
-from leadersim._fuzzing.corpus import Corpus, Seeds
+from leadersim._fuzzing.corpus import Seeds
 from leadersim._fuzzing.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
 from leadersim._fuzzing.step_cases import StepCases, explore, groups_per_scenario_group
 from leadersim._steps.replay import Replayer, load_steps
 from leadersim._sweeps.pools import Pool
 from protocols import registry
-from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
+from sim.engine.run_limits import OutOfTime, cpu_s, time_limit
 from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.run import EXCEPTION, Attempt
@@ -100,7 +98,6 @@ class FuzzStats:
     Attributes:
         cases: The number of test cases run.
         elections: The number of leaders elected in them.
-        branches: The number of test cases that took each branch of the protocol's code, by its index.
         cpu_s: The CPU time of all workers, in seconds.
         unconfirmed: Whether the time ran out while a missed recovery deadline was being confirmed.
         is_finished: Whether the search has reached its limit.
@@ -109,7 +106,6 @@ class FuzzStats:
 
     cases: int = 0
     elections: int = 0
-    branches: Counter[int] = field(default_factory=Counter)
     cpu_s: float = 0.0
     unconfirmed: bool = False
     is_finished: bool = False
@@ -179,8 +175,6 @@ class Outcome:
 
     trial: Trial
     finding: Finding | None = None
-    hits: Hits = field(default_factory=dict)
-    events: int = 1
     elections: int = 0
     excuse: str = ""
     false_alarm: str = ""
@@ -188,21 +182,18 @@ class Outcome:
     is_beyond_assumptions: bool = False
 
 
-@lru_cache(maxsize=4)
-def _generator(target: FuzzTarget, _: Branches) -> CaseGenerator:
-    """Return the target's generator. Its branches are part of the key, because they change with its code."""
-    return CaseGenerator(target.protocol, target.keep)
+class _Worker:
+    """The state that a process keeps between the families of one search."""
 
-
-@lru_cache(maxsize=4)
-def _step_cases(target: FuzzTarget, _: Branches) -> StepCases:
-    return StepCases(target.protocol, target.keep, target.ignore)
+    def __init__(self, target: FuzzTarget) -> None:
+        self.joined_s = cpu_s()
+        self.scenarios = CaseGenerator(target.protocol, target.keep)
+        self.step_cases = StepCases(target.protocol, target.keep, target.ignore)
 
 
 @lru_cache
-def _joined_s(search: UUID | None) -> float:
-    """Return the CPU time at which this process began to work for a search."""
-    return cpu_s()
+def _worker(target: FuzzTarget, search: UUID | None) -> _Worker:
+    return _Worker(target)
 
 
 def run_family(family: Family) -> tuple[list[Outcome], float, float]:
@@ -211,77 +202,63 @@ def run_family(family: Family) -> tuple[list[Outcome], float, float]:
     Return their outcomes, the CPU seconds used, and those that are left of this worker's budget.
     """
     started_s, outcomes = cpu_s(), []
-    end_s = _joined_s(family.search) + family.limits.budget_s
+    worker = _worker(family.target, family.search)
+    end_s = worker.joined_s + family.limits.budget_s
     with (
         time_limit(end_s + family.limits.overtime_s - started_s),
         suppress(OutOfTime),  # while a test case is being generated
-        branches_of(family.target.protocol).measured(),
     ):
-        for outcome in islice(_outcomes(family), family.cases):
+        for outcome in islice(_outcomes(family, worker), family.cases):
             outcomes.append(outcome)
             if outcome.finding is not None or cpu_s() >= end_s:
                 break
     return outcomes, cpu_s() - started_s, end_s - cpu_s()
 
 
-def _outcomes(family: Family) -> Iterator[Outcome]:
+def _outcomes(family: Family, worker: _Worker) -> Iterator[Outcome]:
+    target, numbers = family.target, range(family.number, family.number + GROUP_SIZE)
     if family.in_steps:
-        for number in range(family.number, family.number + GROUP_SIZE):
-            yield _explore(family.target, number)
-        return
-    if family.given is None:
-        generator = _generator(family.target, branches_of(family.target.protocol))
-        for number in range(family.number, family.number + GROUP_SIZE):
-            case = generator.case(number)
-            yield _run(family, Trial(case, step_budget(case)))
-        return
-    if has_steps(family.given.case):
-        yield _replay(family.target, family.given)
-        return
-    try:
-        yield _run(family, family.given)
-    except UserError as error:  # the file asks for too much memory, for example
-        yield Outcome(family.given, excuse=str(error))
+        yield from (_explore(target, worker.step_cases, number) for number in numbers)
+    elif family.given is None:
+        for case in map(worker.scenarios.case, numbers):
+            yield _run(target, Trial(case, step_budget(case)))
+    elif has_steps(family.given.case):
+        yield _replay(target, family.given)
+    else:
+        try:
+            yield _run(target, family.given)
+        except UserError as error:  # the file asks for too much memory, for example
+            yield Outcome(family.given, excuse=str(error))
 
 
-def _explore(target: FuzzTarget, number: int) -> Outcome:
-    branches = branches_of(target.protocol)
-    cases = _step_cases(target, branches)
-    setup = cases.setup(number)
-    branches.reset()
-    ran = explore(setup, number)
+def _explore(target: FuzzTarget, cases: StepCases, number: int) -> Outcome:
+    ran = explore(cases.setup(number), number)
     if ran.finding is None or ran.finding.property in target.ignore:
-        return Outcome(Trial({"steps": []}, 0), None, branches.hits(), elections=ran.elections)
-    return Outcome(Trial(cases.written(ran.execution), 0), ran.finding, elections=ran.elections)
+        return Outcome(Trial({"steps": []}, 0), elections=ran.elections)
+    return Outcome(Trial(cases.written(ran.execution), 0), ran.finding, ran.elections)
 
 
 def _replay(target: FuzzTarget, trial: Trial) -> Outcome:
     ignore = [name for name in (*trial.case.get("ignore", ()), *target.ignore) if name != EXCEPTION]
     trial = replace(trial, case=trial.case | {"ignore": list(dict.fromkeys(ignore))})
-    file, branches = load_steps(trial.case), branches_of(target.protocol)
-    branches.reset()
-    replayer = Replayer(file)
+    replayer = Replayer(load_steps(trial.case))
     if replayer.finding is not None and replayer.finding.property not in target.ignore:
         return Outcome(trial, replayer.finding)
-    return Outcome(trial, None, branches.hits(), excuse=" ".join(map(str, replayer.result().findings)))
+    return Outcome(trial, excuse=" ".join(map(str, replayer.result().findings)))
 
 
-def _run(family: Family, trial: Trial) -> Outcome:
-    branches, before = branches_of(family.target.protocol), events()
-    trial = replace(trial, ignore=family.target.ignore)
+def _run(target: FuzzTarget, trial: Trial) -> Outcome:
+    trial = replace(trial, ignore=target.ignore)
     attempt = None
     try:
-        attempt = run_trial(trial, (lambda _: branches.reset()) if branches.all else None)
-        hits, cost = branches.hits(), events() - before
+        attempt = run_trial(trial)
         finding, false_alarm = confirmed(trial, attempt)
     except OutOfTime:
         return Outcome(trial, first_finding(attempt) if attempt else None, is_cut_short=True)
     elections = sum(type(record) in (Led, ServiceLed) for record in attempt.run.records)
     excuse = attempt.broken_assumption or _unchecked(trial, attempt)
     is_beyond = bool(attempt.broken_assumption)
-    return Outcome(
-        trial, finding, hits, cost, elections, excuse, false_alarm, is_beyond_assumptions=is_beyond
-    )
+    return Outcome(trial, finding, elections, excuse, false_alarm, is_beyond_assumptions=is_beyond)
 
 
 def _unchecked(trial: Trial, attempt: Attempt) -> str:
@@ -303,14 +280,13 @@ def _unchecked(trial: Trial, attempt: Attempt) -> str:
 
 
 class Search:
-    """One search. Its `stats` and `corpus` are valid at all times, and so also after an interruption."""
+    """One search. Its `stats` are valid at all times, and so also after an interruption."""
 
     def __init__(self, target: FuzzTarget, first: int, stats: FuzzStats, seeds: Seeds | None = None) -> None:
         self.target = target
         self.first = first
         self.stats = stats
         self.seeds = seeds or Seeds(target.protocol, target.keep)
-        self.corpus = Corpus()
         self.replayed: list[Path] = []
         self._finished: set[Path | None] = set()  # also the files that are beyond the assumptions
         self.left_s = inf  # of the budget of the worker that has used most; negative in overtime
@@ -361,7 +337,7 @@ class Search:
                     yield Family(target, number, in_steps=True)
 
     def _take(self, outcome: Outcome) -> Counterexample | None:
-        """Count a test case and offer it to the corpus. Return it if it is a counterexample."""
+        """Count a test case, and return it if it is a counterexample."""
         stats, trial = self.stats, outcome.trial
         if outcome.is_cut_short:
             reason = say("fuzz-cut-short")
@@ -385,12 +361,6 @@ class Search:
             return None
         if outcome.false_alarm and trial.source and trial.steps > max(STEPS):  # not a generated test case
             self.seeds.skip(trial.source, f"only its liveness check, which {outcome.false_alarm}")
-        stats.branches.update(outcome.hits.keys())
-        self.replayed += [trial.source] if trial.source else []
-        if has_steps(trial.case):  # thousands of steps are not worth keeping, and soon out of date
-            return None
-        kept = replace(
-            trial, steps=min(trial.steps, max(STEPS)), source=None, branches=frozenset(outcome.hits)
-        )
-        self.corpus.add(kept, outcome.hits, outcome.events)
+        if trial.source:
+            self.replayed.append(trial.source)
         return None

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 @click.argument("scenarios", nargs=-1, type=Path, metavar="[SCENARIO]...")
 @click.option(
     "--corpus", metavar="FOLDER", type=click.Path(path_type=Path),
-    help="Keep counterexamples and useful test cases here, and run them first next time.",
+    help="Keep counterexamples here, and run them first next time.",
 )  # fmt: skip
 @click.option(
     "--for", "budget_ns", metavar="TIME", type=read_duration,

@@ -339,16 +339,6 @@ def test_a_run_with_split_brain_has_had_a_leader(case: Case, blocks: dict[str, A
     assert "never had a leader" not in str(summary)
 
 
-def test_a_method_that_is_overridden_is_not_reported_as_never_called(case: Case) -> None:
-    case(FailsOnALatePing)
-    missed = leadersim.fuzz("toy", start_with="toy.yaml", cases=1).as_dict()["never_taken"]
-
-    assert [each["function"] for each in missed if "NoDisk" not in each["function"]] == [
-        "Toy.lead_in",
-        "FailsOnALatePing.on_ping",
-    ]
-
-
 def test_an_invalid_file_is_refused_if_it_is_named_and_skipped_in_a_folder(case: Case) -> None:
     case(Toy, duration="soon")
     named, in_folder = (

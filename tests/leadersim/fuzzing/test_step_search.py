@@ -46,7 +46,7 @@ def test_a_counterexample_is_short_and_is_tried_first_next_time(tmp_path: Path) 
 def test_the_number_of_workers_does_not_change_the_result() -> None:
     one, three = (leadersim.fuzz("raft", cases=48, seed=2, jobs=jobs).stats for jobs in (1, 3))
 
-    assert (one.cases, one.elections, one.branches) == (three.cases, three.elections, three.branches)
+    assert (one.cases, one.elections) == (three.cases, three.elections)
 
 
 class _Exits(Raft):

@@ -1,14 +1,11 @@
-"""The fuzzer reports branch coverage, and keeps its corpus between searches."""
+"""The fuzzer starts from scenario files, and keeps its counterexamples between searches."""
 
 from __future__ import annotations
 
-import importlib
-import json
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
-from unittest.mock import patch
 
 import pytest
 
@@ -16,8 +13,7 @@ import leadersim
 from leadersim._cases.oracle import Trial, judge, run_trial, with_extended_deadline
 from leadersim._cli import status
 from leadersim._fuzzing import search
-from leadersim._fuzzing.branches import branches_of
-from leadersim._fuzzing.corpus import Corpus, Seeds
+from leadersim._fuzzing.corpus import Seeds
 from leadersim._fuzzing.generate import CaseGenerator
 from sim.errors import UserError
 from sim.rng.streams import Seed
@@ -27,7 +23,7 @@ from tests.support.faults import scenario
 from tests.support.scenarios import all_scenarios
 from tools.corpus.alarms import PROTOCOLS
 
-SOURCE = '''\
+SOURCE = """\
 from dataclasses import replace
 
 from leadersim import protocol
@@ -36,26 +32,12 @@ LOCK = protocol.get("lock-server")
 CLIENT, SERVER = LOCK.roles
 
 
-class Mine(CLIENT.create):
-    def start(self):
-        """Start."""
-        if self.host.id == "n99":
-            if self.host.now() > 0:
-                self.forgotten()
-        self.kind = (self.host.id == "n1" and "first") or "other"
-        assert self.kind == ("first" if self.host.id == "n1" else "other")
-        super().start()
-
-    def forgotten(self):
-        pass
-
-
-class Broken(Mine):
+class Broken(CLIENT.create):
     def _valid_until(self, sent):
         return super()._valid_until(sent) + 10**10
 
 
-class Changing(Mine):
+class Changing(CLIENT.create):
     starts = 0
 
     def start(self):
@@ -63,7 +45,7 @@ class Changing(Mine):
         self.host.timer("fail", lambda: 1 / 0).set(Changing.starts)
 
 
-class Interrupted(Mine):
+class Interrupted(CLIENT.create):
     def start(self):
         self.wait()
 
@@ -71,30 +53,18 @@ class Interrupted(Mine):
         raise KeyboardInterrupt
 
 
-class Idle(Mine):
+class Idle(CLIENT.create):
     def start(self):
         if self.host.now() < 10**9:
             super().start()
 
 
-SPEC = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Mine), SERVER))
+SPEC = replace(LOCK, name="mine")
 INTERRUPTED = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Interrupted), SERVER))
 IDLE = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Idle), SERVER))
 CHANGING = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Changing), SERVER))
 BROKEN = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Broken), SERVER))
-
-
-def variant(wrap):
-    class Local(Mine):
-        def forgotten(self):
-            pass
-
-    return replace(LOCK, name="mine", roles=(replace(CLIENT, create=wrap(Local)), SERVER))
-
-
-LOCAL = variant(lambda cls: cls)
-WRAPPED = variant(lambda cls: lambda *arguments: cls(*arguments))
-'''
+"""
 CUT_OFF = "{duration: 60s, protocol: lock-server, faults: [{at: 20s, isolate: leader}]}"
 
 
@@ -107,55 +77,6 @@ def mine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         patch.syspath_prepend(folder)
         yield "fuzzed_lock"
     sys.modules.pop("fuzzed_lock", None)
-
-
-def test_the_report_names_the_outermost_branches_that_were_never_taken(mine: str) -> None:
-    """The user's own code comes first, and is left as it was."""
-    code = leadersim.protocol.get(f"{mine}:SPEC").roles[0].create.start.__code__  # type: ignore[attr-defined]
-    result = leadersim.fuzz(f"{mine}:SPEC", cases=2)
-    own = result.coverage.query("file == 'fuzzed_lock.py'").groupby("line")["cases"].min()
-
-    assert (
-        "fuzzed_lock.py:12 `self.host.id == 'n99'` is true fuzzed_lock.py:19 Mine.forgotten is called "
-        "protocols/lease/"
-    ) in " ".join(str(result).split())
-    assert own.to_dict() == {10: 2, 12: 0, 13: 0, 15: 2, 16: 2, 19: 0}
-    assert result.as_dict()["never_taken"][0]["function"] == "Mine.start"
-    assert sys.modules[mine].Mine.start.__code__ is code
-
-
-def test_a_function_that_differs_from_its_source_is_not_called_unreached(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """It cannot be measured. After a reload it can."""
-    monkeypatch.syspath_prepend(tmp_path)
-    (tmp_path / "edited_lock.py").write_text(SOURCE)
-    module = importlib.import_module("edited_lock")
-    (tmp_path / "edited_lock.py").write_text(SOURCE.replace("n99", "n100"))
-
-    assert "Mine.start" not in set(leadersim.fuzz("edited_lock:SPEC", cases=1).coverage["function"])
-    importlib.reload(module)
-    assert "'n100'` is true" in str(leadersim.fuzz("edited_lock:SPEC", cases=1))
-
-
-@pytest.mark.parametrize("protocol", ["raft", "etcd-election", "zookeeper-election", "kubernetes"])
-def test_counting_branches_does_not_change_a_run(protocol: str) -> None:
-    case = {"duration": "20s", "protocol": protocol, "faults": [{"at": "8s", "crash": "service leader"}]}
-    branches = branches_of(protocol)
-    with branches.measured():
-        branches.reset()
-        counted = leadersim.run(case).digest
-
-    assert len(branches.hits()) > 50
-    assert counted == leadersim.run(case).digest
-
-
-def test_the_corpus_keeps_the_cheapest_case_for_a_branch() -> None:
-    corpus = Corpus()
-    for name, events in (("costly", 900), ("cheap", 100), ("latest", 500)):
-        corpus.add(Trial({"name": name}, 1), {1: 1}, events)
-
-    assert corpus.cases() == [{"name": "cheap"}]
 
 
 def test_a_longer_deadline_does_not_change_the_faults() -> None:
@@ -177,27 +98,6 @@ def test_nothing_counts_once_a_case_has_left_the_fault_model(mine: str, tmp_path
 
     assert not result
     assert result.skipped[0].startswith(f"{file}: clock_rate")
-
-
-@pytest.mark.slow
-def test_workers_and_the_corpus_folder_do_not_change_the_result(
-    capsys: pytest.CaptureFixture[str], tmp_path: Path
-) -> None:
-    """There are two batches. The second search starts with the files of the first."""
-    cases = (search.BATCH + 5) * 5
-    code = status(
-        ["fuzz", "bully", "--cases", str(cases), "--jobs", "2", "--json", "--corpus", str(tmp_path / "a")]
-    )
-    side_by_side = json.loads(capsys.readouterr().out)
-    alone = leadersim.fuzz("bully", cases=cases, corpus=tmp_path / "b")
-    files = [sorted(path.name for path in (tmp_path / name).iterdir()) for name in "ab"]
-
-    assert (code, side_by_side["cases"], side_by_side["elections"]) == (3, cases, alone.stats.elections)
-    assert files[0] == files[1] != []
-    again = leadersim.fuzz("bully", cases=len(files[1]), corpus=tmp_path / "b", seed=5)
-    with patch.object(search, "_explore", return_value=search.Outcome(Trial({"steps": []}, 0))):
-        by_scenarios = leadersim.fuzz("bully", cases=cases).stats.branches  # lists of steps are not kept
-    assert (again.stats.branches.keys(), again.skipped) == (by_scenarios.keys(), ())
 
 
 def test_a_past_counterexample_is_run_first(mine: str, tmp_path: Path) -> None:
@@ -228,7 +128,7 @@ def test_a_past_counterexample_is_run_first(mine: str, tmp_path: Path) -> None:
     ],
 )
 def test_an_unusable_file_is_reported_and_left_alone(text: str, reason: str, tmp_path: Path) -> None:
-    file = tmp_path / "case-0123456789abcdef.yaml"
+    file = tmp_path / "stored.yaml"
     file.write_text(text)
     result = leadersim.fuzz("bully", corpus=tmp_path, cases=1, keep=["nodes"])
     (line,) = result.skipped
@@ -251,7 +151,7 @@ def test_faults_that_share_a_trigger_can_be_read_back(tmp_path: Path) -> None:
     timing = {"when": {"event": "leader_elected"}}
     faults = [timing | {"crash": "leader"}, timing | {"isolate": "a follower"}]
     seeds = Seeds("bully", folder=tmp_path)
-    seeds.save(None, [{"duration": "1s", "protocol": "bully", "faults": faults}], [])
+    seeds.save({"duration": "1s", "protocol": "bully", "faults": faults})
 
     assert [list(trial.case["faults"]) for trial in seeds.own()] == [faults]
 
@@ -343,7 +243,7 @@ def test_liveness_that_the_protocol_does_not_promise_is_named_and_not_judged(
 @pytest.mark.parametrize(("edit", "is_kept"), [({}, True), ({"network": {"loss": "40%"}}, False)])
 def test_a_generated_case_keeps_its_steady_phase(edit: dict[str, Any], is_kept: bool, tmp_path: Path) -> None:
     seeds = Seeds("bully", folder=tmp_path)
-    seeds.save(None, [CaseGenerator("bully").case(0) | edit], [])
+    seeds.save(CaseGenerator("bully").case(0) | edit)
 
     assert ["steady" in trial.case["liveness"] for trial in seeds.own()] == [is_kept]
 
@@ -362,10 +262,3 @@ def test_a_counterexample_is_replayed_as_it_is_and_tests_a_fix(mine: str, tmp_pa
     assert (bool(fixed), fixed.skipped, "this" in sys.modules) == (False, (), False)
     assert "1 test case with 2 elections" in str(fixed)
     assert str(search.FuzzStats(1, 1)) == "1 test case with 1 election"
-
-
-@pytest.mark.parametrize("spec", ["LOCAL", "WRAPPED"])
-def test_a_method_that_a_local_class_overrides_is_not_called_unreached(mine: str, spec: str) -> None:
-    functions = set(leadersim.fuzz(f"{mine}:{spec}", cases=1).coverage["function"])
-
-    assert functions & {"Mine.start", "Mine.forgotten"} == {"Mine.start"}
