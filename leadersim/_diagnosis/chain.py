@@ -12,14 +12,15 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from operator import attrgetter
 
+from analysis.formatting import counted, format_seconds, listed
 from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.outages import Outage
 from analysis.measures.split_brain import SplitBrain
 from leadersim._diagnosis.circumstances import fault_steps, quorum_steps, unlisted_steps
-from leadersim._diagnosis.narration import Narrator
+from leadersim._diagnosis.narration import Narrator, became_leader
 from leadersim._diagnosis.raw_steps import late_messages, leading_to
-from leadersim._diagnosis.step import ChainStep, step
+from leadersim._diagnosis.step import ChainStep, chain_step
 from leadersim._diagnosis.traffic import Traffic, between
 from protocols.api import SECOND
 from sim.run import EXCEPTION
@@ -38,14 +39,6 @@ MAX_TRACED = 4
 """For how many changes of role the raw steps are given. They are the latest ones."""
 _MINOR = ("chain-campaign-failed", "chain-campaigns-failed", "chain-notified")
 """The steps that a long chain loses first."""
-_ANOMALIES = {
-    "updates_lost": "chain-lost-writes",
-    "updates_overwritten": "chain-overwritten-update",
-    "two_in_critical_section": "chain-sections-overlap",
-    "jobs_run_twice": "chain-duplicate-job",
-    "jobs_missed": "chain-missed-job",
-}
-"""The anomalies that have a sentence of their own."""
 _ROLES = (records.Led, records.Followed, records.ServiceLed, records.ServiceFollowed)
 _AT = attrgetter("at_ns")
 
@@ -104,25 +97,35 @@ def _incident(facts: Facts, traffic: Traffic, subject: Subject) -> _Incident:
         case SplitBrain():
             return _split_brain(facts, subject)
         case WriteJudged():
-            return _harm(facts, _stale_write(traffic, subject), [subject.resource], subject.node)
+            return _harm(facts, list(_stale_write(traffic, subject)), [subject.resource], subject.node)
         case AnomalyDetected() if facts.start.replication and subject.anomaly == "updates_lost":
             return _harm(facts, _lost_by_primary(subject), [subject.resource], subject.node)
         case AnomalyDetected():
             causes = [w for w in facts.stale_writes if (w.at_ns, w.node) == (subject.at_ns, subject.node)]
-            harm = _stale_write(traffic, causes[0]) if causes else []
+            harm = list(_stale_write(traffic, causes[0])) if causes else []
             return _harm(facts, [*harm, _anomaly(facts, subject)], [subject.resource], subject.node)
         case Violated():
-            fields = {"property": subject.property, "evidence": subject.evidence}
-            nodes = subject.nodes or _last_active(facts.run, subject.at_ns)
-            key = "chain-exception" if subject.property == EXCEPTION else "chain-violation"
-            return _harm(facts, [step(subject.at_ns, key, **fields)], nodes)
+            return _harm(
+                facts, [_violation(subject)], subject.nodes or _last_active(facts.run, subject.at_ns)
+            )
+
+
+def _violation(violation: Violated) -> ChainStep:
+    key, text = "chain-violation", f"{violation.property} was violated: {violation.evidence}"
+    if violation.property == EXCEPTION:
+        key, text = "chain-exception", f"an exception was raised: {violation.evidence}"
+    return chain_step(violation.at_ns, key, text, property=violation.property, evidence=violation.evidence)
 
 
 def _outage(facts: Facts, outage: Outage) -> _Incident:
-    key = "chain-outage-ended" if outage.recovered else "chain-outage-lasted"
+    duration = outage.duration_ns / SECOND
+    key, text = "chain-outage-ended", f"the outage ended after {format_seconds(duration)}"
+    if not outage.recovered:
+        key = "chain-outage-lasted"
+        text = f"the run ended, and the outage had lasted for {format_seconds(duration)}"
     harm = [
-        step(outage.from_ns, "chain-outage-began"),
-        step(outage.to_ns, key, duration=outage.duration_ns / SECOND),
+        chain_step(outage.from_ns, "chain-outage-began", "the outage began"),
+        chain_step(outage.to_ns, key, text, duration=duration),
     ]
     # The leader may have been impaired for some time before its clients noticed.
     during = (each for each in facts.leader_changes if each.from_ns <= outage.from_ns <= each.to_ns)
@@ -141,28 +144,33 @@ def _split_brain(facts: Facts, incident: SplitBrain) -> _Incident:
     at_ns = incident.from_ns
     leading = (each.node for each in facts.leaderships if each.from_ns <= at_ns < each.to_ns)
     nodes = [node for node in leading if node in incident.nodes]  # others may join later
-    harm = step(at_ns, "chain-split-brain", nodes=nodes, duration=(incident.to_ns - at_ns) / SECOND)
-    return _harm(facts, [harm], nodes)
+    duration = (incident.to_ns - at_ns) / SECOND
+    text = f"split brain began between {listed(nodes)}, and lasted for {format_seconds(duration)}"
+    return _harm(facts, [chain_step(at_ns, "chain-split-brain", text, nodes=nodes, duration=duration)], nodes)
 
 
-def _stale_write(traffic: Traffic, write: WriteJudged) -> list[ChainStep]:
-    fields = {"node": write.node, "term": write.term}
-    steps = [step(write.at_ns, "chain-stale-write", highest=write.highest, **fields)]
-    arrived = traffic.last_write(write)
-    if arrived is None:
-        return steps
-    sent_ns = traffic.first_sent_ns(arrived)
-    if sent_ns < arrived.sent_at_ns:
-        delay = (arrived.sent_at_ns - sent_ns) / SECOND
-        steps.insert(0, step(arrived.sent_at_ns, "chain-write-retransmitted", delay=delay, **fields))
-    return [step(sent_ns, "chain-write-sent", **fields), *steps]
+def _stale_write(traffic: Traffic, write: WriteJudged) -> Iterator[ChainStep]:
+    node, term, highest = write.node, write.term, write.highest
+    if arrived := traffic.last_write(write):
+        sent_ns, resent_ns = traffic.first_sent_ns(arrived), arrived.sent_at_ns
+        text = f"{node} sent a write that it had decided on as leader of term {term}"
+        yield chain_step(sent_ns, "chain-write-sent", text, node=node, term=term)
+        if sent_ns < resent_ns:
+            delay = (resent_ns - sent_ns) / SECOND
+            later = format_seconds(delay)
+            text = f"the kernel of {node} retransmitted that write {later} after it was first sent"
+            yield chain_step(resent_ns, "chain-write-retransmitted", text, delay=delay, node=node, term=term)
+    text = f"the store accepted a write of term {term} from {node}, although it had seen term {highest}"
+    yield chain_step(write.at_ns, "chain-stale-write", text, highest=highest, node=node, term=term)
 
 
 def _lost_by_primary(lost: AnomalyDetected) -> list[ChainStep]:
     """Return when the first lost write was confirmed, and the end of the run, at which they are counted."""
+    confirmed = f"{lost.node} confirmed the first of the writes that were later lost"
+    lacked = f"the run ended, and the primary lacked {counted(lost.amount, 'confirmed write')}"
     return [
-        step(lost.since_ns, "chain-confirmed-then-lost", node=lost.node),
-        step(lost.at_ns, "chain-primary-lacks", count=lost.amount),
+        chain_step(lost.since_ns, "chain-confirmed-then-lost", confirmed, node=lost.node),
+        chain_step(lost.at_ns, "chain-primary-lacks", lacked, count=lost.amount),
     ]
 
 
@@ -170,10 +178,23 @@ def _anomaly(facts: Facts, anomaly: AnomalyDetected) -> ChainStep:
     # The runs of a scheduled job are counted at the end, and what follows a missed one does not explain it.
     is_backdated = facts.start.schedule_ns and anomaly.since_ns >= 0
     at_ns = anomaly.since_ns if is_backdated else anomaly.at_ns
-    key = _ANOMALIES.get(anomaly.anomaly, "chain-anomaly")
-    return step(
-        at_ns, key, anomaly=anomaly.anomaly, node=anomaly.node, count=anomaly.amount, detail=anomaly.detail
-    )
+    name, node, detail = anomaly.anomaly, anomaly.node, anomaly.detail
+    writes = counted(anomaly.amount, "write was", "writes were")
+    sentences = {
+        "updates_lost": ("chain-lost-writes", f"{writes} lost at this point, through {node} ({detail})"),
+        "updates_overwritten": (
+            "chain-overwritten-update",
+            f"{node} overwrote an update that it had not read ({detail})",
+        ),
+        "two_in_critical_section": (
+            "chain-sections-overlap",
+            f"{node} entered the critical section while another node was in it ({detail})",
+        ),
+        "jobs_run_twice": ("chain-duplicate-job", f"{node} started a job that had already run ({detail})"),
+        "jobs_missed": ("chain-missed-job", f"a job was missed ({detail})"),
+    }
+    key, text = sentences.get(name, ("chain-anomaly", f"the workload detected the anomaly {name}: {detail}"))
+    return chain_step(at_ns, key, text, anomaly=name, node=node, count=anomaly.amount, detail=detail)
 
 
 def _harm(facts: Facts, harm: Sequence[ChainStep], nodes: Sequence[str], culprit: str = "") -> _Incident:
@@ -201,7 +222,7 @@ def _leaders_before(facts: Facts, incident: _Incident) -> Iterator[ChainStep]:
     """Yield who was leading when the incident began."""
     for each in facts.leaderships:
         if each.from_ns < incident.from_ns <= each.to_ns:
-            yield step(each.from_ns, "chain-led", node=each.node, term=each.term)
+            yield became_leader(each.from_ns, each.node, each.term)
 
 
 def _raw_steps(facts: Facts, traffic: Traffic, incident: _Incident) -> Iterator[ChainStep]:
@@ -236,4 +257,6 @@ def _shortened(steps: list[ChainStep], room: int) -> list[ChainStep]:
         return steps
     half = (room - 1) // 2
     omitted = steps[half:-half]
-    return [*steps[:half], step(omitted[0].at_ns, "chain-omitted", count=len(omitted)), *steps[-half:]]
+    text = f"({counted(len(omitted), 'step is', 'steps are')} left out here)"
+    gap = chain_step(omitted[0].at_ns, "chain-omitted", text, count=len(omitted))
+    return [*steps[:half], gap, *steps[-half:]]

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator
+from typing import Any
 
+from analysis.answers.catalogue import fill
+from analysis.formatting import counted, format_seconds, listed
 from analysis.measures.facts import Facts
 from analysis.measures.state_history import FaultSpan, instants
-from leadersim._diagnosis.step import ChainStep, step
+from leadersim._diagnosis.step import ChainStep, chain_step
 from leadersim._diagnosis.traffic import between
 from protocols.api import SECOND
 from sim.trace.cluster_state import State
@@ -15,8 +18,18 @@ from sim.trace.records import Crashed, FaultContinued, FaultEnded, FaultStarted,
 
 MAX_OCCURRENCES = 2
 """How many occurrences of one entry of `faults:` are shown. They are the latest ones."""
-_ENDINGS = {"crash": "chain-crashed", "watchdog": "chain-watchdog", "disk full": "chain-disk-full"}
-"""The sentences for the causes of a crash. An exit has a record of its own, and a stop is always a fault."""
+_CRASHES = {
+    "crash": ("chain-crashed", "{node} crashed"),
+    "watchdog": ("chain-watchdog", "{node} was reset by its watchdog"),
+    "disk full": ("chain-disk-full", "{node} ended because its disk was full"),
+}
+"""The key and sentence for each cause of a crash. An exit has its own record, and a stop is a fault."""
+_FAULT_ENDS = {
+    "chain-restarted": "{node} restarted",
+    "chain-resumed": "{node} resumed",
+    "chain-described-fault-ended": "the {noun} ended ({description})",
+    "chain-fault-ended": "the {noun} that began at {since:seconds} ended",
+}
 
 
 def fault_steps(facts: Facts, since_ns: int, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
@@ -34,18 +47,26 @@ def fault_steps(facts: Facts, since_ns: int, from_ns: int, to_ns: int) -> Iterat
         shown = during[-MAX_OCCURRENCES:]
         if earlier := [span for span in spans if span.from_ns < shown[0].from_ns]:
             first = earlier[0].start
-            yield step(
-                first.at_ns, "chain-fault-recurred", name=first.description or first.noun, count=len(earlier)
-            )
+            name = first.description or first.noun
+            occurrences = counted(len(earlier), "occurrence is", "occurrences are")
+            text = f"a recurring fault first struck ({name}); {occurrences} left out"
+            yield chain_step(first.at_ns, "chain-fault-recurred", text, name=name, count=len(earlier))
         for span in shown:
             yield _fault_started(span.start)
             yield from (each for each in _fault_ended(facts, span) if each.at_ns <= to_ns)
 
 
 def _fault_started(fault: FaultStarted) -> ChainStep:
-    if fault.description:
-        return step(fault.at_ns, "chain-described-fault", event=fault.event, description=fault.description)
-    return step(fault.at_ns, "chain-fault", event=fault.event)
+    event, description = fault.event, fault.description
+    if description:
+        text = f"{event} ({description})"
+        return chain_step(fault.at_ns, "chain-described-fault", text, event=event, description=description)
+    return chain_step(fault.at_ns, "chain-fault", event, event=event)
+
+
+def step(at_ns: int, key: str, /, **fields: Any) -> ChainStep:
+    """Return the step for the end of a fault, with its sentence in `_FAULT_ENDS`."""
+    return chain_step(at_ns, key, fill(_FAULT_ENDS[key], fields), **fields)
 
 
 def _fault_ended(facts: Facts, span: FaultSpan) -> Iterator[ChainStep]:
@@ -70,16 +91,18 @@ def unlisted_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep
     """Yield the crashes and cuts that no entry of `faults:` made, such as those of the liveness check."""
     listed_ns = {record.at_ns for kind in (FaultStarted, FaultContinued) for record in facts.of(kind)}
     for crash in between(facts.of(Crashed), from_ns, to_ns):
-        if crash.cause in _ENDINGS and crash.at_ns not in listed_ns:
-            yield step(crash.at_ns, _ENDINGS[crash.cause], node=crash.node)
+        if crash.cause in _CRASHES and crash.at_ns not in listed_ns:
+            key, sentence = _CRASHES[crash.cause]
+            yield chain_step(crash.at_ns, key, sentence.format(node=crash.node), node=crash.node)
     for cut in between(facts.of(LinksCut), from_ns, to_ns):
         if cut.at_ns not in listed_ns:
             ends = Counter(node for link in cut.links for node in link)
             nodes = [node for node, count in ends.items() if count == len(cut.links)]
             if len(nodes) == 1:
-                yield step(cut.at_ns, "chain-cut-off", node=nodes[0])
+                yield chain_step(cut.at_ns, "chain-cut-off", f"links of {nodes[0]} were cut", node=nodes[0])
             else:
-                yield step(cut.at_ns, "chain-links-cut", nodes=sorted(ends))
+                text = f"links between {listed(sorted(ends))} were cut"
+                yield chain_step(cut.at_ns, "chain-links-cut", text, nodes=sorted(ends))
 
 
 def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
@@ -101,11 +124,18 @@ def _obstacle(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
             needs_quorum = needs_quorum or state.election.blocked == "no quorum"
             lacks_quorum = lacks_quorum and not any(state.nodes[node].has_quorum for node in start.servers)
             is_cut = is_cut and any(state.nodes[node].is_partitioned for node in start.servers)
-    fields = {"duration": (to_ns - from_ns) / SECOND, "down": sorted(down)}
+    duration = (to_ns - from_ns) / SECOND
+    period, names = format_seconds(duration), listed(sorted(down))
     if not (needs_quorum and lacks_quorum):
-        return step(from_ns, "chain-unelectable", **fields)
-    if 2 * len(down) >= len(start.servers):
-        return step(from_ns, "chain-no-quorum-down", **fields)
-    if down and is_cut:
-        return step(from_ns, "chain-no-quorum-down-and-cut", **fields)
-    return step(from_ns, "chain-no-quorum", **fields)
+        key, text = "chain-unelectable", f"no node could be elected for {period}"
+    elif 2 * len(down) >= len(start.servers):
+        key, text = "chain-no-quorum-down", f"with {names} not running, there was no quorum for {period}"
+    elif down and is_cut:
+        key = "chain-no-quorum-down-and-cut"
+        text = (
+            f"with {names} not running and links between the other servers cut, "
+            f"there was no quorum for {period}"
+        )
+    else:
+        key, text = "chain-no-quorum", f"there was no quorum for {period}"
+    return chain_step(from_ns, key, text, duration=duration, down=sorted(down))

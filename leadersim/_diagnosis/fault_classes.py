@@ -14,7 +14,6 @@ from functools import partial
 from inspect import isgeneratorfunction
 from typing import Any
 
-from analysis.answers import say
 from leadersim._cases.editing import Case, Path, put, walk, without, without_faults
 from sim.faults import Fault, fault_type
 from sim.schema.quantities import duration, written_duration
@@ -28,18 +27,13 @@ class FaultClass:
 
     Attributes:
         name: Its name in the JSON output of `explain`.
-        key: The key in the catalogue of what holds without it.
+        instead: What holds without it, in words.
         remove: A function that returns a test case without it.
     """
 
     name: str
-    key: str
+    instead: str
     remove: Callable[[Case], Case]
-
-    @property
-    def instead(self) -> str:
-        """What holds without it, in words."""
-        return say(self.key, speedup=SPEEDUP)
 
 
 def _isolate_instead(category: str, mode: str, case: Case) -> Case:
@@ -112,13 +106,19 @@ def _faster(case: Case) -> Case:
 
 FAULT_CLASSES = (
     # The most specific classes come first. Latency is last, because nearly every race needs some.
-    FaultClass("restarts", "without-restarts", partial(_isolate_instead, "crash", "drop")),
-    FaultClass("clocks", "without-clocks", _accurate_clocks),
-    FaultClass("disks", "without-disks", _instant_disks),
+    FaultClass(
+        "restarts",
+        "nodes are isolated instead of being restarted",
+        partial(_isolate_instead, "crash", "drop"),
+    ),
+    FaultClass("clocks", "all clocks are accurate", _accurate_clocks),
+    FaultClass("disks", "disk writes take no time", _instant_disks),
     # A paused node gets its messages late, too.
-    FaultClass("pauses", "without-pauses", partial(_isolate_instead, "pause", "hold")),
-    FaultClass("duplicates", "without-duplicates", partial(_everywhere, "duplicate", "0%")),
-    FaultClass("reordering", "without-reordering", _in_order),
-    FaultClass("loss", "without-loss", _lossless),
-    FaultClass("latency", "without-latency", _faster),
+    FaultClass(
+        "pauses", "nodes are isolated instead of being paused", partial(_isolate_instead, "pause", "hold")
+    ),
+    FaultClass("duplicates", "no message is duplicated", partial(_everywhere, "duplicate", "0%")),
+    FaultClass("reordering", "each link delivers its messages in order", _in_order),
+    FaultClass("loss", "the network loses no message", _lossless),
+    FaultClass("latency", f"the network is {SPEEDUP} times as fast", _faster),
 )

@@ -6,7 +6,6 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Any
 
-from analysis.answers import say
 from leadersim._cases.editing import Case, without, without_faults
 from protocols.api import SECOND
 from sim.faults import fault_name
@@ -45,7 +44,7 @@ def injected_faults(case: Case) -> list[InjectedFault]:
         (entry, in_words({key: entry[key] for key in _TIMING if key in entry}))
         for entry in case.get("faults", ())
     ]
-    timed += [(entry, say("by-liveness", key=key)) for key, entry in liveness_faults(case).items()]
+    timed += [(entry, f"by liveness.{key}") for key, entry in liveness_faults(case).items()]
     names = NodeNames(case.get("names", {}))
     faults = []
     for entry, timing in timed:

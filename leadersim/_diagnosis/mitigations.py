@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import Field, dataclass, fields, replace
 from typing import Any
 
-from analysis.answers import Severity, say
+from analysis.answers import Severity
 from analysis.measures.timeline import OutageReason
 from analysis.result import Result
 from analysis.summary.findings import UNTESTED
@@ -40,18 +40,21 @@ HALF, TWICE = 0.5, 2
 Change = float | str | bool
 """A factor for a number, or the new value that a parameter declares as its `mitigation`."""
 
+_UNKNOWN = "not known"
+_GIVES_UP_SOONER = "a shorter loss of contact makes a healthy leader give up"
+_REPLACED_LATER = "a dead or paused leader is replaced later, and longer faults can still cause this"
 STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
-    # The kind, the factor and the key of its cost, the cheapest first. Flags and texts declare their own.
-    ("validity", 1, "cost-unknown"),
-    ("renewal", HALF, "cost-messages"),
-    ("heartbeat", HALF, "cost-messages"),
-    ("poll", HALF, "cost-messages"),
-    ("safeguard", 1, "cost-unknown"),
-    ("renew_deadline", HALF, "cost-gives-up-sooner"),
-    ("election_timeout", HALF, "cost-elects-sooner"),
-    ("lease", HALF, "cost-gives-up-sooner"),
-    ("lease", TWICE, "cost-replaced-later"),
-    ("election_timeout", TWICE, "cost-replaced-later"),
+    # The kind, the factor and the cost, the cheapest first. Flags and texts declare their own.
+    ("validity", 1, _UNKNOWN),
+    ("renewal", HALF, "more messages"),
+    ("heartbeat", HALF, "more messages"),
+    ("poll", HALF, "more messages"),
+    ("safeguard", 1, _UNKNOWN),
+    ("renew_deadline", HALF, _GIVES_UP_SOONER),
+    ("election_timeout", HALF, "a shorter delay starts an election"),
+    ("lease", HALF, _GIVES_UP_SOONER),
+    ("lease", TWICE, _REPLACED_LATER),
+    ("election_timeout", TWICE, _REPLACED_LATER),
 )
 
 
@@ -74,7 +77,7 @@ def _repairs(protocol: Component) -> Iterator[Mitigation]:
     for field in fields(protocol.parameters) if broken else ():
         value = defaults.get(field.name, field.default)
         if broken_rules(protocol.spec, replace(protocol.parameters, **{field.name: value})) < broken:
-            yield Mitigation(_setting(field, value), say("cost-none"))
+            yield Mitigation(_setting(field, value), "none; the present value breaks a rule")
 
 
 def _changes(protocol: Component) -> Iterator[Mitigation]:
@@ -97,12 +100,12 @@ def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Change, str]]:
             if declared:
                 yield field, declared[0], declared[1]
             else:
-                yield field, factor, say(cost)
+                yield field, factor, cost
     if not any(field.metadata["kind"] for field in fields(parameters)):
         # Only the units are known. A name such as `ttl` is no evidence of what a change costs.
         for field in fields(parameters):
             if field.metadata["unit"].startswith("duration"):
-                yield from ((field, factor, say("cost-unknown")) for factor in (HALF, TWICE))
+                yield from ((field, factor, _UNKNOWN) for factor in (HALF, TWICE))
 
 
 def _changed(field: Field[Any], value: Any, change: Change) -> Any:
@@ -126,7 +129,7 @@ def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:
     parts = (longest // part for part in (1, 2, 4))
     bound = next((part for part in parts if part > tolerated and _is_allowed(protocol, field, part)), None)
     if bound is not None:
-        yield Mitigation(_setting(field, bound), say("cost-shorter-lease"))
+        yield Mitigation(_setting(field, bound), "the holder counts on its lease for a shorter time")
 
 
 def _longest_ns(length: int | Distribution | None) -> int:
@@ -141,7 +144,10 @@ def fence(scenario: Scenario) -> Iterator[Mitigation]:
         return
     fenced = replace(workload.parameters, fenced=True)
     if workload.spec.resources(fenced, scenario.protocol.spec) and not [*workload.spec.check(fenced)]:
-        yield Mitigation("workload.fenced=true", say("cost-fencing"))
+        yield Mitigation(
+            "workload.fenced=true",
+            "the store has to check the term of each write; this does not prevent split brain",
+        )
 
 
 # What is accepted and safe --------------------------------------------------------------------------
@@ -154,7 +160,7 @@ def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigat
     if any(outage.main_reason is OutageReason.NO_QUORUM for outage in incident.metrics.facts.outages):
         parameters = scenario.protocol.parameters
         name = "servers" if hasattr(parameters, "servers") else "nodes"
-        yield Mitigation(f"protocol.{name}={getattr(parameters, name) + 2}", say("cost-more-voters"))
+        yield Mitigation(f"protocol.{name}={getattr(parameters, name) + 2}", "two more machines")
 
 
 def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:

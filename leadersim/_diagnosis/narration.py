@@ -9,9 +9,10 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from operator import attrgetter
 
+from analysis.formatting import format_seconds, listed
 from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import LeaderChange
-from leadersim._diagnosis.step import ChainStep, step
+from leadersim._diagnosis.step import ChainStep, chain_step
 from leadersim._diagnosis.traffic import Traffic, between
 from protocols.api import SECOND
 from sim.trace import records
@@ -32,7 +33,18 @@ _REASONS = {
     "released": "chain-released",
     "resigned": "chain-released",
 }
-"""The sentences for the reasons that protocols give to `Host.follow`. Any other reason is quoted."""
+"""The kind of step for each reason that protocols give to `Host.follow`. Any other reason is quoted."""
+_STEP_DOWNS = {
+    "chain-higher-term": "{node} saw a term above its own term {term}, and stepped down",
+    "chain-quorum-lost": "{node} no longer heard from a majority, and stepped down",
+    "chain-deposed": "{node} learned of another leader, and stepped down",
+    "chain-lease-ran-out": "{node} found by its own clock that its lease had run out, and stepped down",
+    "chain-not-renewed": "{node} could not renew its lease, and stepped down",
+    "chain-learned-of-expiry": "{node} concluded that its session had ended, and stepped down",
+    "chain-disconnected": "{node} lost its connection to the servers, and stepped down",
+    "chain-released": "{node} gave up the leadership",
+    "chain-stepped-down": "{node} stepped down ({reason})",
+}
 _HOSTED_WRITE = "Data"
 """The class of the bytes that a hosted program sends and receives, which carry no identifier of a request."""
 _SILENCING = ("crash", "pause", "partition")
@@ -67,11 +79,13 @@ class Narrator:
                 yield from self._takeover(record)
                 yield from self._unaware(record)
             case ServiceLed():
-                yield step(at_ns, "chain-service-led", node=record.node, term=record.term)
+                text = f"{record.node} became the leader of the servers in term {record.term}"
+                yield chain_step(at_ns, "chain-service-led", text, node=record.node, term=record.term)
             case Followed() | ServiceFollowed() if record.reason != "crashed":  # the crash has its own step
                 yield self._step_down(record)
             case records.Resumed() if self._was_replaced_unawares(record.node, at_ns):
-                yield step(at_ns, "chain-resumed-unaware", node=record.node)
+                text = f"{record.node} resumed, and had not yet noticed that it had been replaced"
+                yield chain_step(at_ns, "chain-resumed-unaware", text, node=record.node)
             case _:
                 yield from _report(record)
 
@@ -82,16 +96,12 @@ class Narrator:
         if record.reason == "expired" and self._traffic.notes("session_renewed", 0, record.at_ns):
             key = "chain-learned-of-expiry"  # where the servers keep sessions, it is one that has expired
         if key == "chain-higher-term" and (message := self._with_higher_term(record)):
-            return step(
-                record.at_ns,
-                "chain-higher-term-from",
-                node=record.node,
-                source=message.source,
-                label=message.label,
-                term=record.term,
-                higher=message.fields["term"],
-            )
-        return step(record.at_ns, key, node=record.node, term=record.term, reason=record.reason)
+            source, label, higher = message.source, message.label, message.fields["term"]
+            text = f'{record.node} saw the higher term {higher} in "{label}" from {source}, and stepped down'
+            fields = {"node": record.node, "source": source, "label": label, "term": record.term}
+            return chain_step(record.at_ns, "chain-higher-term-from", text, **fields, higher=higher)
+        fields = {"node": record.node, "term": record.term, "reason": record.reason}
+        return chain_step(record.at_ns, key, _STEP_DOWNS[key].format(**fields), **fields)
 
     def _with_higher_term(self, record: Followed | ServiceFollowed) -> Message | None:
         """Return the message that deposed a leader, if only one node can have sent it."""
@@ -111,11 +121,14 @@ class Narrator:
             owners = {self._traffic.owner_of(each, self._start.contenders, at_ns) for each in sessions}
             nodes = sorted(filter(None, owners))
             if not nodes:
-                yield step(at_ns, "chain-some-session-expired", server=server)
+                text = f"{server} found that a session had expired"
+                yield chain_step(at_ns, "chain-some-session-expired", text, server=server)
             elif len(nodes) == 1:
-                yield step(at_ns, "chain-session-expired", server=server, node=nodes[0])
+                text = f"{server} found that the session of {nodes[0]} had expired"
+                yield chain_step(at_ns, "chain-session-expired", text, server=server, node=nodes[0])
             else:
-                yield step(at_ns, "chain-sessions-expired", server=server, nodes=nodes)
+                text = f"{server} found that the sessions of {listed(nodes)} had expired"
+                yield chain_step(at_ns, "chain-sessions-expired", text, server=server, nodes=nodes)
 
     def _suspicions(self) -> Iterator[ChainStep]:
         """Yield when servers first took a leader for down, and first asked for votes to replace it."""
@@ -125,10 +138,20 @@ class Narrator:
             if note is None:
                 continue
             leader, agreed = note.values["leader"], note.values["agreed"]
-            if (leader, agreed) not in seen:
-                seen.add((leader, agreed))
-                key = "chain-objectively-down" if agreed else "chain-subjectively-down"
-                yield step(message.sent_at_ns, key, server=message.source, node=leader)
+            if (leader, agreed) in seen:
+                continue
+            seen.add((leader, agreed))
+            server = message.source
+            if agreed:
+                key = "chain-objectively-down"
+                text = (
+                    f"enough sentinels agreed that {leader} was down (ODOWN), "
+                    f"and {server} asked for their votes"
+                )
+            else:
+                key = "chain-subjectively-down"
+                text = f"sentinel {server} considered {leader} down (SDOWN), and asked the others"
+            yield chain_step(message.sent_at_ns, key, text, server=server, node=leader)
 
     def _detection(self, change: LeaderChange, led_ns: int) -> Iterator[ChainStep]:
         """Yield what the others knew of a leader that a fault had silenced, when they replaced it."""
@@ -138,33 +161,45 @@ class Narrator:
         if self._has_service:
             # An expired session, or the servers' suspicion of a primary, says the same.
             if not (self._start.replication or self._traffic.notes("session_expired", onset_ns, led_ns)):
-                yield from self._silence("chain-servers-heard-nothing", change, self._start.servers, led_ns)
+                yield from self._silence(change, self._start.servers, led_ns)
             return
         campaigns = between(self._facts.of(records.Campaigned), onset_ns, led_ns)
         first = next((each for each in campaigns if each.node != old), None)
         if first is None:
             return
-        if closing := self._traffic.first_closing(old, first.node, onset_ns, first.at_ns):
-            duration = (first.at_ns - closing.at_ns) / SECOND
-            yield step(first.at_ns, "chain-connection-lost", node=first.node, leader=old, duration=duration)
+        node, at_ns = first.node, first.at_ns
+        if closing := self._traffic.first_closing(old, node, onset_ns, at_ns):
+            duration = (at_ns - closing.at_ns) / SECOND
+            text = (
+                f"{node} had lost its connection to {old} {format_seconds(duration)} earlier, "
+                "and started an election"
+            )
+            yield chain_step(at_ns, "chain-connection-lost", text, node=node, leader=old, duration=duration)
         else:
-            yield from self._silence("chain-heard-nothing", change, [first.node], first.at_ns)
+            yield from self._silence(change, [node], at_ns)
 
-    def _silence(
-        self, key: str, change: LeaderChange, listeners: Sequence[str], at_ns: int
-    ) -> Iterator[ChainStep]:
+    def _silence(self, change: LeaderChange, listeners: Sequence[str], at_ns: int) -> Iterator[ChainStep]:
         """Yield a step if nothing that the old leader had sent since the fault had reached these nodes."""
         last = self._traffic.last_heard(change.old.node, listeners, at_ns)
-        if last is not None and last.sent_at_ns <= change.onset_ns and last.at_ns < at_ns:
-            duration = (at_ns - last.at_ns) / SECOND
-            yield step(at_ns, key, node=last.target, leader=last.source, label=last.label, duration=duration)
+        if last is None or last.sent_at_ns > change.onset_ns or last.at_ns >= at_ns:
+            return
+        node, leader, duration = last.target, last.source, (at_ns - last.at_ns) / SECOND
+        silence = format_seconds(duration)
+        if self._has_service:
+            key = "chain-servers-heard-nothing"
+            text = f'no server had heard from {leader} since its "{last.label}" {silence} earlier'
+        else:
+            key = "chain-heard-nothing"
+            text = f"{node} had heard nothing from {leader} for {silence}, and started an election"
+        yield chain_step(at_ns, key, text, node=node, leader=leader, label=last.label, duration=duration)
 
     def _unaware(self, led: Led) -> Iterator[ChainStep]:
         """Yield the running nodes that still considered themselves leader when their successor began."""
         for old in self._facts.leaderships:
             overlaps = old.node != led.node and old.from_ns < led.at_ns < old.to_ns
             if overlaps and not self._is_paused(old.node, led.at_ns):
-                yield step(led.at_ns, "chain-unaware", node=old.node, term=old.term)
+                text = f"{old.node} still considered itself leader of term {old.term}"
+                yield chain_step(led.at_ns, "chain-unaware", text, node=old.node, term=old.term)
 
     def _was_replaced_unawares(self, node: str, at_ns: int) -> bool:
         """Return whether a node goes on leading after this instant, although it has had a successor."""
@@ -212,21 +247,24 @@ class Narrator:
             if message.source not in self._start.servers:
                 continue
             if self._traffic.note_on(message, "promoting"):
-                yield step(led.at_ns, "chain-promoted", server=message.source, **fields)
+                text = f"sentinel {message.source} promoted {led.node} to master (REPLICAOF NO ONE)"
+                yield chain_step(led.at_ns, "chain-promoted", text, server=message.source, **fields)
                 return
             yield from self._notification(message)
             if request := self._request_before(message):
-                yield step(led.at_ns, "chain-acquired", label=request.label, **fields)
+                text = f'{led.node} became leader in term {led.term} after its request "{request.label}"'
+                yield chain_step(led.at_ns, "chain-acquired", text, label=request.label, **fields)
                 return
-        yield step(led.at_ns, "chain-led", **fields)
+        yield became_leader(led.at_ns, led.node, led.term)
 
     def _election(self, led: Led) -> ChainStep:
         votes = self._traffic.notes("vote_granted", 0, led.at_ns)
         wanted = {"candidate": led.node, "term": led.term}
         voters = sorted({vote.node for vote in votes if vote.values == wanted} - {led.node})
         if voters:
-            return step(led.at_ns, "chain-elected", node=led.node, term=led.term, voters=voters)
-        return step(led.at_ns, "chain-led", node=led.node, term=led.term)
+            text = f"{led.node} was elected leader in term {led.term}; {listed(voters)} had voted for it"
+            return chain_step(led.at_ns, "chain-elected", text, node=led.node, term=led.term, voters=voters)
+        return became_leader(led.at_ns, led.node, led.term)
 
     def _request_before(self, reply: Message) -> Message | None:
         """Return the request of a reply or, for a hosted program, its last request to that server."""
@@ -240,13 +278,19 @@ class Narrator:
         for _ in range(_MAX_ROUND_TRIPS):
             if self._traffic.note_on(message, "notifying"):
                 fields = {"node": message.target, "server": message.source, "label": message.label}
-                yield step(message.at_ns, "chain-notified", **fields)
+                text = f'{message.target} received "{message.label}" from {message.source}'
+                yield chain_step(message.at_ns, "chain-notified", text, **fields)
                 return
             request = self._traffic.request_of(message)
             received = self._traffic.received_at(request.source, request.sent_at_ns) if request else []
             if len(received) != 1:
                 return
             message = received[0]
+
+
+def became_leader(at_ns: int, node: str, term: int) -> ChainStep:
+    """Return the step in which a node became leader, without saying how."""
+    return chain_step(at_ns, "chain-led", f"{node} became leader in term {term}", node=node, term=term)
 
 
 def _term_of(message: Message) -> int:
@@ -257,8 +301,14 @@ def _term_of(message: Message) -> int:
 def _campaigns(failed: Sequence[Noted]) -> ChainStep:
     nodes, term = sorted({note.node for note in failed}), max(note.values["term"] for note in failed)
     if len(failed) == 1:
-        return step(failed[0].at_ns, "chain-campaign-failed", node=nodes[0], term=term)
-    return step(failed[0].at_ns, "chain-campaigns-failed", nodes=nodes, count=len(failed), term=term)
+        text = f"{nodes[0]} campaigned in term {term}, and did not win"
+        return chain_step(failed[0].at_ns, "chain-campaign-failed", text, node=nodes[0], term=term)
+    text = (
+        f"from here on, {listed(nodes)} campaigned {len(failed):,} times without success, up to term {term}"
+    )
+    return chain_step(
+        failed[0].at_ns, "chain-campaigns-failed", text, nodes=nodes, count=len(failed), term=term
+    )
 
 
 def _report(record: Record) -> Iterator[ChainStep]:
@@ -266,12 +316,19 @@ def _report(record: Record) -> Iterator[ChainStep]:
     at_ns = record.at_ns
     match record:
         case records.Exited():
-            yield step(at_ns, "chain-exited", node=record.node, reason=record.reason)
+            text = f"{record.node} exited ({record.reason})"
+            yield chain_step(at_ns, "chain-exited", text, node=record.node, reason=record.reason)
         case records.StartRefused():
-            yield step(at_ns, "chain-start-refused", node=record.node, reason=record.reason)
+            text = f"{record.node} could not start ({record.reason})"
+            yield chain_step(at_ns, "chain-start-refused", text, node=record.node, reason=record.reason)
         case records.ProcessRaised():
-            yield step(at_ns, "chain-raised", node=record.node, exception=record.exception)
+            text = f"{record.node} raised {record.exception}"
+            yield chain_step(at_ns, "chain-raised", text, node=record.node, exception=record.exception)
         case records.Logged():
-            yield step(at_ns, "chain-logged", node=record.node, program=record.program, line=record.message)
+            text = f'{record.program} on {record.node} logged "{record.message}"'
+            yield chain_step(
+                at_ns, "chain-logged", text, node=record.node, program=record.program, line=record.message
+            )
         case records.MembersChanged() if not record.outgoing:
-            yield step(at_ns, "chain-members", voters=list(record.voters))
+            text = f"the voting members changed to {listed(record.voters)}"
+            yield chain_step(at_ns, "chain-members", text, voters=list(record.voters))

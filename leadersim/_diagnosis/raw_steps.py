@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterator, Mapping
 from statistics import median_low
 from typing import Any
 
+from analysis.formatting import format_seconds
 from leadersim._diagnosis.step import ChainStep
 from leadersim._diagnosis.traffic import Traffic, between
 from protocols.api import MS, SECOND
@@ -33,7 +34,8 @@ def leading_to(traffic: Traffic, node: str, at_ns: int) -> Iterator[ChainStep]:
         yield from (_saved(record) for record in reversed(local) if isinstance(record, Saved))
         timers = [each.name for each in local if isinstance(each, TimerFired)]
         for timer in timers:
-            yield ChainStep(at_ns, "chain-raw-timer", {"node": node, "timer": timer}, is_raw=True)
+            text = f'the timer "{timer}" of {node} fired'
+            yield ChainStep(at_ns, "chain-raw-timer", text, {"node": node, "timer": timer}, is_raw=True)
         received = traffic.received_at(node, at_ns)
         yield from map(_received, reversed(received))
         if received:
@@ -73,20 +75,27 @@ def _delay_ns(message: Message) -> int:
 
 
 def _received(message: Message) -> ChainStep:
+    delay, content = _delay_ns(message) / SECOND, _content(message.fields)
+    text = (
+        f'{message.target} received "{message.label}" from {message.source} after {format_seconds(delay)}: '
+        f"{message.type}({content})"
+    )
     fields = {
         "node": message.target,
         "source": message.source,
         "label": message.label,
-        "delay": _delay_ns(message) / SECOND,
+        "delay": delay,
         "type": message.type,
-        "content": _content(message.fields),
+        "content": content,
     }
-    return ChainStep(message.at_ns, "chain-raw-message", fields, is_raw=True)
+    return ChainStep(message.at_ns, "chain-raw-message", text, fields, is_raw=True)
 
 
 def _saved(record: Saved) -> ChainStep:
-    fields = {"node": record.node, "type": record.type, "content": _content(record.fields)}
-    return ChainStep(record.at_ns, "chain-raw-save", fields, is_raw=True)
+    content = _content(record.fields)
+    text = f"{record.node} saved {record.type}({content})"
+    fields = {"node": record.node, "type": record.type, "content": content}
+    return ChainStep(record.at_ns, "chain-raw-save", text, fields, is_raw=True)
 
 
 def _content(fields: Mapping[str, Any]) -> str:

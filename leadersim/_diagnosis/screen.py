@@ -20,9 +20,8 @@ from analysis.answers import (
     Severity,
     Step,
     Table,
-    say,
 )
-from analysis.formatting import format_instant
+from analysis.formatting import counted, format_duration, format_instant, format_seconds, listed
 from analysis.result import Result
 from analysis.summary.findings import UNTESTED
 from leadersim._diagnosis.ablation import Ablation, Diagnosis
@@ -38,12 +37,23 @@ from sim.invariants import PROPERTIES
 CHECKING_SEEDS = 300
 """With how many seeds the user is advised to try a mitigation."""
 _BLAMES = {
-    Blame.BUG: "blame-bug",
-    Blame.ASSUMPTION: "blame-assumption",
-    Blame.EXTENSION: "blame-extension",
-    Blame.UNSAFE_SETTINGS: "blame-unsafe-settings",
-    Blame.DEADLINE: "blame-deadline",
-    Blame.SETTINGS_OR_BUG: "blame-settings-or-bug",
+    Blame.BUG: "All assumptions of {protocol} held, so this is a bug in {protocol}.",
+    Blame.ASSUMPTION: "The run broke an assumption of {protocol}, so this is not a bug in the protocol.",
+    Blame.EXTENSION: (
+        "Your own fault or workload may have raised the exception. `leadersim run` shows the traceback."
+    ),
+    Blame.UNSAFE_SETTINGS: (
+        "The settings break a rule of {protocol}, which only `unsafe: true` allows, so this does not show a "
+        "bug in the protocol."
+    ),
+    Blame.DEADLINE: (
+        "The deadline in `liveness.within` is too short for these settings. The same run meets a longer one, "
+        "so this does not show a bug in {protocol}."
+    ),
+    Blame.SETTINGS_OR_BUG: (
+        "A longer deadline does not help. Either the timeouts do not suit the network and the disks, or "
+        "{protocol} has a bug."
+    ),
 }
 
 
@@ -109,7 +119,9 @@ class Explained:
 def nothing_to_explain(incident: Result) -> Answer:
     """Return the answer for a run without an outage or a finding that has a cause."""
     own = incident.summary._answer()
-    conclusion = Conclusion("inconclusive", say("nothing-to-explain-label"), say("nothing-to-explain"))
+    conclusion = Conclusion(
+        "inconclusive", "NOTHING TO EXPLAIN", "This run had no outage, and nothing unsafe happened."
+    )
     shown = [finding for finding in own.findings if finding.is_serious or finding in incident.notices]
     return Answer(own.title, own.subject, own.figures, (), shown, conclusion)
 
@@ -117,7 +129,7 @@ def nothing_to_explain(incident: Result) -> Answer:
 def answer(incident: Result, explained: Explained, verbose: bool = False) -> Answer:
     """Return the answer for a run that has something to explain. `verbose` adds the raw steps."""
     own = incident.summary._answer()
-    happened = Section(say("heading-events"), list(_what_happened(incident, explained, verbose)))
+    happened = Section("What happened", list(_what_happened(incident, explained, verbose)))
     blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(explained)]
     relevant = (f for f in own.findings if f.is_serious or f.code == "writes-not-replicated")
     others = [
@@ -133,9 +145,11 @@ def as_page(incident: Result, explained: Explained) -> Answer:
     shown, story = answer(incident, explained), explained.story
     blocks = list(shown.blocks)
     if story.traced is not None:
-        blocks.append(Section(say("heading-lanes"), [Lanes(story.traced)]))
+        blocks.append(Section("Who led when", [Lanes(story.traced)]))
     if any(step.is_raw for step in story.steps):
-        blocks.append(Section(say("heading-raw-steps"), [_chain(incident, story.steps)], folded=True))
+        blocks.append(
+            Section("The steps with their messages and timers", [_chain(incident, story.steps)], folded=True)
+        )
     return replace(shown, blocks=blocks)
 
 
@@ -146,17 +160,19 @@ def _what_happened(incident: Result, explained: Explained, verbose: bool) -> Ite
     finding, story = explained.finding, explained.story
     sentences = [finding.text]
     if incident.verdict.ok and finding.severity in (Severity.UNSAFE, Severity.ERROR):
-        sentences.append(say("allowed-by-scenario"))
+        sentences.append("The scenario allows for this, so the run does not fail.")
     violated = explained.diagnosis.signature.name
     if explained.blame is Blame.BUG and violated in PROPERTIES:
-        sentences.append(say("violated-property", meaning=PROPERTIES[violated]))
+        sentences.append(f"That property is defined as follows: {PROPERTIES[violated]}")
     yield Paragraph(" ".join(sentences))
     if steps := [step for step in story.steps if verbose or not step.is_raw]:
         yield _chain(incident, steps)
     if explained.blame is Blame.BUG and len(steps) < len(story.steps):
-        yield Paragraph(say("see-raw-steps"), minor=True)
+        yield Paragraph(
+            "--verbose adds the messages, timers and saved records behind these steps.", minor=True
+        )
     if story.problem:
-        yield Paragraph(say("chain-unavailable", problem=story.problem), minor=True)
+        yield Paragraph(f"The steps of this run cannot be shown: {story.problem}", minor=True)
     if finding.detail:
         yield Code(finding.detail.rstrip())
 
@@ -175,91 +191,104 @@ def _chain(incident: Result, steps: Sequence[ChainStep]) -> Table:
 
 
 def _faults(explained: Explained) -> Iterator[Block]:
-    diagnosis, finding = explained.diagnosis, explained.finding
-    counts = {"runs": diagnosis.runs, "failures": diagnosis.failures}
-    if finding.metric == "longest_outage":
-        reruns = Paragraph(say("reruns-outage", threshold=finding.fields["threshold"], **counts))
-    else:
-        reruns = Paragraph(say("reruns", **counts))
-    if diagnosis.shift_ns:
-        reruns = Paragraph(f"{reruns.text} {say('reruns-shifted', shift=diagnosis.shift_ns / SECOND)}")
+    diagnosis = explained.diagnosis
     if not explained.faults:
-        yield reruns
+        yield _reruns(explained)
         return
     rows = [
         [
             *_label(explained.faults, ablation),
-            say("count-of-runs", count=ablation.failures_without, runs=diagnosis.runs),
-            say(_role(diagnosis, ablation)),
+            _of_runs(ablation.failures_without, diagnosis.runs),
+            _role(diagnosis, ablation),
         ]
         for ablation in diagnosis.ablations
     ]
-    columns = [
-        Column(kind="number"),
-        Column(say("column-fault")),
-        Column(say("column-without"), "number"),
-        Column(),
-    ]
-    yield Section(say("heading-faults"), [reruns, Table(columns, rows)])
+    columns = [Column(kind="number"), Column("fault"), Column("happens\nwithout it", "number"), Column()]
+    yield Section("Which faults are needed", [_reruns(explained), Table(columns, rows)])
+
+
+def _reruns(explained: Explained) -> Paragraph:
+    """Return how often the unchanged scenario fails."""
+    diagnosis, finding = explained.diagnosis, explained.finding
+    runs = _of_runs(diagnosis.failures, diagnosis.runs)
+    if finding.metric == "longest_outage":
+        threshold = format_seconds(finding.fields["threshold"])
+        text = (
+            f"With the whole scenario, this outage lasts {threshold} or more in {runs}, "
+            "each with another seed."
+        )
+    else:
+        text = f"With the whole scenario, this happens in {runs}, each with another seed."
+    if diagnosis.shift_ns:
+        shift = format_duration(diagnosis.shift_ns)
+        text += (
+            f" In all but the first, the faults strike up to {shift} later, so that luck in timing evens out."
+        )
+    return Paragraph(text)
+
+
+def _of_runs(count: int, runs: int) -> str:
+    return f"{count:,} of {counted(runs, 'run')}"
 
 
 def _label(faults: Sequence[InjectedFault], ablation: Ablation) -> tuple[str, str]:
     """Return the number and the name of a row."""
     numbers = [str(index + 1) for index in ablation.faults]
     if len(numbers) > 1:
-        return "", say("fault-group-row", numbers=numbers)
+        return "", f"faults {listed(numbers)} together"
     fault = faults[ablation.faults[0]]
-    return numbers[0], say("fault-row", name=fault.name, timing=fault.timing)
+    return numbers[0], f"{fault.name} ({fault.timing})"
 
 
 def _role(diagnosis: Diagnosis, ablation: Ablation) -> str:
-    """Return the key of the words for the part that a fault, or a group of faults, has played."""
+    """Return the part that a fault, or a group of faults, has played."""
     if ablation.necessary and not diagnosis.significant:
-        return "fault-perhaps-needed"
+        return "may be needed"
     if ablation.necessary:
-        return "fault-needed" if len(ablation.faults) == 1 else "fault-group-needed"
+        return "needed" if len(ablation.faults) == 1 else "one is needed"
     if any(ablation.faults[0] in group.faults for group in diagnosis.necessary):
-        return "fault-in-group"
-    return "fault-not-needed" if ablation.irrelevant else "fault-undecided"
+        return "one of a group"
+    return "not needed" if ablation.irrelevant else "may contribute"
 
 
 def _conditions(diagnosis: Diagnosis) -> Iterator[Section]:
     blocks: list[Block] = []
     if diagnosis.fault_classes:
         rows = [
-            [fault_class.instead, say("count-of-runs", count=0, runs=runs)]
-            for fault_class, runs in diagnosis.fault_classes.items()
+            [fault_class.instead, _of_runs(0, runs)] for fault_class, runs in diagnosis.fault_classes.items()
         ]
-        blocks.append(Table([Column(say("column-change")), Column(say("column-happens"), "number")], rows))
+        blocks.append(Table([Column("if"), Column("happens in", "number")], rows))
     elif diagnosis.other_classes:
-        blocks.append(Paragraph(say("classes-not-needed", names=diagnosis.other_classes)))
+        blocks.append(
+            Paragraph(f"It does not depend on any single one of these: {listed(diagnosis.other_classes)}.")
+        )
     if diagnosis.untested_classes and len(diagnosis.fault_classes) < 2:
-        key = "classes-no-time" if diagnosis.significant else "classes-too-rare"
-        blocks.append(Paragraph(say(key, names=diagnosis.untested_classes)))
+        names = listed(diagnosis.untested_classes)
+        if diagnosis.significant:
+            blocks.append(Paragraph(f"There was no time to test these conditions: {names}."))
+        else:
+            blocks.append(Paragraph(f"It happened in too few runs to test these conditions: {names}."))
     if blocks:
-        yield Section(say("heading-conditions"), blocks)
+        yield Section("What else is needed", blocks)
 
 
 def _prevention(explained: Explained) -> Iterator[Section]:
     diagnosis, is_bug = explained.diagnosis, explained.blame is Blame.BUG
     if diagnosis.mitigations:
         rows = [
-            [mitigation.setting, say("count-of-runs", count=0, runs=runs), mitigation.cost]
+            [mitigation.setting, _of_runs(0, runs), mitigation.cost]
             for mitigation, runs in diagnosis.mitigations.items()
         ]
-        columns = [
-            Column(say("column-setting")),
-            Column(say("column-happens"), "number"),
-            Column(say("column-cost")),
-        ]
-        yield Section(say("heading-hiding" if is_bug else "heading-prevention"), [Table(columns, rows)])
+        columns = [Column("setting"), Column("happens in", "number"), Column("cost")]
+        yield Section("What hides it" if is_bug else "What prevents it", [Table(columns, rows)])
     elif not is_bug:
-        sentences = [
-            say("no-mitigation" if diagnosis.tried else "no-mitigation-tried", tried=diagnosis.tried)
-        ]
+        text = "No change of a setting was tested."
+        if diagnosis.tried:
+            tried = counted(diagnosis.tried, "change was", "changes were")
+            text = f"Changing a single setting did not help without other harm ({tried} tried)."
         if diagnosis.untried:
-            sentences.append(say("mitigations-untried", untried=diagnosis.untried))
-        yield Section(say("heading-prevention"), [Paragraph(" ".join(sentences))])
+            text += f" There was no time to try {counted(diagnosis.untried, 'further change')}."
+        yield Section("What prevents it", [Paragraph(text)])
 
 
 # The conclusion -------------------------------------------------------------------------------------
@@ -269,20 +298,22 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
     """Return a paragraph that can stand alone, at the top of a page or in a post-mortem."""
     diagnosis, summary = explained.diagnosis, incident.summary
     sentences = [explained.finding.text, *_causes(explained)]
-    label = say("conclusion-label")
+    label = "CONCLUSION"
     if diagnosis.necessary and not diagnosis.significant:
-        label = say("tentative-label")
-        sentences.append(say("may-be-chance", failures=diagnosis.failures, runs=diagnosis.runs))
+        label, runs = "TENTATIVE", _of_runs(diagnosis.failures, diagnosis.runs)
+        sentences.append(f"It happened in {runs}, which is too few to rule out chance.")
     if explained.blame is not None:
-        sentences.append(say(_BLAMES[explained.blame], protocol=summary.protocol))
+        sentences.append(_BLAMES[explained.blame].format(protocol=summary.protocol))
     if setting := _advice(explained):
-        fields = explained.finding.fields
         if explained.finding.metric == "longest_outage":
-            sentences.append(say("shortened-by", setting=setting, threshold=fields["threshold"]))
+            threshold = format_seconds(explained.finding.fields["threshold"])
+            sentences.append(f"This setting keeps the outage below {threshold}: {setting}.")
         else:
-            sentences.append(say("prevented-by", setting=setting))
+            sentences.append(f"This setting prevents it: {setting}.")
         if titles := _remaining(incident, explained):
-            sentences.append(say("still-has", titles=titles))
+            sentences.append(
+                f"It need not prevent the following, so the run can still fail: {listed(titles)}."
+            )
     return Conclusion(summary.status, label, " ".join(sentences))
 
 
@@ -300,35 +331,43 @@ def _causes(explained: Explained) -> Iterator[str]:
     necessary = explained.diagnosis.necessary
     if not necessary:
         if fault := explained.finding.fields.get("fault"):
-            yield say("began-with", fault=fault)
+            yield f"In this run it began with: {fault}."
         yield _without_cause(explained)
         return
     singles = _named(explained, [each.faults[0] for each in necessary if len(each.faults) == 1])
     groups = [each for each in necessary if len(each.faults) > 1]
     # Otherwise a fault that is not needed by itself may have a share in it.
     is_complete = len(singles) + len(explained.diagnosis.irrelevant) == len(explained.faults)
-    if len(singles) == 1:
-        yield say("caused-by-one" if is_complete else "needs-one", faults=singles)
+    if len(singles) == 1 and is_complete:
+        yield f"The cause was: {singles[0]}."
+    elif len(singles) == 1:
+        yield f"This needs the following fault: {singles[0]}."
+    elif singles and is_complete:
+        yield f"It took these faults together: {listed(singles)}."
     elif singles:
-        yield say("caused-by-all" if is_complete else "needs-all", faults=singles)
+        yield f"This needs all of these faults: {listed(singles)}."
     for index, group in enumerate(groups):
-        key = "also-needs-some" if singles or index else "needs-some"
-        yield say("caused-by-any" if group.any_is_enough else key, faults=_named(explained, group.faults))
+        names = _named(explained, group.faults)
+        if group.any_is_enough:
+            yield f"Each of these faults can cause this by itself: {listed(names)}."
+        elif singles or index:
+            yield f"It also needs at least one of these: {listed(names, 'or')}."
+        else:
+            yield f"This needs at least one of these faults: {listed(names, 'or')}."
 
 
 def _without_cause(explained: Explained) -> str:
     if not explained.faults:
-        return say("has-no-faults")
+        return "This happens although the scenario has no faults."
     for ablation in explained.diagnosis.ablations:
         if len(ablation.faults) == len(explained.faults):
-            return say(
-                "happens-without-faults", count=ablation.failures_without, runs=explained.diagnosis.runs
-            )
-    return say("no-fault-singled-out")
+            runs = _of_runs(ablation.failures_without, explained.diagnosis.runs)
+            return f"This also happens without any of the faults, in {runs}."
+    return "No fault could be singled out as the cause."
 
 
 def _named(explained: Explained, indexes: Sequence[int]) -> list[str]:
-    return [say("fault-numbered", name=explained.faults[index].name, number=index + 1) for index in indexes]
+    return [f"{explained.faults[index].name} (fault {index + 1})" for index in indexes]
 
 
 def _advice(explained: Explained) -> str:

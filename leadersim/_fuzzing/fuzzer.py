@@ -8,7 +8,7 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
-from analysis.answers import Finding, say
+from analysis.answers import Finding
 from analysis.linearizability import METRIC, PROPERTY
 from analysis.measures.metrics import LIVENESS
 from leadersim._arguments import checked
@@ -167,7 +167,9 @@ class Campaign:
         spec = registry.get(target.protocol)
         for name in spec.guarantees:
             if name in OF_LOGS and not any(hasattr(role.storage(), "log") for role in spec.roles):
-                seeds.skip(name, say("fuzz-no-log"))
+                seeds.skip(
+                    name, "This guarantee is about a replicated log, but the storage of no role has a `log`."
+                )
         search = Search(target, self.first, self.stats, seeds)
         if self.corpus:
             check_writable(self.corpus / "case.yaml")
@@ -179,7 +181,10 @@ class Campaign:
                     self._shrink(found)
                     self.report_s += max(0, time_left_s())
         except OutOfTime:
-            self.skipped.append(say("fuzz-cut-short-shrinking"))
+            self.skipped.append(
+                "The time ran out while the counterexample was being replayed and shrunk, so it may be "
+                "larger than it needs to be. Raise --for, or use --cases."
+            )
         finally:
             if self.counterexample and self.counterexample.source not in seeds.counterexamples():
                 try:
@@ -212,7 +217,7 @@ class Campaign:
             return replayer.execution
 
         def keep(execution: Execution) -> None:
-            description = say("fuzz-steps-description", property=found.finding.property)
+            description = f"A regression test for: {found.finding.property}"
             self.scenario = {"description": description, **cases.written(execution)}
 
         if found.source is None:
@@ -250,7 +255,9 @@ class Campaign:
                         findings = _findings(self.scenario, found)
             except OutOfTime:
                 findings = (found.finding.for_answer(found.case.get("seed")),)
-                skipped += (say("fuzz-cut-short-report"),)
+                skipped += (
+                    "The time ran out in the last replay, so the failure is described as it was first found.",
+                )
         return FuzzResult(
             self.target,
             self.first,

@@ -20,8 +20,8 @@ from analysis.answers import (
     Section,
     Step,
     Table,
-    say,
 )
+from analysis.formatting import counted, listed
 from analysis.verdict import decide
 from leadersim._fuzzing.search import Counterexample, FuzzStats, FuzzTarget
 from leadersim._replay_command import quoted
@@ -186,26 +186,31 @@ class FuzzResult(Displayed):
                 "fail", LABELS["fail"], self._origin(self.counterexample), self.findings[0]
             )
             steps = self._next_steps()
-        title = say("fuzz-title", protocol=self.protocol)
+        title = f"Fuzzing {self.protocol}"
         findings = self.findings or tuple(filter(None, [conclusion.finding]))
         return Answer(title, list(self._scope()), (), blocks, findings, conclusion, steps)
 
     def _scope(self) -> Iterator[Paragraph]:
         yield Paragraph(str(self.stats), minor=True)
         if self.target.ignore:
-            yield Paragraph(say("fuzz-ignored", properties=self.target.ignore), minor=True)
+            yield Paragraph(f"Ignored: {listed(self.target.ignore)}.", minor=True)
         if EXCEPTION in self.target.ignore:
-            yield Paragraph(say("fuzz-exception-ignored"), minor=True)
+            yield Paragraph("An exception still ends its test case.", minor=True)
 
     def _nothing_found(self) -> Conclusion:
-        text = say("fuzz-passed", cases=self.stats.cases, protocol=self.protocol) if self.ok else ""
-        return Conclusion(self.status, LABELS[self.status], text, self._doubt)
+        if not self.ok:
+            return Conclusion(self.status, LABELS[self.status], "", self._doubt)
+        text = (
+            f"No counterexample was found in {counted(self.stats.cases, 'test case')}. "
+            f"Only the guarantees of {self.protocol} were checked, within its fault model."
+        )
+        return Conclusion("pass", LABELS["pass"], text)
 
     @staticmethod
     def _origin(found: Counterexample) -> str:
         if found.source is not None:
-            return say("fuzz-found-in-file", file=found.source)
-        return say("fuzz-found", number=found.number)
+            return f"The file {found.source} is a counterexample."
+        return f"Test case {found.number} is a counterexample."
 
     def _shown_counterexample(self) -> Iterator[Block]:
         if not has_steps(self.scenario):
@@ -214,27 +219,34 @@ class FuzzResult(Displayed):
         count = len(self.scenario["steps"])
         if self.replay is not None and count <= DRAWN_MAX:
             answer = self.replay._answer()
-            yield Section(say("heading-steps", count=count), [*answer.subject, *answer.blocks])
+            yield Section(f"A counterexample of {counted(count, 'step')}", [*answer.subject, *answer.blocks])
         else:
-            yield Paragraph(say("fuzz-not-drawn", count=count))
+            yield Paragraph(f"The counterexample has {counted(count, 'step')}. Its replay draws them.")
         if self.file is None:
-            yield Section(say("heading-step-file"), [Code(to_yaml(self.scenario))])
+            yield Section("The step file", [Code(to_yaml(self.scenario))])
 
     def _shown_scenario(self) -> Section:
         # Without a file the screen is the only copy, so it shows every key.
         hidden = ("schema", "name", "description", "expect") if self.file else ()
         shown = {key: value for key, value in self.scenario.items() if key not in hidden}
-        return Section(say("heading-counterexample"), [Code(to_yaml(shown))])
+        return Section("The scenario that fails", [Code(to_yaml(shown))])
 
     def _next_steps(self) -> list[Step]:
         arguments = [str(self.file or "FILE")]
         if ":" in self.protocol:  # a scenario runs no code by itself
             arguments.append("--trust")
         steps = [
-            Step("replay", "" if self.file else say("fuzz-copy"), quoted(["leadersim", "run", *arguments]))
+            Step(
+                "replay",
+                "" if self.file else "Copy the YAML above into a FILE.",
+                quoted(["leadersim", "run", *arguments]),
+            )
         ]
         if has_steps(self.scenario):
-            return [*steps, Step("next", say("fuzz-verbose"))]
+            return [
+                *steps,
+                Step("next", "With --verbose, the replay also shows every saved record and sent message."),
+            ]
         return [*steps, Step("why", command=quoted(["leadersim", "explain", *arguments]))]
 
     def _skipped(self) -> Iterator[Block]:

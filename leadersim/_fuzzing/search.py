@@ -21,8 +21,7 @@ from pathlib import Path
 from typing import Any
 from uuid import UUID, uuid4  # noqa: TID251  tells apart equal searches on the same workers
 
-from analysis.answers import say
-from analysis.formatting import format_duration
+from analysis.formatting import counted, format_duration
 from leadersim._cases.oracle import (
     STEPS,
     Finding,
@@ -112,7 +111,7 @@ class FuzzStats:
     missed: list[Path] = field(default_factory=list)
 
     def __str__(self) -> str:
-        return say("fuzz-progress", cases=self.cases, elections=self.elections)
+        return f"{counted(self.cases, 'test case')} with {counted(self.elections, 'election')}"
 
 
 @dataclass(slots=True)
@@ -340,10 +339,13 @@ class Search:
         """Count a test case, and return it if it is a counterexample."""
         stats, trial = self.stats, outcome.trial
         if outcome.is_cut_short:
-            reason = say("fuzz-cut-short")
+            reason = "The time ran out before it ended, so it is not counted."
             if outcome.finding is not None:
                 stats.unconfirmed = True
-                reason = say("fuzz-cut-short-confirming", evidence=outcome.finding.evidence)
+                reason = (
+                    f"It failed ({outcome.finding.evidence}), but the time ran out before a longer deadline "
+                    "was tried in full."
+                )
             self.seeds.skip(trial.source or f"test case {self.first + stats.cases}", reason)
             return None
         if outcome.is_beyond_assumptions or not outcome.excuse:

@@ -10,7 +10,7 @@ from functools import partial
 from itertools import groupby
 from typing import Any
 
-from analysis.answers import Code, say
+from analysis.answers import Code
 from analysis.formatting import format_duration
 from protocols.api import MS, Entry, NodeId, Reply, Request, label_of
 from protocols.tcp import Reset
@@ -24,36 +24,42 @@ VALUE_MAX = 120
 """The length to which a field, such as the state in a snapshot, is cut unless the diagram is verbose."""
 EFFECTS_MAX = 40
 """The most effects that are shown for one event. An endless loop may have millions."""
-_PHRASES = {
-    "campaigned": "did-campaign",
-    "vote_granted": "did-vote",
-    "led": "did-lead",
-    "service_led": "did-lead",
-    "followed": "did-follow",
-    "service_followed": "did-follow",
-    "truncated": "did-truncate",
-    "committed": "did-commit",
-    "restored": "did-restore",
-    "session_expired": "did-expire-session",
-}
 _NOTED_FIELDS = ("entries", "voted_for", "from_index")
 """A protocol with a log reports appends, votes and truncations, so their records would only repeat that."""
-_DISK_PHRASES = {"save_pending": "did-begin-save", "save_completed": "did-save", "save_lost": "did-lose-save"}
-_STEP_PHRASES = {
-    "crash": "step-crash",
-    "power_off": "step-power-off",
-    "stop": "step-stop",
-    "restart": "step-restart",
-    "stall_disk": "step-stall-disk",
-    "complete_save": "step-complete-save",
-    "resume_disk": "step-resume-disk",
-    "campaign": "step-campaign",
-    "resign": "step-resign",
-    "transfer": "step-transfer",
-    "disconnect": "step-disconnect",
-    "members": "step-members",
-    "wait": "step-wait",
+_EFFECTS = {
+    "campaigned": "{node} campaigns in term {term}",
+    "vote_granted": "{node} votes for {candidate} in term {term}",
+    "led": "{node} becomes leader in term {term}",
+    "service_led": "{node} becomes leader in term {term}",
+    "followed": "{node} stops leading: {reason}",
+    "service_followed": "{node} stops leading: {reason}",
+    "truncated": "{node} removes its entries from index {from_index} on",
+    "committed": "{node} commits up to index {index}",
+    "restored": "{node} restores a snapshot up to index {index} of term {term}",
+    "session_expired": "{node} expires session {session}",
 }
+"""The sentence for each kind of event. `KINDS` has the names of its values."""
+_DISK_EFFECTS = {
+    "save_pending": "{node} begins to save {record}",
+    "save_completed": "{node} has saved {record}",
+    "save_lost": "{node} loses {record}",
+}
+_ACTIONS = {
+    "crash": "{node} crashes",
+    "power_off": "{node} loses power",
+    "stop": "{node} gets SIGTERM",
+    "restart": "{node} restarts",
+    "stall_disk": "the disk of {node} stalls",
+    "complete_save": "the disk of {node} completes one save",
+    "resume_disk": "the disk of {node} resumes",
+    "campaign": "{node} is told to campaign",
+    "resign": "{node} is told to resign",
+    "transfer": "{node} is told to transfer the leadership to {value}",
+    "disconnect": "the connections of {node} to {value} are reset",
+    "members": "{node} is told to change the members: {value}",
+    "wait": "{value} pass",
+}
+"""The sentence for each action of a step. Messages, timers and requests are described when they happen."""
 
 
 @dataclass(slots=True)
@@ -82,17 +88,17 @@ class Diagram:
         self._verbose = verbose
         self._nodes = list(execution.machines)
         self._lane = max(map(len, self._nodes)) + 1
-        self._rows = [_Row(0, "", say("step-start"))]
+        self._rows = [_Row(0, "", "all nodes start")]
         self._number = 0
         self._sent_in: dict[Sent, int] = {}
         listen = execution.world.listen
-        for kind in _PHRASES:
+        for kind in _EFFECTS:
             listen(kind, partial(self._on_note, kind))
-        for kind, phrase in _DISK_PHRASES.items():
-            listen(kind, partial(self._on_disk, phrase))
+        for kind in _DISK_EFFECTS:
+            listen(kind, partial(self._on_disk, kind))
         listen("saved", self._on_saved)
         listen("started", self._on_started)
-        listen("exited", lambda node, reason: self._effect("did-exit", node, reason=reason))
+        listen("exited", lambda node, reason: self._effect(f"{node} exits: {reason}"))
         listen("appended", self._on_appended)
         listen("membership", self._on_membership)
         listen("replied", self._on_replied)
@@ -108,8 +114,8 @@ class Diagram:
             value = format_duration(value, compact=True)
         elif step.action == "members":
             value = _members(asdict(value))
-        if step.action in _STEP_PHRASES:
-            self._add(step.node, say(_STEP_PHRASES[step.action], node=step.node, value=value))
+        if step.action in _ACTIONS:
+            self._add(step.node, _ACTIONS[step.action].format(node=step.node, value=value))
 
     def cancel(self, reason: str) -> None:
         """Note that the current step cannot be taken."""
@@ -118,58 +124,57 @@ class Diagram:
 
     def add_impossible(self, reason: str) -> None:
         """Note that the rest of the current step cannot be taken."""
-        self._add("", say("step-impossible", reason=reason))
+        self._add("", f"IMPOSSIBLE: {reason}")
 
     # Events -------------------------------------------------------------------------------------
 
     def _add(self, node: NodeId, text: str, source: NodeId = "", is_timer: bool = False) -> None:
         self._rows.append(_Row(self._number, node, text, source, is_timer))
 
-    def _effect(self, phrase: str, node: NodeId, **values: Any) -> None:
+    def _effect(self, text: str) -> None:
         effects = self._rows[-1].effects
         if len(effects) < EFFECTS_MAX:
-            effects.append(say(phrase, node=node, **values))
+            effects.append(text)
         else:
             effects[-1] = "..."
 
     def _on_note(self, kind: str, node: NodeId, *values: Any) -> None:
-        self._effect(_PHRASES[kind], node, **dict(zip(KINDS[kind], values, strict=True)))
+        self._effect(_EFFECTS[kind].format(node=node, **dict(zip(KINDS[kind], values, strict=True))))
 
-    def _on_disk(self, phrase: str, node: NodeId, record: Any) -> None:
-        self._effect(phrase, node, record=self._shown(record))
+    def _on_disk(self, kind: str, node: NodeId, record: Any) -> None:
+        self._effect(_DISK_EFFECTS[kind].format(node=node, record=self._shown(record)))
 
     def _on_saved(self, node: NodeId, record: Any) -> None:
         has_log = self._execution.world.durable_log(node) is not None
         if self._verbose or not (has_log and any(hasattr(record, name) for name in _NOTED_FIELDS)):
-            self._on_disk("did-save", node, record)
+            self._on_disk("save_completed", node, record)
 
     def _on_started(self, node: NodeId, incarnation: int) -> None:
         world = self._execution.world
         if incarnation and (vote := world.durable_vote(node)):
-            self._effect("did-recover-vote", node, term=vote[0], candidate=vote[1] or say("none"))
+            term, candidate = vote[0], vote[1] or "none"
+            self._effect(f"its disk has term {term}, vote: {candidate}")
         if incarnation and (log := world.log(node)):
-            self._effect("did-recover-log", node, index=log.last_index)
+            self._effect(f"its log ends at index {log.last_index}")
 
     def _on_appended(self, node: NodeId, prev_index: int, prev_term: int, entries: tuple[Entry, ...]) -> None:
         for index, entry in enumerate(entries, prev_index + 1):
-            self._effect("did-append", node, index=index, term=entry.term)
+            self._effect(f"{node} appends index {index} of term {entry.term}")
 
     def _on_membership(self, node: NodeId, *groups: tuple[NodeId, ...]) -> None:
-        self._effect(
-            "did-use-members", node, members=_members(dict(zip(KINDS["membership"], groups, strict=True)))
-        )
+        members = _members(dict(zip(KINDS["membership"], groups, strict=True)))
+        self._effect(f"{node} has {members}")
 
     def _on_replied(self, node: NodeId, reply: Reply) -> None:
         is_read = reply.outcome == "ok" and self._execution.operations[reply.serial].command[0] == "get"
-        self._effect("did-reply", node, serial=reply.serial, answer=reply.value if is_read else reply.label)
+        answer = reply.value if is_read else reply.label
+        self._effect(f"{node} answers request {reply.serial}: {answer}")
 
     def _on_sent(self, node: NodeId, sent: Sent) -> None:
         self._sent_in[sent] = self._number
         self._rows[-1].sent.append(sent)
         if self._verbose:
-            self._effect(
-                "did-send", node, message=sent.step.value, target=sent.step.node, nth=sent.step.number
-            )
+            self._effect(f"{node} sends {sent.step.value} number {sent.step.number} to {sent.step.node}")
 
     def _on_received(self, node: NodeId, sent: Sent) -> None:
         message = getattr(sent.message, "carried", sent.message)
@@ -178,22 +183,21 @@ class Diagram:
             text += f": {values}"
         delay_ns = self._execution.now_ns - sent.sent_ns
         if sent.has_arrived:
-            text = say("step-duplicate", message=text, number=self._sent_in[sent])
+            text += f" (duplicate, sent in step {self._sent_in[sent]})"
         elif self._execution.assumed.clock_rate_ppm is not None and delay_ns >= MS:  # safety rests on time
-            delay = format_duration(delay_ns)
-            text = say("step-delayed-by", message=text, number=self._sent_in[sent], delay=delay)
+            text += f" (sent in step {self._sent_in[sent]}, {format_duration(delay_ns)} earlier)"
         elif self._sent_in[sent] < self._number - 1:
-            text = say("step-delayed", message=text, number=self._sent_in[sent])
+            text += f" (sent in step {self._sent_in[sent]})"
         self._add(node, text, sent.step.source)
         if sent.channel is not None and not self._execution.is_open(node, sent.step.source, sent.message):
-            self._effect("did-discard", node)
+            self._effect(f"{node} discards it, because its connection is gone")
 
     def _on_fired(self, node: NodeId, name: str) -> None:
-        self._add(node, say("step-timer", name=name, time=self._execution.now_ns / 1e9), is_timer=True)
+        self._add(node, f"timer '{name}' fires at {self._execution.now_ns / 1e9:.3f} s", is_timer=True)
 
     def _on_requested(self, node: NodeId, request: Request) -> None:
         command, time_s = " ".join(map(str, request.command)), self._execution.now_ns / 1e9
-        self._add(node, say("step-request", serial=request.serial, command=command, time=time_s))
+        self._add(node, f"client request {request.serial} at {time_s:.6f} s: {command}")
 
     def _fields(self, value: Any) -> str:
         """Return the fields of a message or record, apart from those that have their defaults."""

@@ -12,7 +12,6 @@ import sys
 from collections.abc import Iterator
 from types import ModuleType
 
-from analysis.answers import say
 from protocols import tcp
 from protocols.api import NodeId
 from sim.schema.base import nearest
@@ -36,12 +35,9 @@ class KnownNames:
         for node in self._execution.world.processes:
             self._learn(node)
         if step.action == "timer" and not self._is_timer(step.value):
-            return say("unknown-timer", node=step.node, name=step.value) + nearest(
-                step.value, sorted(self._timers)
-            )
+            return f"{step.node} has no timer '{step.value}'{nearest(step.value, sorted(self._timers))}"
         if step.action == "receive" and not self._is_message(step.value):
-            hint = nearest(step.value, sorted(self._messages))
-            return say("unknown-message", node=step.node, name=step.value) + hint
+            return f"{step.node} knows no message '{step.value}'{nearest(step.value, sorted(self._messages))}"
         return ""
 
     def _learn(self, node: NodeId) -> None:

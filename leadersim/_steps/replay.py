@@ -20,8 +20,8 @@ from analysis.answers import (
     Paragraph,
     Section,
     Step,
-    say,
 )
+from analysis.formatting import counted, listed
 from leadersim._arguments import Overrides, checked, settings
 from leadersim._steps.diagram import Diagram
 from leadersim._steps.names import KnownNames
@@ -188,7 +188,7 @@ class Replayer:
         if self.finding is not None:
             status, deciding = "fail", self.finding.for_answer()
         elif not file.steps:
-            text = say("steps-none")
+            text = "The file has no steps, so only the start of the nodes was tested."
         elif self._inexcusable:
             deciding = self._inexcusable[0]
         elif len(self._impossible) == len(file.steps):  # nothing was tested
@@ -196,18 +196,21 @@ class Replayer:
         elif unexpected:
             first = unexpected[0]
             deciding = Finding("step-impossible", {"number": first, "reason": self._impossible[first]})
-            advice.append(Step("next", say("list-prevented", numbers=list(self._impossible))))
-        else:
-            phrase = "steps-prevented" if self._impossible else "steps-passed"
-            status, text = (
-                "pass",
-                say(phrase, count=len(file.steps) - len(self._impossible), others=len(self._impossible)),
+            hint = (
+                "If it is your fix that prevents these steps, add the line "
+                f"`prevented: {list(self._impossible)}` to the file. Otherwise correct the steps."
             )
+            advice.append(Step("next", hint))
+        else:
+            taken = len(file.steps) - len(self._impossible)
+            status, text = "pass", f"No guarantee was violated in {counted(taken, 'step')}."
+            if self._impossible:
+                text += f" The file lists the {counted(len(self._impossible), 'other')} as prevented."
         findings = () if deciding is None else (deciding,)
         blocks: list[Block] = [self._diagram.drawn()]
         if self._calls:
             calls = Code("\n".join(f"  {call}" for call in self._calls))
-            blocks.append(Section(say("heading-noticed-in"), [calls]))
+            blocks.append(Section("The violation was noticed during these calls", [calls]))
         conclusion = Conclusion(status, LABELS[status], text, deciding)
         answer = Answer(name, list(self._subject()), (), blocks, findings, conclusion, advice)
         return Replay(name, status, findings, self._impossible, answer)
@@ -222,7 +225,7 @@ class Replayer:
         shown = [f"{key} {yaml_document.inline(value)}".replace('"', "") for key, value in settings.items()]
         yield Paragraph(", ".join([name, *shown]), minor=True)
         if self._file.ignore:
-            yield Paragraph(say("fuzz-ignored", properties=self._file.ignore), minor=True)
+            yield Paragraph(f"Ignored: {listed(self._file.ignore)}.", minor=True)
 
 
 def _is_built_in(module: str) -> bool:

@@ -146,11 +146,9 @@ def fuzz(
 
 
 def _announce(line: Line, quiet: bool, found: Counterexample) -> None:
-    from analysis.answers import say
-
     if not quiet:
         with line.hidden():
-            warn(say("fuzz-shrinking", evidence=found.finding.evidence))
+            warn(f"Shrinking a counterexample: {found.finding.evidence}")
 
 
 def _default_path(result: FuzzResult) -> Path:

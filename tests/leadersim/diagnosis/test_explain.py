@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 import yaml
 
-from analysis.answers import say
 from leadersim import explain, run
 from leadersim._cli import status
 from leadersim._diagnosis.ablation import diagnose
@@ -121,7 +120,7 @@ def test_too_few_failures_prove_nothing(
     output = explained(SPLIT_VOTE, capsys)
 
     assert not output["significant"]
-    assert output["text"]["conclusion"]["label"] == say("tentative-label")
+    assert output["text"]["conclusion"]["label"] == "TENTATIVE"
 
 
 class ForgetsItsRound(Bully):
@@ -199,7 +198,7 @@ def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.Ca
     faults = "faults=[{at: 20s, crash: leader}, {at: 80s, crash: leader}]"
 
     assert status(["explain", incident, "--set", faults, "--set", "expect={detail.leaderships: '<= 2'}"]) == 0
-    conclusion = " ".join(capsys.readouterr().out.partition(say("conclusion-label"))[2].split())
+    conclusion = " ".join(capsys.readouterr().out.partition("CONCLUSION")[2].split())
     assert "(fault 1) and process crash of the leader (fault 2)" in conclusion
 
 
@@ -277,7 +276,7 @@ def test_a_run_that_went_well_has_nothing_to_explain(
 ) -> None:
     """Exit code 3: nothing was tested."""
     assert status(["explain", incident, "--set", "faults=[]"]) == 3
-    assert say("nothing-to-explain-label") in capsys.readouterr().out
+    assert "NOTHING TO EXPLAIN" in capsys.readouterr().out
 
 
 def test_a_failing_run_names_the_command(incident: str, capsys: pytest.CaptureFixture[str]) -> None:

@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from analysis.answers import say
 from leadersim._diagnosis.mitigations import Mitigation, mitigations
 from leadersim._loading import from_dict
 from protocols import registry
@@ -137,7 +136,10 @@ def test_a_new_protocol_gets_the_mitigations_of_its_kinds(monkeypatch: pytest.Mo
         Mitigation("protocol.ping=1s", "more messages"),
         Mitigation("protocol.recheck=true", "a read"),
         Mitigation("protocol.session=4s", "a shorter loss of contact makes a healthy leader give up"),
-        Mitigation("protocol.session=16s", say("cost-replaced-later")),
+        Mitigation(
+            "protocol.session=16s",
+            "a dead or paused leader is replaced later, and longer faults can still cause this",
+        ),
     ]
 
 

@@ -16,7 +16,6 @@ import pytest
 import yaml
 
 import leadersim
-from analysis.answers import say
 from leadersim._diagnosis.ablation import diagnose
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim.protocol import MS, ProtocolSpec, Role, message, parameter
@@ -232,8 +231,8 @@ def test_the_liveness_check_injects_faults_too(case: Case, key: str, noun: str) 
 @pytest.mark.parametrize(
     ("failures", "remark"),
     [
-        (1, "classes-too-rare"),
-        (12, "classes-not-needed"),
+        (1, "too few runs to test these conditions"),
+        (12, "does not depend on any single one of these"),
     ],
 )
 def test_the_output_says_why_it_names_no_fault_class(
@@ -242,7 +241,7 @@ def test_the_output_says_why_it_names_no_fault_class(
     monkeypatch.setattr("leadersim._diagnosis.ablation.FAILURES_WANTED", failures)
     case(failing_if_unheard(lambda down: True), network={"duplicate": "1%"})
 
-    assert say(remark, names=["duplicates"]).lower() in command("explain", "toy.yaml", "--jobs", 1).text
+    assert f"{remark}: duplicates." in command("explain", "toy.yaml", "--jobs", 1).text
 
 
 class HasTwoBugs(Toy):
@@ -369,8 +368,8 @@ def test_the_timer_that_leads_to_a_violation_is_a_raw_step(case: Case) -> None:
 def test_a_run_that_does_not_fail_despite_its_finding_says_so(case: Case) -> None:
     allowed, failing = (leadersim.explain(case(Splits, **more)) for more in ({"expect": "safety"}, {}))
 
-    assert say("allowed-by-scenario") in " ".join(str(allowed).split())
-    assert say("allowed-by-scenario") not in " ".join(str(failing).split())
+    assert "The scenario allows for this" in " ".join(str(allowed).split())
+    assert "The scenario allows for this" not in " ".join(str(failing).split())
 
 
 @pytest.mark.parametrize("process", [Toy, RaisesAfterAViolation, Splits])
