@@ -14,6 +14,7 @@ from typing import Any
 
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import DEADLINE_FACTOR, STEPS, Trial
+from leadersim._fuzzing.generate import case_name
 from leadersim._loading import from_dict
 from leadersim._replay_command import quoted
 from leadersim._steps.replay import load_steps, replay
@@ -56,6 +57,7 @@ class Seeds:
     folder: Path | None = None
     scenarios: tuple[Path, ...] = ()
     skipped: list[str] = field(default_factory=list)
+    _skipped_files: set[Path | str] = field(default_factory=set)
     _unsuitable: set[Path] = field(default_factory=set)
 
     def add(self, paths: Iterable[Path]) -> None:
@@ -89,8 +91,7 @@ class Seeds:
 
     def skip_rest(self, run: Container[Path]) -> None:
         """Note the files that were neither `run` nor skipped when the search reached its limit."""
-        skipped = {line.partition(": ")[0] for line in self.skipped}
-        if left := [path for path in self._paths() if path not in run and str(path) not in skipped]:
+        if left := [path for path in self._paths() if path not in run and path not in self._skipped_files]:
             files = str(left[0]) if len(left) == 1 else f"{left[0]} and {len(left) - 1:,} more"
             self.skip(files, "the search reached its limit first; raise --cases or --for")
 
@@ -109,6 +110,7 @@ class Seeds:
     def skip(self, path: Path | str, error: UserError | str) -> None:
         """Note that a file cannot be used."""
         self.skipped.append(_reason(path, error))
+        self._skipped_files.add(path)
 
     def shipped(self, rng: Stream) -> Iterator[Trial]:
         """Yield the shipped scenarios that suit the protocol, in random order."""
@@ -156,7 +158,7 @@ class Seeds:
             if is_users:
                 self.skip(path, "only its workload, whose anomalies need not be the fault of the protocol")
         is_steady = scenario.liveness is not None and scenario.liveness.steady_ns is not None
-        if is_steady and not (name == self.protocol and _is_quiescent(values)):
+        if is_steady and not (name == self.protocol and _is_quiescent(scenario)):
             values["liveness"] = {key: value for key, value in values["liveness"].items() if key != "steady"}
             scenario = from_dict(values, trusted=[self.protocol])
             if is_users:
@@ -201,11 +203,12 @@ def _blames_the_protocol(scenario: Scenario) -> bool:
     return is_generated and (workload.parameters.fenced or spec.is_hosted)
 
 
-def _is_quiescent(case: Case) -> bool:
+def _is_quiescent(scenario: Scenario) -> bool:
     """Return whether a correct protocol keeps its leader after the recovery deadline of a scenario.
 
     That is known only if the generator chose the timeouts, hardware, clients and deadline for this purpose,
     and no loss or disk latency has been added since.
     """
-    is_generated = re.match(r"Test case \d+ of leadersim fuzz |\w+ is violated", case.get("description", ""))
-    return bool(is_generated) and set(case.get("network") or ()) <= {"latency"} and not case.get("disk")
+    spec, case = scenario.protocol.spec, scenario.written
+    is_generated = scenario.name in (case_name(spec), case_name(spec, is_shrunk=True))
+    return is_generated and set(case.get("network") or ()) <= {"latency"} and not case.get("disk")

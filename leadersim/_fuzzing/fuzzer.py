@@ -193,17 +193,16 @@ class Campaign:
                     self.skipped.append(f"saving the corpus: {error}")
 
     def _shrink(self, found: Counterexample) -> None:
-        self.counterexample, self.scenario = found, _not_shrunk(found, found.case, found.finding.evidence)
-        self.on_found(found)
         cases = StepCases(self.target.protocol, self.target.keep, self.target.ignore)
+        self.scenario = self._not_shrunk(found, found.case, found.finding.evidence)
+        self.counterexample = found
+        self.on_found(found)
         try:
             found = _as_steps(found, cases) or found
             if has_steps(found.case):
                 self._shrink_steps(found, cases)
             else:
-                self._shrink_scenario(
-                    replace(found, case=found.case | {"name": case_name(cases.sampler.spec)})
-                )
+                self._shrink_scenario(found)
         except UserError:  # it cannot be replayed
             self.counterexample, self.scenario = None, {}
             raise
@@ -227,18 +226,25 @@ class Campaign:
         replayed(self.scenario)
 
     def _shrink_scenario(self, found: Counterexample) -> None:
-        violated, evidence = found.finding.property, found.finding.evidence
-
         def keep(case: dict[str, Any], evidence: str) -> None:
-            self.scenario = _not_shrunk(found, case, evidence)
+            self.scenario = self._not_shrunk(found, case, evidence)
 
-        as_found = annotate(found.case, violated, evidence, found.ignore)
         check_replay(Trial(found.case, found.steps, ignore=found.ignore), found.finding)
-        # Shrinking an earlier result again would extend its recovery deadline each time.
-        is_shrunk = found.case.get("description", "").startswith(f"{violated} is violated: ")
-        self.scenario = as_found if is_shrunk else minimize(found, SHRINK_S, keep)
+        name = case_name(registry.get(self.target.protocol), is_shrunk=True)
+        if found.case["name"] == name:  # shrinking it again would extend its recovery deadline each time
+            self.scenario = annotate(found.case, found.finding.property, found.finding.evidence, found.ignore)
+            return
+        self.scenario = minimize(found, SHRINK_S, keep) | {"name": name}
         if found.source is None and _size(self.scenario) > LARGE and (other := _another(self.target, found)):
-            self.scenario = min(self.scenario, minimize(other), key=_size)
+            self.scenario = min(self.scenario, minimize(other) | {"name": name}, key=_size)
+
+    def _not_shrunk(self, found: Counterexample, case: dict[str, Any], evidence: str) -> dict[str, Any]:
+        """Return the file that is saved for a failing case if the shrinking is cut short."""
+        violated = found.finding.property
+        if not has_steps(case):
+            name = case_name(registry.get(self.target.protocol))
+            case = annotate(case, violated, evidence, found.ignore) | {"name": name}
+        return case | {"description": f"{violated} is violated (not shrunk): {evidence}"}
 
     def result(self) -> FuzzResult:
         """Return what has been found so far. A counterexample is run again, to see how its scenario fails."""
@@ -284,13 +290,6 @@ def _findings(scenario: dict[str, Any], found: Counterexample) -> tuple[Finding,
         details = dict.fromkeys(each.detail.rstrip() for each in run(scenario).summary.findings)
         violation = replace(violation, detail="\n\n".join(filter(None, details)))
     return (violation,)
-
-
-def _not_shrunk(found: Counterexample, case: dict[str, Any], evidence: str) -> dict[str, Any]:
-    """Return the file that is saved for a failing case if the shrinking is cut short."""
-    violated = found.finding.property
-    values = case if has_steps(case) else annotate(case, violated, evidence, found.ignore)
-    return values | {"description": f"{violated} is violated (not shrunk): {evidence}"}
 
 
 def _as_steps(found: Counterexample, cases: StepCases) -> Counterexample | None:

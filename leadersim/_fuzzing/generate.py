@@ -396,9 +396,10 @@ class CaseGenerator:
         }
 
 
-def case_name(spec: ProtocolSpec) -> str:
-    """Return the scenario name of a protocol's test cases."""
-    return f"fuzz-{re.sub('[^a-z0-9]+', '-', spec.name.lower()).strip('-')}"
+def case_name(spec: ProtocolSpec, is_shrunk: bool = False) -> str:
+    """Return the scenario name by which the fuzzer recognises a file that it wrote for a protocol."""
+    name = f"fuzz-{re.sub('[^a-z0-9]+', '-', spec.name.lower()).strip('-')}"
+    return name if is_shrunk else f"{name}-not-shrunk"
 
 
 def _disk(rng: Stream, fsync_ns: float) -> Entry:

@@ -253,7 +253,7 @@ def test_a_counterexample_is_replayed_as_it_is_and_tests_a_fix(mine: str, tmp_pa
     file = tmp_path / "found.yaml"
     file.write_text(
         "{duration: 9s, protocol: {name: 'this:s', nodes: 1, ttl: 1s}, liveness: {heal_at: 3s, within: 5s},"
-        " faults: [{at: 2s, crash: n1}], description: 'convergence is violated: no leader'}"
+        " faults: [{at: 2s, crash: n1}], name: fuzz-mine}"
     )
     again = leadersim.fuzz(f"{mine}:IDLE", start_with=file, cases=1)
     fixed = leadersim.fuzz(f"{mine}:SPEC", start_with=file, cases=1)

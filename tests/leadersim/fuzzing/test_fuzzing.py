@@ -372,6 +372,7 @@ def test_a_counterexample_that_stays_large_is_replaced_by_a_smaller_one(
     assert leadersim.fuzz(NOT_FINISHED.name, cases=1, jobs=1).scenario == head | {
         "seed": 1,
         "faults": [crash],
+        "name": "fuzz-lock-not-finished",
     }
 
 
