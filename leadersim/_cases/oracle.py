@@ -34,10 +34,10 @@ from sim.trace.records import Violated
 STEPS = (2_500, 7_500, 20_000)
 """The step budgets that test cases cycle through. Short cases are cheap; long ones reach deeper states."""
 
-NEVER_EXCUSED = ("unfinished_change", "step_down")
+COUNT_WITHOUT_FAULTS = ("unfinished_change", "step_down")
 """Liveness properties whose violation counts even if the case also fails without its faults."""
 
-LIVENESS_PROPERTIES = ("convergence", "lasting_split", "left_behind", *NEVER_EXCUSED)
+LIVENESS_PROPERTIES = ("convergence", "lasting_split", "left_behind", *COUNT_WITHOUT_FAULTS)
 """Properties that may be violated only because the recovery deadline was too short."""
 
 DEADLINE_FACTOR = 16
@@ -165,9 +165,9 @@ def confirmed(trial: Trial, outcome: Attempt, confirm: bool = True) -> tuple[Fin
     finding = None if outcome.broken_assumption else first_finding(outcome)
     if finding is None or not may_need_more_time(case, finding.property):
         return finding, ""
-    # Settings that elect no leader even without faults excuse a finding, also if `convergence` is ignored.
+    # The settings are to blame if they elect no leader without faults, even if `convergence` is ignored.
     ignore = tuple(name for name in trial.ignore if name != "convergence")
-    if finding.property not in NEVER_EXCUSED and any(
+    if finding.property not in COUNT_WITHOUT_FAULTS and any(
         first_finding(run_trial(Trial(variant, steps, ignore=ignore)))
         for variant in _fault_free_variants(case)
     ):

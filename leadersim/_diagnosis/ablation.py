@@ -335,8 +335,8 @@ def _mitigations(
     effective: dict[Mitigation, int] = {}
     for mitigation in candidates:
         # Fencing changes nothing that a fault depends on, so it is not why one misses with some seeds.
-        excused = {*tolerated, "fault-missed"} if mitigation in fence(scenario) else tolerated
-        is_advisable = partial(_is_advisable, trials.signature, excused)
+        allowed = {*tolerated, "fault-missed"} if mitigation in fence(scenario) else tolerated
+        is_advisable = partial(_is_advisable, trials.signature, allowed)
         own_end_s = inf if mitigation in likely else end_s
         try:
             runs = trials.runs_without_failure(changed(case, mitigation.setting), is_advisable, own_end_s)

@@ -6,7 +6,7 @@ from enum import StrEnum
 
 from analysis.measures.metrics import LIVENESS
 from leadersim._cases.editing import Case
-from leadersim._cases.oracle import DEADLINE_FACTOR, NEVER_EXCUSED, with_deadline
+from leadersim._cases.oracle import COUNT_WITHOUT_FAULTS, DEADLINE_FACTOR, with_deadline
 from leadersim._diagnosis.ablation import Diagnosis
 from leadersim._diagnosis.mitigations import broken_rules
 from leadersim._loading import from_dict
@@ -27,7 +27,7 @@ class Blame(StrEnum):
 def blame_for(case: Case, diagnosis: Diagnosis) -> Blame | None:
     """Return what is responsible for a failure, or None if no protocol promises to prevent it."""
     signature = diagnosis.signature
-    if signature.excused:
+    if signature.beyond_assumptions:
         return Blame.ASSUMPTION
     if signature.extended:
         return Blame.EXTENSION
@@ -41,6 +41,6 @@ def blame_for(case: Case, diagnosis: Diagnosis) -> Blame | None:
             return Blame.DEADLINE
     if broken_rules(protocol.spec, protocol.parameters):
         return Blame.UNSAFE_SETTINGS
-    if signature.name in LIVENESS and signature.name not in NEVER_EXCUSED and not diagnosis.necessary:
+    if signature.name in LIVENESS and signature.name not in COUNT_WITHOUT_FAULTS and not diagnosis.necessary:
         return Blame.SETTINGS_OR_BUG
     return Blame.BUG

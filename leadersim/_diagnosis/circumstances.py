@@ -109,10 +109,10 @@ def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
     """Yield a step for each period between two times in which nobody could be elected."""
     for since_ns, until_ns in facts.timeline.blocked:
         if since_ns < to_ns and until_ns > from_ns:
-            yield _obstacle(facts, since_ns, until_ns)
+            yield _blocked_step(facts, since_ns, until_ns)
 
 
-def _obstacle(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
+def _blocked_step(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
     """Return why nobody could be elected. Servers are named only if they were down all that time."""
     start, state = facts.start, State(facts.start)
     down, lacks_quorum, is_cut, needs_quorum = set(start.servers), True, True, False

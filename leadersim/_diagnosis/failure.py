@@ -38,7 +38,7 @@ class FailureSignature:
     Attributes:
         name: The name of the property or metric.
         condition: The condition that the metric fails; None for a property.
-        excused: Whether violations count even after an assumption of the protocol was broken.
+        beyond_assumptions: Whether violations count even after an assumption of the protocol was broken.
         loops: Whether the failure is the exception that ends a busy loop.
         extended: Whether the scenario has a fault or workload of the user's, which may be what raises.
         period_ns: For an outage, the times between which it must begin. It must also fail the `condition`.
@@ -46,7 +46,7 @@ class FailureSignature:
 
     name: str
     condition: Condition | None = None
-    excused: bool = False
+    beyond_assumptions: bool = False
     loops: bool = False
     extended: bool = False
     period_ns: tuple[float, float] | None = None
@@ -57,7 +57,11 @@ class FailureSignature:
 
         No protocol guarantees that an external store gets no stale writes: only fencing prevents those.
         """
-        return not (self.excused or self.extended) and self.condition is None and self.name != "stale_write"
+        return (
+            not (self.beyond_assumptions or self.extended)
+            and self.condition is None
+            and self.name != "stale_write"
+        )
 
     def _attempt(self, case: Case) -> Attempt:
         """Run a test case until this property is violated, even if another one is violated first."""
@@ -73,9 +77,10 @@ class FailureSignature:
     def is_absent(self, case: Case) -> bool:
         """Run a test case, and return whether it is evidence against this failure.
 
-        It is not if it raises an exception, or if the failure is only excused or no longer checked.
+        A run is no evidence if it raises an exception, if it has the violation beyond the protocol's
+        assumptions, or if the property is no longer checked in it.
         """
-        if self.condition is not None or self.excused:
+        if self.condition is not None or self.beyond_assumptions:
             with suppress(Exception):
                 return self.occurs_at(case) is None
             return False
@@ -89,7 +94,7 @@ class FailureSignature:
 
     def occurs_at(self, case: Case) -> int | None:
         """Run a test case, and return when this failure occurs, in nanoseconds; None if it does not."""
-        if self.condition is None and not self.excused:
+        if self.condition is None and not self.beyond_assumptions:
             return finding.at_ns if (finding := self.finding(case)) else None
         scenario = from_dict(case)
         run = simulate(scenario, case["seed"], digest=False)
@@ -199,5 +204,7 @@ def signature_of(result: Result, finding: answers.Finding) -> FailureSignature:
     name = "stale_write" if metric == "stale_writes" else metric.removeprefix(VIOLATION_PREFIX)
     violations = [violation for violation in verdict.violations if violation.property == name]
     if violations and not _is_waived(name, result.scenario):
-        return FailureSignature(name, excused=all(violation.broken_assumption for violation in violations))
+        return FailureSignature(
+            name, beyond_assumptions=all(violation.broken_assumption for violation in violations)
+        )
     return FailureSignature(metric, Condition(metric, "==", 0, "0"))

@@ -51,7 +51,7 @@ class FuzzResult(Displayed):
         first: The number of the first test case.
         stats: What the search covered: the numbers of test `cases` and `elections`, and the CPU seconds
             `cpu_s`, excluding shrinking. `unconfirmed` is true if the time ran out before a missed recovery
-            deadline was confirmed or excused, and `is_finished` if the search reached its limit. `missed`
+            deadline was confirmed or refuted, and `is_finished` if the search reached its limit. `missed`
             lists the user's scenarios and past counterexamples that it did not run.
         corpus: The folder in which counterexamples are kept between searches, or None.
         scenarios: The scenario files and folders from which the search started, besides those in that folder.
@@ -96,7 +96,7 @@ class FuzzResult(Displayed):
         A search passes only if it reached its limit, ran at least 100 test cases and saw an election, and ran
         every scenario that it was given and every counterexample in its corpus.
         """
-        is_safe, is_thorough = self.counterexample is None, None if self._doubt else True
+        is_safe, is_thorough = self.counterexample is None, None if self._inconclusive_reason else True
         return decide([is_safe, is_thorough])
 
     @property
@@ -105,8 +105,8 @@ class FuzzResult(Displayed):
         return self.status == "pass"
 
     @property
-    def _doubt(self) -> Finding | None:
-        """Why finding no counterexample would mean nothing, if so."""
+    def _inconclusive_reason(self) -> Finding | None:
+        """The reason why the absence of a counterexample is inconclusive, or None."""
         stats = self.stats
         if not stats.is_finished:
             return Finding("search-interrupted", {"cases": stats.cases})
@@ -199,7 +199,7 @@ class FuzzResult(Displayed):
 
     def _nothing_found(self) -> Conclusion:
         if not self.ok:
-            return Conclusion(self.status, LABELS[self.status], "", self._doubt)
+            return Conclusion(self.status, LABELS[self.status], "", self._inconclusive_reason)
         text = (
             f"No counterexample was found in {counted(self.stats.cases, 'test case')}. "
             f"Only the guarantees of {self.protocol} were checked, within its fault model."

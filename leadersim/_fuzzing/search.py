@@ -167,18 +167,21 @@ class Family:
 class Outcome:
     """The result of one test case.
 
-    `excuse` names the assumption that it broke, or why it could not run. `false_alarm` says why a missed
-    recovery deadline does not count. If the time ran out, it `is_cut_short`, and any `finding` is
-    unconfirmed.
+    Attributes:
+        trial: The test case.
+        finding: Its first violation or exception, or None.
+        elections: The number of leaders elected in it.
+        skip_reason: Why it, or a part of it, was not judged. This is reported for the user's files.
+        is_incomplete: Whether the part that was not judged could have shown a bug.
+        is_cut_short: Whether the time ran out. A `finding` is then unconfirmed.
     """
 
     trial: Trial
     finding: Finding | None = None
     elections: int = 0
-    excuse: str = ""
-    false_alarm: str = ""
+    skip_reason: str = ""
+    is_incomplete: bool = False
     is_cut_short: bool = False
-    is_beyond_assumptions: bool = False
 
 
 class _Worker:
@@ -227,7 +230,7 @@ def _outcomes(family: Family, worker: _Worker) -> Iterator[Outcome]:
         try:
             yield _run(target, family.given)
         except UserError as error:  # the file asks for too much memory, for example
-            yield Outcome(family.given, excuse=str(error))
+            yield Outcome(family.given, skip_reason=str(error), is_incomplete=True)
 
 
 def _explore(target: FuzzTarget, cases: StepCases, number: int) -> Outcome:
@@ -243,7 +246,8 @@ def _replay(target: FuzzTarget, trial: Trial) -> Outcome:
     replayer = Replayer(load_steps(trial.case))
     if replayer.finding is not None and replayer.finding.property not in target.ignore:
         return Outcome(trial, replayer.finding)
-    return Outcome(trial, excuse=" ".join(map(str, replayer.result().findings)))
+    reason = " ".join(map(str, replayer.result().findings))
+    return Outcome(trial, skip_reason=reason, is_incomplete=bool(reason))
 
 
 def _run(target: FuzzTarget, trial: Trial) -> Outcome:
@@ -255,15 +259,17 @@ def _run(target: FuzzTarget, trial: Trial) -> Outcome:
     except OutOfTime:
         return Outcome(trial, first_finding(attempt) if attempt else None, is_cut_short=True)
     elections = sum(type(record) in (Led, ServiceLed) for record in attempt.run.records)
-    excuse = attempt.broken_assumption or _unchecked(trial, attempt)
-    is_beyond = bool(attempt.broken_assumption)
-    return Outcome(trial, finding, elections, excuse, false_alarm, is_beyond_assumptions=is_beyond)
+    if attempt.broken_assumption:
+        return Outcome(trial, finding, elections, attempt.broken_assumption)
+    if trial.source and (unchecked := _unchecked(trial, attempt)):
+        return Outcome(trial, finding, elections, unchecked, is_incomplete=True)
+    if false_alarm:
+        return Outcome(trial, finding, elections, f"only its liveness check, which {false_alarm}")
+    return Outcome(trial, finding, elections)
 
 
 def _unchecked(trial: Trial, attempt: Attempt) -> str:
-    """Say which part of a user's scenario did not run. Generated test cases are meant to be cut short."""
-    if trial.steps <= max(STEPS):
-        return ""
+    """Return which part of a user's scenario did not run, or "" if all of it did."""
     ended_ns = attempt.run.records[-1].at_ns
     if ended_ns + 1 >= min(attempt.run.records[0].duration_ns, liveness_end_ns(trial.case) or inf):
         return ""
@@ -286,7 +292,6 @@ class Search:
         self.first = first
         self.stats = stats
         self.seeds = seeds or Seeds(target.protocol, target.keep)
-        self.replayed: list[Path] = []
         self._finished: set[Path | None] = set()  # also the files that are beyond the assumptions
         self.left_s = inf  # of the budget of the worker that has used most; negative in overtime
 
@@ -312,7 +317,7 @@ class Search:
                         if found := self._take(outcome):
                             return found
                     if stats.cases >= last or self.left_s <= 0:
-                        self.seeds.skip_rest(self.replayed)
+                        self.seeds.skip_rest(self._finished)
                         stats.missed = [p for p in self.seeds.required() if p not in self._finished]
                         stats.is_finished = True
                         return None
@@ -348,7 +353,7 @@ class Search:
                 )
             self.seeds.skip(trial.source or f"test case {self.first + stats.cases}", reason)
             return None
-        if outcome.is_beyond_assumptions or not outcome.excuse:
+        if not outcome.is_incomplete:
             self._finished.add(trial.source)
         stats.cases += 1
         stats.elections += outcome.elections
@@ -357,12 +362,6 @@ class Search:
             return Counterexample(
                 number, trial.case, outcome.finding, trial.steps, trial.source, trial.ignore
             )
-        if outcome.excuse:
-            if trial.source:
-                self.seeds.skip(trial.source, outcome.excuse)
-            return None
-        if outcome.false_alarm and trial.source and trial.steps > max(STEPS):  # not a generated test case
-            self.seeds.skip(trial.source, f"only its liveness check, which {outcome.false_alarm}")
-        if trial.source:
-            self.replayed.append(trial.source)
+        if outcome.skip_reason and trial.source:
+            self.seeds.skip(trial.source, outcome.skip_reason)
         return None

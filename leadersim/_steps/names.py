@@ -30,7 +30,7 @@ class KnownNames:
         execution.world.listen("started", lambda node, incarnation: self._learn(node))
         execution.world.listen("sent", lambda node, sent: self._messages.add(sent.step.value))
 
-    def complaint(self, step: Step) -> str:
+    def unknown_name(self, step: Step) -> str:
         """Return a clause that says which name in a step is unknown, or "" if none is."""
         for node in self._execution.world.processes:
             self._learn(node)

@@ -141,7 +141,7 @@ class Replayer:
         self._diagram = Diagram(self.execution, verbose)
         self._names = KnownNames(self.execution)
         self._impossible: dict[int, str] = {}
-        self._inexcusable: list[Finding] = []  # why it is inconclusive even if `prevented` lists the step
+        self._invalid: list[int] = []  # the steps that make it inconclusive even if `prevented` lists them
         self._calls: list[str] = []
         self.execution.world.listen("violated", self._note_calls)
         self.finding = judged(self.execution, self._drive)
@@ -154,22 +154,25 @@ class Replayer:
             try:
                 self.execution.take(written.step)
             except engine.Unsupported as error:
-                self._cancel(number, str(error), is_excusable=False)
+                self._cancel(number, str(error), is_invalid=True)
             except engine.Impossible as error:
-                unknown = self._names.complaint(written.step)
-                self._cancel(number, unknown or str(error), is_excusable=not unknown)
+                unknown = self._names.unknown_name(written.step)
+                self._cancel(number, unknown or str(error), is_invalid=bool(unknown))
             except engine.Preempted as error:
                 self._impossible[number] = str(error)
                 self._diagram.add_impossible(str(error))
             except engine.TooManyTimers as error:
-                self._cancel(number, str(error), is_excusable=False)
+                self._cancel(number, str(error), is_invalid=True)
                 return
 
-    def _cancel(self, number: int, reason: str, is_excusable: bool) -> None:
+    def _cancel(self, number: int, reason: str, is_invalid: bool) -> None:
         self._impossible[number] = reason
         self._diagram.cancel(reason)
-        if not is_excusable:
-            self._inexcusable.append(Finding("step-impossible", {"number": number, "reason": reason}))
+        if is_invalid:
+            self._invalid.append(number)
+
+    def _step_impossible(self, number: int) -> Finding:
+        return Finding("step-impossible", {"number": number, "reason": self._impossible[number]})
 
     def _note_calls(self, _: str) -> None:
         """Note which lines of the protocol were running when the invariant was violated."""
@@ -189,13 +192,12 @@ class Replayer:
             status, deciding = "fail", self.finding.for_answer()
         elif not file.steps:
             text = "The file has no steps, so only the start of the nodes was tested."
-        elif self._inexcusable:
-            deciding = self._inexcusable[0]
+        elif self._invalid:
+            deciding = self._step_impossible(self._invalid[0])
         elif len(self._impossible) == len(file.steps):  # nothing was tested
-            deciding = Finding("step-impossible", {"number": 1, "reason": self._impossible[1]})
+            deciding = self._step_impossible(1)
         elif unexpected:
-            first = unexpected[0]
-            deciding = Finding("step-impossible", {"number": first, "reason": self._impossible[first]})
+            deciding = self._step_impossible(unexpected[0])
             hint = (
                 "If it is your fix that prevents these steps, add the line "
                 f"`prevented: {list(self._impossible)}` to the file. Otherwise correct the steps."

@@ -184,7 +184,9 @@ def test_without_a_budget_each_fault_is_left_out_once_and_then_all() -> None:
     """Runs may take long. What one run shows is called uncertain."""
     text = INCIDENT.replace("isolate: leader, for: 12s", "pause: leader, for: 40s").replace("160s", "200s")
     found = diagnose(
-        {**yaml.safe_load(text), "seed": 1}, FailureSignature("stale_write", excused=True), budget_s=0
+        {**yaml.safe_load(text), "seed": 1},
+        FailureSignature("stale_write", beyond_assumptions=True),
+        budget_s=0,
     )
 
     assert (found.runs, found.significant) == (1, False)
