@@ -1192,6 +1192,13 @@ findings:
     about: >-
       As for `longest-outage`, but some clients were still not served at the end, so the length is only a lower
       bound.
+  large-counterexample:
+    severity: warning
+    title: a counterexample that stayed large
+    one: Shrinking failed to make this counterexample small, so much of it may have no part in the failure.
+    about: >-
+      After shrinking, the counterexample still has more than 25 steps or more than 30 values. It does fail,
+      and can be kept as a regression test. A search with another --seed may find a simpler one.
   exception-after-violation:
     severity: error
     title: an exception after the violation

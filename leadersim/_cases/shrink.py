@@ -4,19 +4,10 @@ The shrinker holds the simplest failing case so far. Shrink passes propose candi
 that still fails replaces it. This repeats until no pass makes progress or the budget is spent, so the result
 is a local minimum at best.
 
-A case is simpler than another if it has, in order of priority:
+A candidate is adopted only if its `complexity` is no higher. Some passes leave that unchanged, such as the
+one that rounds numbers. A pass must therefore guarantee that:
 
-1. at most three nodes in each role, and fewer faults;
-2. still fewer nodes;
-3. a shorter duration;
-4. fewer optional blocks, such as `clocks`, `disk` and `workload`;
-5. more settings at their defaults;
-6. fixed times instead of ranges and distributions, fewer fault options, and rounder numbers.
-
-Unlike Hypothesis, the shrinker has no sort key and accepts any candidate that fails. A pass must therefore
-guarantee that:
-
-- each candidate is simpler in one of these respects, and no pass undoes that, so that shrinking terminates;
+- no other pass undoes its change, so that shrinking terminates;
 - the same case always gives the same finite sequence of candidates, because the shrinker resumes by index;
 - it does not mutate its argument.
 
@@ -36,9 +27,9 @@ from dataclasses import dataclass, field
 from itertools import combinations, islice
 from typing import Any
 
+from leadersim._cases.complexity import SIZES, complexity, role_sizes
 from leadersim._cases.editing import Case, put, walk, without, without_faults
 from leadersim._loading import from_dict
-from protocols.registry import get as protocol_named
 from sim.cluster.topology import Topology
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
@@ -49,7 +40,6 @@ Fails = Callable[[Case], int | None]
 Pass = Callable[[Case], Iterator[Case]]
 """A shrink pass, which yields candidates that are simpler in one respect."""
 
-SIZES = ("nodes", "servers")
 SEEDS = (0, 3, 15)
 """The number of additional seeds under which each candidate is tried, in successive rounds."""
 MORE_SEEDS = (60, 240)
@@ -139,6 +129,8 @@ class _Shrinker:
 
     def _try(self, simpler: Case, seeds: int, end_s: float) -> bool:
         """Return whether a candidate fails under its own seed or one of `seeds` others. If so, adopt it."""
+        if complexity(simpler) > complexity(self.case):
+            return False
         for seed in (simpler["seed"], *range(1, 1 + seeds)):
             case = {**simpler, "seed": seed}
             if work_s() > end_s or repr(case) in self.tried:
@@ -180,13 +172,6 @@ def _without_unused_names(case: Case) -> Case:
     return {**case, "names": {node: name for node, name in case["names"].items() if node in nodes}}
 
 
-def _sizes(case: Case) -> dict[str, int]:
-    settings = case["protocol"]
-    defaults = protocol_named(settings["name"]).parameters()
-    sizes = {key: settings.get(key, getattr(defaults, key, None)) for key in SIZES}
-    return {key: size for key, size in sizes.items() if isinstance(size, int)}
-
-
 # Shrink passes --------------------------------------------------------------------------------------
 
 
@@ -206,7 +191,7 @@ def _far_fewer_faults(case: Case) -> Iterator[Case]:
 
 def _three_nodes(case: Case) -> Iterator[Case]:
     """Yield the case with a larger role reduced to `FEW_NODES`."""
-    for key, size in _sizes(case).items():
+    for key, size in role_sizes(case).items():
         if size > FEW_NODES:
             fewer = {**case, "protocol": _valid_settings({**case["protocol"], key: FEW_NODES})}
             yield fewer
@@ -218,7 +203,7 @@ def _three_nodes(case: Case) -> Iterator[Case]:
 
 def _fewer_nodes(case: Case) -> Iterator[Case]:
     """Yield the case with fewer nodes in a role, smallest first."""
-    for key, size in _sizes(case).items():
+    for key, size in role_sizes(case).items():
         for fewer in range(1, size):
             yield {**case, "protocol": _valid_settings({**case["protocol"], key: fewer})}
 

@@ -13,7 +13,7 @@ from analysis.linearizability import METRIC, PROPERTY
 from analysis.measures.metrics import LIVENESS
 from leadersim._arguments import checked
 from leadersim._cases import shrink
-from leadersim._cases.editing import walk
+from leadersim._cases.complexity import complexity
 from leadersim._cases.oracle import (
     DEADLINE_FACTOR,
     Trial,
@@ -59,8 +59,8 @@ from sim.trace.expectation import VIOLATION_PREFIX
 
 SHRINK_S = 16.0
 """The shrinking budget, in seconds of `work_s`. With many clients the real CPU time is higher."""
-LARGE, MORE_CASES = 30, 100
-"""If a shrunk scenario still has more than `LARGE` values, up to `MORE_CASES` more cases are tried."""
+MORE_CASES = 100
+"""How many further test cases are tried in search of a simpler counterexample."""
 
 
 @checked
@@ -153,6 +153,7 @@ class Campaign:
     scenario: dict[str, Any] = field(default_factory=dict)
     on_found: Callable[[Counterexample], None] = lambda found: None
     report_s: float = inf
+    _stayed_large: bool = False
     _loops: dict[tuple[str, str], int] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
@@ -221,6 +222,7 @@ class Campaign:
 
         if found.source is None:
             shrink_steps(replayed(found.case), found.finding, cases, keep)
+            self._stayed_large = complexity(self.scenario).is_large
         else:
             keep(replayed(found.case))
         replayed(self.scenario)
@@ -235,8 +237,13 @@ class Campaign:
             self.scenario = annotate(found.case, found.finding.property, found.finding.evidence, found.ignore)
             return
         self.scenario = minimize(found, SHRINK_S, keep) | {"name": name}
-        if found.source is None and _size(self.scenario) > LARGE and (other := _another(self.target, found)):
-            self.scenario = min(self.scenario, minimize(other) | {"name": name}, key=_size)
+        if (
+            found.source is None
+            and complexity(self.scenario).is_large
+            and (other := _another(self.target, found))
+        ):
+            self.scenario = min(self.scenario, minimize(other) | {"name": name}, key=complexity)
+        self._stayed_large = complexity(self.scenario).is_large
 
     def _not_shrunk(self, found: Counterexample, case: dict[str, Any], evidence: str) -> dict[str, Any]:
         """Return the file that is saved for a failing case if the shrinking is cut short."""
@@ -264,6 +271,8 @@ class Campaign:
                 skipped += (
                     "The time ran out in the last replay, so the failure is described as it was first found.",
                 )
+            if self._stayed_large:
+                findings += (Finding("large-counterexample"),)
         return FuzzResult(
             self.target,
             self.first,
@@ -308,11 +317,6 @@ def _as_steps(found: Counterexample, cases: StepCases) -> Counterexample | None:
         if ran.finding is not None and ran.finding.property == violated:
             return replace(found, case=cases.written(ran.execution), finding=ran.finding)
     return None
-
-
-def _size(case: dict[str, Any]) -> int:
-    """Return the number of values in a scenario, apart from its expectations."""
-    return sum(not isinstance(value, dict | list) for _, value in walk(case | {"expect": []}))
 
 
 def _another(target: FuzzTarget, found: Counterexample) -> Counterexample | None:

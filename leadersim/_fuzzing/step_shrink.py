@@ -14,10 +14,11 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass, fields, replace
 from functools import partial
 from itertools import combinations, count, groupby, islice
+from operator import attrgetter
 from typing import NamedTuple
 
+from leadersim._cases.complexity import complexity
 from leadersim._cases.oracle import Finding
-from leadersim._fuzzing.random_parameters import ParameterSampler
 from leadersim._fuzzing.step_cases import StepCases, explore
 from leadersim._steps.verdict import judged
 from protocols.api import ChangeMembers, NodeId
@@ -29,8 +30,6 @@ EVENTS = 600_000
 """The budget, in the unit of `Execution.events`. It takes some 20 CPU seconds."""
 START_EVENTS, LOOP_EVENTS = 20, 5000
 """The cost of starting an execution, and of noticing that it is in a loop."""
-SHORT = 25
-"""A list of more steps than this is worth the whole budget."""
 FURTHER_CASES = 150
 """How many test cases are tried at a time in the search for a shorter way to the same violation."""
 
@@ -48,24 +47,24 @@ def shrink_steps(
     execution: Execution, finding: Finding, cases: StepCases, keep: Callable[[Execution], None]
 ) -> None:
     """Shrink an execution. `keep` receives the best one, even if the shrinking is interrupted."""
-    budget, numbers, sampler = _Budget(), count(), cases.sampler
-    best = _Shrinker(execution, finding, sampler, budget)
+    budget, numbers = _Budget(), count()
+    best = _Shrinker(execution, finding, cases, budget)
     try:
         best.delete()
         best.perturb()
         best.tidy()
         # Deleting cannot undo a needless change of leader. But the bug is easy to find again, now that its
         # settings are known.
-        while len(best) > SHORT and budget.left > 0:
+        while best.complexity.is_large and budget.left > 0:
             for number in islice(numbers, FURTHER_CASES):
                 case = explore(cases.setup(number, best.execution.setup.parameters), number, 5 * len(best))
                 budget.spend(case.execution, case.finding)
                 if case.finding is not None and case.finding.property == finding.property:
-                    other = _Shrinker(case.execution, case.finding, sampler, budget)
+                    other = _Shrinker(case.execution, case.finding, cases, budget)
                     other.delete()
                     if len(other) < 1.2 * len(best):
                         other.perturb()
-                    best = min(best, other, key=len)
+                    best = min(best, other, key=attrgetter("complexity"))
                     break
             else:
                 best.perturb()
@@ -89,14 +88,14 @@ class _Item(NamedTuple):
 
 
 class _Shrinker:
-    """Shrinks one execution. `execution` and `finding` are those of the shortest list found so far."""
+    """Shrinks one execution. `execution` and `complexity` are those of the simplest list found so far."""
 
-    def __init__(
-        self, execution: Execution, finding: Finding, sampler: ParameterSampler, budget: _Budget
-    ) -> None:
+    def __init__(self, execution: Execution, finding: Finding, cases: StepCases, budget: _Budget) -> None:
         self.execution = execution
-        self.finding = finding
-        self._sampler = sampler
+        self.complexity = complexity(cases.written(execution))
+        self._property = finding.property
+        self._cases = cases
+        self._sampler = cases.sampler
         self._budget = budget
         self._items = list(_items_of(execution))
         self._rng = Seed(0).stream("shrink")
@@ -230,7 +229,7 @@ class _Shrinker:
         return not changed.drifts_too_much and self._keeps(items, changed)
 
     def _keeps(self, items: Sequence[_Item], setup: Setup | None = None) -> bool:
-        """Return whether a candidate violates the same property. If so, it becomes the best one."""
+        """Adopt a candidate that violates the same property and is no more complex. Return whether it is."""
         setup = setup or self.execution.setup
         if items == self._items and setup == self.execution.setup:
             return True
@@ -242,9 +241,12 @@ class _Shrinker:
         execution = Execution(setup)
         finding = judged(execution, lambda: drive(execution))
         self._budget.spend(execution, finding)
-        if finding is None or finding.property != self.finding.property:
+        if finding is None or finding.property != self._property:
             return False
-        self.execution, self.finding, self._items = execution, finding, list(_items_of(execution))
+        candidate = complexity(self._cases.written(execution))
+        if candidate > self.complexity:
+            return False
+        self.execution, self.complexity, self._items = execution, candidate, list(_items_of(execution))
         return True
 
 

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 import leadersim
+from leadersim._cases.complexity import complexity
 from leadersim._cases.editing import put, walk, without, without_faults
 from leadersim._cases.oracle import Finding, check_case, judge, step_budget, with_extended_deadline
 from leadersim._cases.shrink import shrink
@@ -360,9 +361,9 @@ def test_a_counterexample_that_stays_large_is_replaced_by_a_smaller_one(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Every test case of this protocol fails, and here only the second one shrinks."""
-    sizes = iter([fuzzer.LARGE, 1])
+    sizes = iter([30, 1])
     crash = {"at": "1s", "crash": "n1"}
-    head = {"duration": "2s", "protocol": NOT_FINISHED.name}
+    head = {"duration": "2s", "protocol": {"name": NOT_FINISHED.name}}
     monkeypatch.setattr(
         fuzzer,
         "minimize",
@@ -374,6 +375,32 @@ def test_a_counterexample_that_stays_large_is_replaced_by_a_smaller_one(
         "faults": [crash],
         "name": "fuzz-lock-not-finished",
     }
+
+
+@pytest.mark.parametrize(("faults", "is_reported"), [(1, False), (30, True)])
+def test_a_scenario_that_shrinking_leaves_large_is_reported(
+    faults: int, is_reported: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    shrunk = {"seed": 0, "duration": "2s", "protocol": {"name": NOT_FINISHED.name}}
+    shrunk["faults"] = [{"at": "1s", "heal": True}] * faults
+    monkeypatch.setattr(fuzzer, "minimize", lambda *_: shrunk)
+    result = leadersim.fuzz(NOT_FINISHED.name, cases=1)
+
+    assert (result.findings[-1].code == "large-counterexample") is is_reported
+    assert ("[large-counterexample]" in str(result)) is is_reported
+
+
+def test_fewer_faults_count_before_fewer_nodes_a_shorter_duration_and_fewer_values() -> None:
+    small = {"duration": "1s", "protocol": {"name": "raft", "nodes": 3}, "faults": LARGE["faults"]}
+    ascending = [
+        without_faults(LARGE, 0),
+        small,
+        put(LARGE, ("protocol", "nodes"), 3) | {"duration": "1s"},
+        small | {"duration": "2s"},
+        put(small, ("protocol", "nodes"), 5),
+    ]
+
+    assert sorted(reversed(ascending), key=complexity) == ascending
 
 
 def test_settings_that_need_more_nodes_go_with_the_nodes() -> None:

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 import leadersim
+from leadersim._fuzzing import fuzzer
 from leadersim._fuzzing.step_cases import StepCases, explore
 from leadersim._steps.replay import Replayer, load_steps
 from protocols import registry
@@ -40,6 +41,17 @@ def test_a_counterexample_is_short_and_is_tried_first_next_time(tmp_path: Path) 
     assert len(found.scenario["steps"]) <= 12
     assert again.scenario == found.scenario
     assert not leadersim.fuzz("raft", cases=1, corpus=tmp_path)
+
+
+@pytest.mark.slow
+def test_a_list_of_steps_that_shrinking_leaves_long_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The shrinker is replaced by one that changes nothing."""
+    monkeypatch.setattr(fuzzer, "shrink_steps", lambda execution, finding, cases, keep: keep(execution))
+    with SUBTLE["S01"].applied():
+        found = leadersim.fuzz("raft", cases=500)
+
+    assert len(found.scenario["steps"]) > 25
+    assert [finding.code for finding in found.findings] == ["invariant-violated", "large-counterexample"]
 
 
 @pytest.mark.slow
