@@ -116,19 +116,23 @@ def _blocked_step(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
     """Return why nobody could be elected. Servers are named only if they were down all that time."""
     start, state = facts.start, State(facts.start)
     down, lacks_quorum, is_cut, needs_quorum = set(start.servers), True, True, False
+    down_without_cuts = []  # the servers that were down whenever all the others were connected
     for at_ns, simultaneous in instants(between(facts.run.records, 0, to_ns - 1)):
         for record in simultaneous:
             state.apply(record)
         if at_ns >= from_ns:
-            down -= state.running
+            running = state.running.intersection(start.servers)
+            down -= running
             needs_quorum = needs_quorum or state.election.blocked == "no quorum"
             lacks_quorum = lacks_quorum and not any(state.nodes[node].has_quorum for node in start.servers)
             is_cut = is_cut and any(state.nodes[node].is_partitioned for node in start.servers)
+            if not any(map(running.issuperset, state.cut)):
+                down_without_cuts.append(set(start.servers) - running)
     duration = (to_ns - from_ns) / SECOND
     period, names = format_seconds(duration), listed(sorted(down))
     if not (needs_quorum and lacks_quorum):
         key, text = "chain-unelectable", f"no node could be elected for {period}"
-    elif 2 * len(down) >= len(start.servers):
+    elif down and down in down_without_cuts:  # their absence alone has cost the quorum
         key, text = "chain-no-quorum-down", f"with {names} not running, there was no quorum for {period}"
     elif down and is_cut:
         key = "chain-no-quorum-down-and-cut"

@@ -115,6 +115,14 @@ def test_a_server_that_restarts_without_restoring_the_quorum_is_not_named() -> N
     assert keys(chain)[-1] == "outage-lasted"
 
 
+def test_servers_are_named_if_they_are_a_majority_only_of_the_voters() -> None:
+    """Two of five servers are down, but only three of the five vote."""
+    protocol = "protocol: {name: raft, nodes: 5, voters: 3, membership: single}"
+    chain = chain_of(f"duration: 3s\n{protocol}\nfaults: [{{at: 1s, crash: [n1, n2]}}]")
+
+    assert only(chain, "no-quorum-down").fields["down"] == ["n1", "n2"]
+
+
 def test_the_higher_term_of_a_returning_member_deposes_the_leader() -> None:
     chain = chain_of(RETURNING_MEMBER, "leader_changes")
     deposed = only(chain, "higher-term-from", node=chain[0].fields["node"])
