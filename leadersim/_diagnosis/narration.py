@@ -144,13 +144,10 @@ class Narrator:
             server = message.source
             if agreed:
                 key = "chain-objectively-down"
-                text = (
-                    f"enough sentinels agreed that {leader} was down (ODOWN), "
-                    f"and {server} asked for their votes"
-                )
+                text = f"enough servers agreed that {leader} was down, and {server} asked for their votes"
             else:
                 key = "chain-subjectively-down"
-                text = f"sentinel {server} considered {leader} down (SDOWN), and asked the others"
+                text = f"{server} considered {leader} down, and asked the others"
             yield chain_step(message.sent_at_ns, key, text, server=server, node=leader)
 
     def _detection(self, change: LeaderChange, led_ns: int) -> Iterator[ChainStep]:
@@ -247,7 +244,7 @@ class Narrator:
             if message.source not in self._start.servers:
                 continue
             if self._traffic.note_on(message, "promoting"):
-                text = f"sentinel {message.source} promoted {led.node} to master (REPLICAOF NO ONE)"
+                text = f"{message.source} promoted {led.node} ({message.label})"
                 yield chain_step(led.at_ns, "chain-promoted", text, server=message.source, **fields)
                 return
             yield from self._notification(message)
