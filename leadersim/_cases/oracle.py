@@ -19,7 +19,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from analysis import answers, linearizability
+from analysis import linearizability
+from analysis.answers import Finding
 from analysis.measures.metrics import LIVENESS
 from leadersim._cases.editing import Case
 from leadersim._loading import from_dict
@@ -62,7 +63,7 @@ class Trial:
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class CaseFinding:
     """The first violation in a test case.
 
     Attributes:
@@ -77,12 +78,12 @@ class Finding:
     at_ns: int
     is_livelock: bool = False
 
-    def for_answer(self, seed: int | None = None) -> answers.Finding:
+    def for_answer(self, seed: int | None = None) -> Finding:
         """Return it as a screen shows it."""
         if self.property == EXCEPTION:
-            return answers.Finding("simulation-failed", {"message": self.evidence}, seed)
+            return Finding("simulation-failed", {"message": self.evidence}, seed)
         code = "liveness-violated" if self.property in LIVENESS else "invariant-violated"
-        return answers.Finding(code, {"property": self.property, "evidence": self.evidence}, seed)
+        return Finding(code, {"property": self.property, "evidence": self.evidence}, seed)
 
 
 def run_case(case: Case, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **options: Any) -> Attempt:
@@ -90,24 +91,24 @@ def run_case(case: Case, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **
     return attempt(from_dict(case), case["seed"], steps, tuple(listen), **options)
 
 
-def first_finding(outcome: Attempt) -> Finding | None:
+def first_finding(outcome: Attempt) -> CaseFinding | None:
     """Return the exception or first violation of a run, except those ignored or outside the fault model."""
     if outcome.error and EXCEPTION not in outcome.ignored:
-        return Finding(EXCEPTION, outcome.error, outcome.run.records[-1].at_ns, outcome.is_livelock)
+        return CaseFinding(EXCEPTION, outcome.error, outcome.run.records[-1].at_ns, outcome.is_livelock)
     for record in outcome.run.records:
         if (
             type(record) is Violated
             and not record.broken_assumption
             and record.property not in outcome.ignored
         ):
-            return Finding(record.property, record.evidence, record.at_ns)
+            return CaseFinding(record.property, record.evidence, record.at_ns)
     # After an exception, the history lacks the operations that were still pending.
     if outcome.error or linearizability.PROPERTY in (*outcome.lapsed, *outcome.ignored):
         return None
     # Test cases have only built-in workloads, whose histories are undecided only if no read returned.
     decision = linearizability.check(outcome.run.details)
     if isinstance(decision, linearizability.Conflict):
-        return Finding(linearizability.PROPERTY, decision.evidence, decision.at_ns)
+        return CaseFinding(linearizability.PROPERTY, decision.evidence, decision.at_ns)
     return None
 
 
@@ -116,7 +117,7 @@ def step_budget(case: Case) -> int:
     return max(STEPS) if "liveness" in case else STEPS[case["seed"] % len(STEPS)]
 
 
-def check_case(case: Case, steps: int = EVENTS_MAX, **options: Any) -> Finding | None:
+def check_case(case: Case, steps: int = EVENTS_MAX, **options: Any) -> CaseFinding | None:
     """Run a test case and return its first violation, without confirming it as `judge` does."""
     return first_finding(run_case(case, steps, **options))
 
@@ -127,7 +128,7 @@ def run_trial(trial: Trial, prepare: Callable[[Cluster], None] | None = None) ->
     return run_case(trial.case, trial.steps, until_ns=until_ns, ignore=trial.ignore, prepare=prepare)
 
 
-def check_replay(trial: Trial, finding: Finding) -> None:
+def check_replay(trial: Trial, finding: CaseFinding) -> None:
     """Raise UserError unless the test case has the same finding whenever it is run."""
     scenario, seed, loops = from_dict(trial.case), trial.case["seed"], finding.is_livelock
     until_ns = liveness_end_ns(trial.case)
@@ -149,13 +150,13 @@ def liveness_end_ns(case: Case) -> int | None:
 
 def judge(
     case: Case, confirm: bool = True, steps: int | None = None, ignore: tuple[str, ...] = ()
-) -> Finding | None:
+) -> CaseFinding | None:
     """Run a test case for `steps` steps, or for its `step_budget`, and return its `confirmed` finding."""
     trial = Trial(dict(case), steps or step_budget(case), ignore=ignore)
     return confirmed(trial, run_trial(trial), confirm)[0]
 
 
-def confirmed(trial: Trial, outcome: Attempt, confirm: bool = True) -> tuple[Finding | None, str]:
+def confirmed(trial: Trial, outcome: Attempt, confirm: bool = True) -> tuple[CaseFinding | None, str]:
     """Return the finding in the run of a test case, or None and why a missed deadline is a false alarm.
 
     Nothing counts once the run has left the fault model. Nor does a cluster that only needs more time to

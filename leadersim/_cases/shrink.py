@@ -76,7 +76,7 @@ def shrink(case: Case, fails: Fails, budget_s: float) -> Case:
     at_ns = fails(case)
     if at_ns is None:
         return case
-    shrinker = _Shrinker(case, at_ns, fails)
+    shrinker = _ScenarioShrinker(case, at_ns, fails)
     shrinker.simplify((_far_fewer_faults, _fewer_faults), 0, started_s + budget_s * 0.3)
     shrinker.simplify((_three_nodes,), max(SEEDS), work_s() + budget_s * 0.2)
     for seeds in (*SEEDS, *MORE_SEEDS):
@@ -100,14 +100,14 @@ def shrink(case: Case, fails: Fails, budget_s: float) -> Case:
 
 def shrink_faults_and_nodes(case: Case, fails: Fails, budget_s: float) -> Case:
     """Remove only unnecessary faults and nodes from a case that is known to fail."""
-    shrinker, end_s = _Shrinker(case, 0, fails), work_s() + budget_s
+    shrinker, end_s = _ScenarioShrinker(case, 0, fails), work_s() + budget_s
     for seeds in SEEDS[:-1]:
         shrinker.simplify((_far_fewer_faults, _fewer_faults, _three_nodes), seeds, end_s)
     return shrinker.case
 
 
 @dataclass(slots=True)
-class _Shrinker:
+class _ScenarioShrinker:
     """The simplest failing case so far, the time of its failure, and the candidates already tried."""
 
     case: Case

@@ -8,13 +8,14 @@ from dataclasses import dataclass
 from math import inf
 from operator import attrgetter
 
-from analysis import answers, linearizability
+from analysis import linearizability
+from analysis.answers import Finding
 from analysis.measures.expectations import outcome_of
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
 from analysis.result import Result
 from leadersim._cases.editing import Case
-from leadersim._cases.oracle import Finding, first_finding, run_case
+from leadersim._cases.oracle import CaseFinding, first_finding, run_case
 from leadersim._loading import from_dict
 from leadersim._runner.single import simulate
 from protocols.api import SECOND
@@ -69,7 +70,7 @@ class FailureSignature:
             case, loops=self.loops, ignore=tuple(name for name in PROPERTIES if name != self.name)
         )
 
-    def finding(self, case: Case) -> Finding | None:
+    def finding(self, case: Case) -> CaseFinding | None:
         """Run a test case, and return the first violation of this property within the fault model."""
         finding = first_finding(self._attempt(case))
         return finding if finding is not None and finding.property == self.name else None
@@ -165,7 +166,7 @@ def _is_waived(property: str, scenario: Scenario | None) -> bool:
     return property in conditions and conditions[property] is None
 
 
-def finding_to_explain(result: Result) -> answers.Finding | None:
+def finding_to_explain(result: Result) -> Finding | None:
     """Return the finding that decides the verdict, or else another serious one, or the longest outage.
 
     Findings that only say that the run tested too little have no cause to look for, and are passed over.
@@ -185,10 +186,10 @@ def finding_to_explain(result: Result) -> answers.Finding | None:
     if longest.fault is not None:
         fields["fault"] = result.metrics.facts.start.faults[longest.fault.fault]
     code = "longest-outage" if longest.recovered else "longest-outage-ongoing"
-    return answers.Finding(code, fields, result.seed, metric="longest_outage")
+    return Finding(code, fields, result.seed, metric="longest_outage")
 
 
-def signature_of(result: Result, finding: answers.Finding) -> FailureSignature:
+def signature_of(result: Result, finding: Finding) -> FailureSignature:
     """Return the signature by which other runs are searched for a finding of `finding_to_explain`."""
     verdict, metric = result.verdict, finding.metric
     if finding.code == "expectation-failed":

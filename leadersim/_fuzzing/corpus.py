@@ -41,7 +41,7 @@ class _Unsuitable(UserError):
 
 
 @dataclass(slots=True)
-class Seeds:
+class Corpus:
     """The scenario files with which a search starts, and the folder in which its corpus is kept.
 
     Attributes:

@@ -24,15 +24,15 @@ from leadersim._cases.oracle import (
     step_budget,
     with_extended_deadline,
 )
-from leadersim._fuzzing.corpus import Seeds
+from leadersim._fuzzing.corpus import Corpus
 from leadersim._fuzzing.generate import CaseGenerator, case_name
 from leadersim._fuzzing.result import FuzzResult
 from leadersim._fuzzing.search import (
     FIRST_MAX,
     Counterexample,
+    FuzzSearch,
     FuzzStats,
     FuzzTarget,
-    Search,
     SearchLimits,
     first_case,
 )
@@ -123,7 +123,7 @@ def fuzz(
     """
     target, folder = fuzz_target(protocol, keep, ignore), None if corpus is None else Path(corpus)
     paths = tuple(map(Path, [start_with] if isinstance(start_with, str | Path) else start_with))
-    campaign = Campaign(target, first_case(seed) if first is None else first, folder, paths)
+    campaign = FuzzCampaign(target, first_case(seed) if first is None else first, folder, paths)
     campaign.run(SearchLimits.of(seconds, cases), jobs, scheduler)
     result = campaign.result()
     return saved(result, out) if result and out is not None else result
@@ -136,7 +136,7 @@ def saved(result: FuzzResult, path: Path | str) -> FuzzResult:
 
 
 @dataclass(slots=True)
-class Campaign:
+class FuzzCampaign:
     """A search and its shrinking, while they run. `result` is valid throughout, also after an interruption.
 
     The attributes are those of `FuzzResult`. `on_found` is told of a counterexample before it is shrunk, and
@@ -163,15 +163,15 @@ class Campaign:
     def run(self, limits: SearchLimits, jobs: int | None, scheduler: str | None) -> None:
         """Search for a counterexample and shrink it."""
         target, self.report_s = self.target, limits.overtime_s / 4
-        seeds = Seeds(target.protocol, target.keep, self.corpus, skipped=self.skipped)
-        seeds.add(self.scenarios)
+        corpus = Corpus(target.protocol, target.keep, self.corpus, skipped=self.skipped)
+        corpus.add(self.scenarios)
         spec = registry.get(target.protocol)
         for name in spec.guarantees:
             if name in OF_LOGS and not any(hasattr(role.storage(), "log") for role in spec.roles):
-                seeds.skip(
+                corpus.skip(
                     name, "This guarantee is about a replicated log, but the storage of no role has a `log`."
                 )
-        search = Search(target, self.first, self.stats, seeds)
+        search = FuzzSearch(target, self.first, self.stats, corpus)
         if self.corpus:
             check_writable(self.corpus / "case.yaml")
         try:
@@ -187,9 +187,9 @@ class Campaign:
                 "larger than it needs to be. Raise --for, or use --cases."
             )
         finally:
-            if self.counterexample and self.counterexample.source not in seeds.counterexamples():
+            if self.counterexample and self.counterexample.source not in corpus.counterexamples():
                 try:
-                    seeds.save(self.scenario)
+                    corpus.save(self.scenario)
                 except UserError as error:  # the result matters more
                     self.skipped.append(f"saving the corpus: {error}")
 

@@ -39,7 +39,7 @@ TIMERS_MAX = 30
 """The most timers that one move fires."""
 
 
-class Scheduler:
+class StepScheduler:
     """Drives one execution. `timeouts_ns` are the time scales of the protocol."""
 
     def __init__(self, execution: Execution, rng: Stream, timeouts_ns: Sequence[int]) -> None:

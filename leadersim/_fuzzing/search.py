@@ -24,7 +24,7 @@ from uuid import UUID, uuid4  # noqa: TID251  tells apart equal searches on the 
 from analysis.formatting import counted, format_duration
 from leadersim._cases.oracle import (
     STEPS,
-    Finding,
+    CaseFinding,
     Trial,
     confirmed,
     first_finding,
@@ -32,7 +32,7 @@ from leadersim._cases.oracle import (
     run_trial,
     step_budget,
 )
-from leadersim._fuzzing.corpus import Seeds
+from leadersim._fuzzing.corpus import Corpus
 from leadersim._fuzzing.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
 from leadersim._fuzzing.step_cases import StepCases, explore, groups_per_scenario_group
 from leadersim._steps.replay import Replayer, load_steps
@@ -75,7 +75,7 @@ class Counterexample:
 
     number: int
     case: dict[str, Any]
-    finding: Finding
+    finding: CaseFinding
     steps: int = max(STEPS)
     source: Path | None = None
     ignore: tuple[str, ...] = ()
@@ -164,7 +164,7 @@ class Family:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class CaseOutcome:
     """The result of one test case.
 
     Attributes:
@@ -177,7 +177,7 @@ class Outcome:
     """
 
     trial: Trial
-    finding: Finding | None = None
+    finding: CaseFinding | None = None
     elections: int = 0
     skip_reason: str = ""
     is_incomplete: bool = False
@@ -198,7 +198,7 @@ def _worker(target: FuzzTarget, search: UUID | None) -> _Worker:
     return _Worker(target)
 
 
-def run_family(family: Family) -> tuple[list[Outcome], float, float]:
+def run_family(family: Family) -> tuple[list[CaseOutcome], float, float]:
     """Run the test cases of a family in order.
 
     Return their outcomes, the CPU seconds used, and those that are left of this worker's budget.
@@ -217,7 +217,7 @@ def run_family(family: Family) -> tuple[list[Outcome], float, float]:
     return outcomes, cpu_s() - started_s, end_s - cpu_s()
 
 
-def _outcomes(family: Family, worker: _Worker) -> Iterator[Outcome]:
+def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
     target, numbers = family.target, range(family.number, family.number + GROUP_SIZE)
     if family.in_steps:
         yield from (_explore(target, worker.step_cases, number) for number in numbers)
@@ -230,42 +230,42 @@ def _outcomes(family: Family, worker: _Worker) -> Iterator[Outcome]:
         try:
             yield _run(target, family.given)
         except UserError as error:  # the file asks for too much memory, for example
-            yield Outcome(family.given, skip_reason=str(error), is_incomplete=True)
+            yield CaseOutcome(family.given, skip_reason=str(error), is_incomplete=True)
 
 
-def _explore(target: FuzzTarget, cases: StepCases, number: int) -> Outcome:
+def _explore(target: FuzzTarget, cases: StepCases, number: int) -> CaseOutcome:
     ran = explore(cases.setup(number), number)
     if ran.finding is None or ran.finding.property in target.ignore:
-        return Outcome(Trial({"steps": []}, 0), elections=ran.elections)
-    return Outcome(Trial(cases.written(ran.execution), 0), ran.finding, ran.elections)
+        return CaseOutcome(Trial({"steps": []}, 0), elections=ran.elections)
+    return CaseOutcome(Trial(cases.written(ran.execution), 0), ran.finding, ran.elections)
 
 
-def _replay(target: FuzzTarget, trial: Trial) -> Outcome:
+def _replay(target: FuzzTarget, trial: Trial) -> CaseOutcome:
     ignore = [name for name in (*trial.case.get("ignore", ()), *target.ignore) if name != EXCEPTION]
     trial = replace(trial, case=trial.case | {"ignore": list(dict.fromkeys(ignore))})
     replayer = Replayer(load_steps(trial.case))
     if replayer.finding is not None and replayer.finding.property not in target.ignore:
-        return Outcome(trial, replayer.finding)
+        return CaseOutcome(trial, replayer.finding)
     reason = " ".join(map(str, replayer.result().findings))
-    return Outcome(trial, skip_reason=reason, is_incomplete=bool(reason))
+    return CaseOutcome(trial, skip_reason=reason, is_incomplete=bool(reason))
 
 
-def _run(target: FuzzTarget, trial: Trial) -> Outcome:
+def _run(target: FuzzTarget, trial: Trial) -> CaseOutcome:
     trial = replace(trial, ignore=target.ignore)
     attempt = None
     try:
         attempt = run_trial(trial)
         finding, false_alarm = confirmed(trial, attempt)
     except OutOfTime:
-        return Outcome(trial, first_finding(attempt) if attempt else None, is_cut_short=True)
+        return CaseOutcome(trial, first_finding(attempt) if attempt else None, is_cut_short=True)
     elections = sum(type(record) in (Led, ServiceLed) for record in attempt.run.records)
     if attempt.broken_assumption:
-        return Outcome(trial, finding, elections, attempt.broken_assumption)
+        return CaseOutcome(trial, finding, elections, attempt.broken_assumption)
     if trial.source and (unchecked := _unchecked(trial, attempt)):
-        return Outcome(trial, finding, elections, unchecked, is_incomplete=True)
+        return CaseOutcome(trial, finding, elections, unchecked, is_incomplete=True)
     if false_alarm:
-        return Outcome(trial, finding, elections, f"only its liveness check, which {false_alarm}")
-    return Outcome(trial, finding, elections)
+        return CaseOutcome(trial, finding, elections, f"only its liveness check, which {false_alarm}")
+    return CaseOutcome(trial, finding, elections)
 
 
 def _unchecked(trial: Trial, attempt: Attempt) -> str:
@@ -284,14 +284,16 @@ def _unchecked(trial: Trial, attempt: Attempt) -> str:
 # Planning -------------------------------------------------------------------------------------------
 
 
-class Search:
+class FuzzSearch:
     """One search. Its `stats` are valid at all times, and so also after an interruption."""
 
-    def __init__(self, target: FuzzTarget, first: int, stats: FuzzStats, seeds: Seeds | None = None) -> None:
+    def __init__(
+        self, target: FuzzTarget, first: int, stats: FuzzStats, corpus: Corpus | None = None
+    ) -> None:
         self.target = target
         self.first = first
         self.stats = stats
-        self.seeds = seeds or Seeds(target.protocol, target.keep)
+        self.corpus = corpus or Corpus(target.protocol, target.keep)
         self._finished: set[Path | None] = set()  # also the files that are beyond the assumptions
         self.left_s = inf  # of the budget of the worker that has used most; negative in overtime
 
@@ -317,17 +319,17 @@ class Search:
                         if found := self._take(outcome):
                             return found
                     if stats.cases >= last or self.left_s <= 0:
-                        self.seeds.skip_rest(self._finished)
-                        stats.missed = [p for p in self.seeds.required() if p not in self._finished]
+                        self.corpus.skip_rest(self._finished)
+                        stats.missed = [p for p in self.corpus.required() if p not in self._finished]
                         stats.is_finished = True
                         return None
 
     def _families(self) -> Iterator[Family]:
         """Yield families without end. The files of the user come first."""
         target, rng = self.target, Seed(self.first).stream("families")
-        for trial in self.seeds.own():
+        for trial in self.corpus.own():
             yield Family(target, self.first, trial)
-        shipped, generated = self.seeds.shipped(rng.copy()), count(self.first, GROUP_SIZE)
+        shipped, generated = self.corpus.shipped(rng.copy()), count(self.first, GROUP_SIZE)
         executions, groups = (
             count(self.first, GROUP_SIZE),
             groups_per_scenario_group(registry.get(target.protocol)),
@@ -340,7 +342,7 @@ class Search:
                 for number in islice(executions, groups):
                     yield Family(target, number, in_steps=True)
 
-    def _take(self, outcome: Outcome) -> Counterexample | None:
+    def _take(self, outcome: CaseOutcome) -> Counterexample | None:
         """Count a test case, and return it if it is a counterexample."""
         stats, trial = self.stats, outcome.trial
         if outcome.is_cut_short:
@@ -351,7 +353,7 @@ class Search:
                     f"It failed ({outcome.finding.evidence}), but the time ran out before a longer deadline "
                     "was tried in full."
                 )
-            self.seeds.skip(trial.source or f"test case {self.first + stats.cases}", reason)
+            self.corpus.skip(trial.source or f"test case {self.first + stats.cases}", reason)
             return None
         if not outcome.is_incomplete:
             self._finished.add(trial.source)
@@ -363,5 +365,5 @@ class Search:
                 number, trial.case, outcome.finding, trial.steps, trial.source, trial.ignore
             )
         if outcome.skip_reason and trial.source:
-            self.seeds.skip(trial.source, outcome.skip_reason)
+            self.corpus.skip(trial.source, outcome.skip_reason)
         return None

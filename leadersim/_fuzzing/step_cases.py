@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from functools import lru_cache, partial
 from typing import Any
 
-from leadersim._cases.oracle import Finding
+from leadersim._cases.oracle import CaseFinding
 from leadersim._fuzzing.generate import GROUP_SIZE
 from leadersim._fuzzing.random_parameters import ParameterSampler, timeouts_of
-from leadersim._fuzzing.scheduler import Scheduler
+from leadersim._fuzzing.scheduler import StepScheduler
 from leadersim._steps.verdict import judged
 from protocols import registry
 from protocols.api import ProtocolSpec
@@ -45,7 +45,7 @@ class StepCase:
     """A test case that has run, its first violation if it has one, and the number of leaders elected."""
 
     execution: Execution
-    finding: Finding | None
+    finding: CaseFinding | None
     elections: int
 
 
@@ -88,6 +88,6 @@ class StepCases:
 def explore(setup: Setup, number: int, turns: int = 0) -> StepCase:
     """Run the test case with this number, for so many turns of the scheduler or for one of `TURNS`."""
     execution, rng = Execution(setup), Seed(number).stream("steps")
-    scheduler = Scheduler(execution, rng, timeouts_of(setup.spec, setup.parameters))
+    scheduler = StepScheduler(execution, rng, timeouts_of(setup.spec, setup.parameters))
     finding = judged(execution, partial(scheduler.drive, turns or rng.choice(TURNS)))
     return StepCase(execution, finding, scheduler.elections)

@@ -18,7 +18,7 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from leadersim._cases.complexity import complexity
-from leadersim._cases.oracle import Finding
+from leadersim._cases.oracle import CaseFinding
 from leadersim._fuzzing.step_cases import StepCases, explore
 from leadersim._steps.verdict import judged
 from protocols.api import ChangeMembers, NodeId
@@ -38,17 +38,17 @@ FURTHER_CASES = 150
 class _Budget:
     left: int = EVENTS
 
-    def spend(self, execution: Execution, finding: Finding | None) -> None:
+    def spend(self, execution: Execution, finding: CaseFinding | None) -> None:
         self.left -= execution.events + (LOOP_EVENTS if finding and finding.is_livelock else START_EVENTS)
 
 
 @quiet_collector()
 def shrink_steps(
-    execution: Execution, finding: Finding, cases: StepCases, keep: Callable[[Execution], None]
+    execution: Execution, finding: CaseFinding, cases: StepCases, keep: Callable[[Execution], None]
 ) -> None:
     """Shrink an execution. `keep` receives the best one, even if the shrinking is interrupted."""
     budget, numbers = _Budget(), count()
-    best = _Shrinker(execution, finding, cases, budget)
+    best = _StepShrinker(execution, finding, cases, budget)
     try:
         best.delete()
         best.perturb()
@@ -60,7 +60,7 @@ def shrink_steps(
                 case = explore(cases.setup(number, best.execution.setup.parameters), number, 5 * len(best))
                 budget.spend(case.execution, case.finding)
                 if case.finding is not None and case.finding.property == finding.property:
-                    other = _Shrinker(case.execution, case.finding, cases, budget)
+                    other = _StepShrinker(case.execution, case.finding, cases, budget)
                     other.delete()
                     if len(other) < 1.2 * len(best):
                         other.perturb()
@@ -87,10 +87,10 @@ class _Item(NamedTuple):
     rank: int = 0
 
 
-class _Shrinker:
+class _StepShrinker:
     """Shrinks one execution. `execution` and `complexity` are those of the simplest list found so far."""
 
-    def __init__(self, execution: Execution, finding: Finding, cases: StepCases, budget: _Budget) -> None:
+    def __init__(self, execution: Execution, finding: CaseFinding, cases: StepCases, budget: _Budget) -> None:
         self.execution = execution
         self.complexity = complexity(cases.written(execution))
         self._property = finding.property

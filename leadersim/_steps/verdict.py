@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from analysis import linearizability
-from leadersim._cases.oracle import Finding
+from leadersim._cases.oracle import CaseFinding
 from sim.engine.kernel import Livelock
 from sim.engine.watchdog import EndlessLoop, watched
 from sim.run import EXCEPTION, described
 from sim.steps.execution import Execution, Preempted, TooManyTimers
 
 
-def judged(execution: Execution, drive: Callable[[], None]) -> Finding | None:
+def judged(execution: Execution, drive: Callable[[], None]) -> CaseFinding | None:
     """Start an execution, let `drive` take its steps, and return the first violation or exception."""
     raised = None
     try:
@@ -22,7 +22,7 @@ def judged(execution: Execution, drive: Callable[[], None]) -> Finding | None:
     except (Preempted, TooManyTimers):  # a candidate of the shrinker, which would make an inconclusive file
         return None
     except (Exception, EndlessLoop, SystemExit) as error:
-        raised = Finding(
+        raised = CaseFinding(
             EXCEPTION, described(error), execution.now_ns, isinstance(error, Livelock | EndlessLoop)
         )
     decision = linearizability.check(execution.operations.values())
@@ -30,4 +30,4 @@ def judged(execution: Execution, drive: Callable[[], None]) -> Finding | None:
         execution.world.report(linearizability.PROPERTY, (), decision.evidence)
     if execution.violation is None:
         return raised
-    return Finding(*execution.violation, execution.now_ns)
+    return CaseFinding(*execution.violation, execution.now_ns)

@@ -11,7 +11,7 @@ import re
 from pathlib import Path
 
 from leadersim._cases.oracle import judge
-from leadersim._fuzzing.search import FuzzStats, FuzzTarget, Search, SearchLimits, first_case
+from leadersim._fuzzing.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits, first_case
 from leadersim._steps.replay import Replayer, load_steps
 from leadersim._sweeps.pools import Pool
 from sim.steps.file import has_steps
@@ -44,7 +44,7 @@ def fuzz(entry: CorpusEntry, seed: int, budget_s: float) -> tuple[str, ...]:
     stats = FuzzStats()
     with entry.patched:
         target = FuzzTarget(entry.protocol, KEEP.get(entry.number, ()))
-        counterexample = Search(target, first_case(seed), stats).run(SearchLimits(budget_s), Pool())
+        counterexample = FuzzSearch(target, first_case(seed), stats).run(SearchLimits(budget_s), Pool())
     original = entry.original
     if counterexample is not None:
         unmutated = {**counterexample.case, "protocol": {**counterexample.case["protocol"], "name": original}}

@@ -14,7 +14,7 @@ import sys
 import time
 from pathlib import Path
 
-from leadersim._fuzzing.search import FuzzStats, FuzzTarget, Search, SearchLimits, first_case
+from leadersim._fuzzing.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits, first_case
 from leadersim._sweeps.pools import cores, pool_for
 from sim.files import write_text
 from tests.support.paths import ROOT
@@ -37,7 +37,9 @@ def fuzz_further(table: Path, protocol: str, budget_s: float, jobs: int) -> str:
     row = rows_of(table)[protocol]
     first, stats = FIRST + int(row[3]), FuzzStats(elections=int(row[4]))
     with pool_for(None, jobs) as pool:
-        counterexample = Search(FuzzTarget(protocol), first, stats).run(SearchLimits(budget_s / jobs), pool)
+        counterexample = FuzzSearch(FuzzTarget(protocol), first, stats).run(
+            SearchLimits(budget_s / jobs), pool
+        )
     if counterexample:  # the row stays as it is, so that the next search is the same
         return f"{counterexample.finding.property}: leadersim fuzz {protocol} --from {first}"
     minutes, cases = float(row[2]) + stats.cpu_s / 60, int(row[3]) + stats.cases

@@ -102,14 +102,14 @@ def fuzz(
     A search of fewer than 100 test cases that finds none is inconclusive.
     """
     from analysis.answers import Step
-    from leadersim._fuzzing.fuzzer import Campaign, fuzz_target
+    from leadersim._fuzzing.fuzzer import FuzzCampaign, fuzz_target
     from leadersim._fuzzing.search import SearchLimits, first_case
     from leadersim.errors import SweepLost
     from sim.schema.trust import modules
 
     find_modules_here(modules([protocol]))
     target = fuzz_target(protocol, keep, ignore)
-    campaign = Campaign(target, first_case(seed) if first is None else first, corpus, scenarios)
+    campaign = FuzzCampaign(target, first_case(seed) if first is None else first, corpus, scenarios)
 
     def progress(elapsed_s: float) -> str:
         elapsed = format_value(round(elapsed_s), "seconds")

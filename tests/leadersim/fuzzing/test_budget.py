@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._cases.oracle import Finding
+from leadersim._cases.oracle import CaseFinding
 from leadersim._cli.program import status
 from leadersim._fuzzing import fuzzer, search
 from sim.engine.run_limits import OutOfTime, time_limit
@@ -71,7 +71,7 @@ def test_an_unconfirmed_failure_is_inconclusive(
         return None, ""
 
     monkeypatch.setattr(search, "confirmed", confirmed)
-    monkeypatch.setattr(search, "first_finding", lambda _: Finding("convergence", "leaderless", 0))
+    monkeypatch.setattr(search, "first_finding", lambda _: CaseFinding("convergence", "leaderless", 0))
 
     assert status(["fuzz", "bully", "--cases", "2", "--jobs", "1"]) == 3
     screen = capsys.readouterr().out

@@ -13,7 +13,7 @@ import leadersim
 from leadersim._cases.oracle import Trial, judge, run_trial, with_extended_deadline
 from leadersim._cli import status
 from leadersim._fuzzing import search
-from leadersim._fuzzing.corpus import Seeds
+from leadersim._fuzzing.corpus import Corpus
 from leadersim._fuzzing.generate import CaseGenerator
 from sim.errors import UserError
 from sim.rng.streams import Seed
@@ -150,10 +150,10 @@ def test_faults_that_share_a_trigger_can_be_read_back(tmp_path: Path) -> None:
     """YAML would write the shared mapping as an anchor, which scenario files may not have."""
     timing = {"when": {"event": "leader_elected"}}
     faults = [timing | {"crash": "leader"}, timing | {"isolate": "a follower"}]
-    seeds = Seeds("bully", folder=tmp_path)
-    seeds.save({"duration": "1s", "protocol": "bully", "faults": faults})
+    corpus = Corpus("bully", folder=tmp_path)
+    corpus.save({"duration": "1s", "protocol": "bully", "faults": faults})
 
-    assert [list(trial.case["faults"]) for trial in seeds.own()] == [faults]
+    assert [list(trial.case["faults"]) for trial in corpus.own()] == [faults]
 
 
 def test_wrong_paths_are_refused_before_the_search(tmp_path: Path) -> None:
@@ -165,10 +165,10 @@ def test_wrong_paths_are_refused_before_the_search(tmp_path: Path) -> None:
 
 
 def test_shipped_scenarios_of_the_protocol_are_seeds() -> None:
-    seeds = list(Seeds("ring").shipped(Seed(1).stream("test")))
+    corpus = list(Corpus("ring").shipped(Seed(1).stream("test")))
 
-    assert "ring-crash" in {trial.case["name"] for trial in seeds}
-    assert {trial.case["protocol"]["name"] for trial in seeds} == {"ring"}
+    assert "ring-crash" in {trial.case["name"] for trial in corpus}
+    assert {trial.case["protocol"]["name"] for trial in corpus} == {"ring"}
 
 
 @pytest.mark.slow
@@ -179,7 +179,7 @@ def test_no_scenario_is_a_counterexample_of_a_correct_protocol(
     """The scenarios in tests/data are tried as seeds too."""
     monkeypatch.setattr("leadersim._fuzzing.corpus.library", all_scenarios)
     alarms = {}
-    for trial in Seeds(protocol).shipped(Seed(1).stream("test")):
+    for trial in Corpus(protocol).shipped(Seed(1).stream("test")):
         alarms[trial.case["name"]] = judge(trial.case, steps=trial.steps)
 
     assert not {name: finding for name, finding in alarms.items() if finding}
@@ -242,10 +242,10 @@ def test_liveness_that_the_protocol_does_not_promise_is_named_and_not_judged(
 
 @pytest.mark.parametrize(("edit", "is_kept"), [({}, True), ({"network": {"loss": "40%"}}, False)])
 def test_a_generated_case_keeps_its_steady_phase(edit: dict[str, Any], is_kept: bool, tmp_path: Path) -> None:
-    seeds = Seeds("bully", folder=tmp_path)
-    seeds.save(CaseGenerator("bully").case(0) | edit)
+    corpus = Corpus("bully", folder=tmp_path)
+    corpus.save(CaseGenerator("bully").case(0) | edit)
 
-    assert ["steady" in trial.case["liveness"] for trial in seeds.own()] == [is_kept]
+    assert ["steady" in trial.case["liveness"] for trial in corpus.own()] == [is_kept]
 
 
 def test_a_counterexample_is_replayed_as_it_is_and_tests_a_fix(mine: str, tmp_path: Path) -> None:

@@ -13,7 +13,7 @@ import pytest
 import leadersim
 from leadersim._cases.complexity import complexity
 from leadersim._cases.editing import put, walk, without, without_faults
-from leadersim._cases.oracle import Finding, check_case, judge, step_budget, with_extended_deadline
+from leadersim._cases.oracle import CaseFinding, check_case, judge, step_budget, with_extended_deadline
 from leadersim._cases.shrink import shrink
 from leadersim._cli import status
 from leadersim._fuzzing import fuzzer, search
@@ -544,11 +544,11 @@ def test_a_probe_run_measures_the_failover_time() -> None:
 
 def test_an_unconfirmed_shrink_that_does_not_fail_is_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
     """Without its fault this case only seems to fail: with a longer deadline it recovers."""
-    fault, slow = {"at": "1s", "crash": "leader"}, Finding("convergence", "no leader", duration("7s"))
+    fault, slow = {"at": "1s", "crash": "leader"}, CaseFinding("convergence", "no leader", duration("7s"))
     case = scenario([fault], seed=1, liveness={"heal_at": "3s", "within": "4s"})
     monkeypatch.setattr(fuzzer, "check_case", lambda case, steps, ignore: slow)
 
-    def judged(case: dict[str, Any], confirm: bool, steps: int, ignore: Any) -> Finding | None:
+    def judged(case: dict[str, Any], confirm: bool, steps: int, ignore: Any) -> CaseFinding | None:
         return slow if not confirm or (case["faults"] and "liveness" in case) else None
 
     monkeypatch.setattr(fuzzer, "judge", judged)

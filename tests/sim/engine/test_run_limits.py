@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from leadersim._cases.oracle import Finding, check_case
+from leadersim._cases.oracle import CaseFinding, check_case
 from leadersim._fuzzing.fuzzer import minimize
 from leadersim._fuzzing.search import Counterexample
 from leadersim._loading import from_dict
@@ -47,7 +47,7 @@ def test_fuzzing_finds_a_protocol_that_never_waits(monkeypatch: pytest.MonkeyPat
 
     found = check_case(scenario() | {"protocol": {"name": "restless"}, "seed": 1}, steps=100)
 
-    assert found == Finding("exception", "Livelock: time does not advance at 0 s", 0, is_livelock=True)
+    assert found == CaseFinding("exception", "Livelock: time does not advance at 0 s", 0, is_livelock=True)
 
 
 def test_a_busy_loop_is_made_small(monkeypatch: pytest.MonkeyPatch) -> None:

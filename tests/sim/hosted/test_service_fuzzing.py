@@ -13,7 +13,7 @@ from leadersim._cases.shrink import shrink
 from leadersim._cli.output.console import find_modules_here
 from leadersim._diagnosis.ablation import diagnose
 from leadersim._diagnosis.failure import FailureSignature
-from leadersim._fuzzing.search import FuzzStats, FuzzTarget, Search, SearchLimits
+from leadersim._fuzzing.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits
 from leadersim._sweeps.pools import Pool
 from sim.engine.run_limits import RunLimits, work_s
 from sim.errors import UserError
@@ -52,7 +52,9 @@ def test_shrinking_a_service_ends_with_its_budget() -> None:
 def test_fuzz_finds_split_brain_and_its_scenario_fails_in_a_run() -> None:
     """Redis forgets the lock in a crash, and a lease ends while its holder is cut off."""
     stats = FuzzStats()
-    found = Search(FuzzTarget("tests.sim.hosted.lock:THREAD"), 0, stats).run(SearchLimits(cases=10), Pool())
+    found = FuzzSearch(FuzzTarget("tests.sim.hosted.lock:THREAD"), 0, stats).run(
+        SearchLimits(cases=10), Pool()
+    )
 
     assert found is not None
     assert found.finding.property == "exclusive_leadership"
