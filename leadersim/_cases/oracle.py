@@ -79,7 +79,7 @@ class CaseFinding:
     is_livelock: bool = False
 
     def for_answer(self, seed: int | None = None) -> Finding:
-        """Return it as a screen shows it."""
+        """Return the coded finding that reports this violation."""
         if self.property == EXCEPTION:
             return Finding("simulation-failed", {"message": self.evidence}, seed)
         code = "liveness-violated" if self.property in LIVENESS else "invariant-violated"
@@ -212,7 +212,10 @@ def _fault_free_variants(case: Case) -> Iterator[dict[str, Any]]:
 
 
 def may_need_more_time(case: Case, broken_property: str) -> bool:
-    """Return whether a longer deadline could remove the violation. A quiescent case had a long one."""
+    """Return whether a longer deadline could remove the violation.
+
+    A test case with a steady phase already has an ample deadline.
+    """
     return broken_property in LIVENESS_PROPERTIES and "steady" not in case["liveness"]
 
 

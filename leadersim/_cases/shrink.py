@@ -142,14 +142,11 @@ class _ScenarioShrinker:
             except UserError:  # the candidate is not a valid scenario
                 break
             # A run without a leader is extended, but a reader expects the failure within the duration.
-            if at_ns is not None and at_ns <= max(duration(case["duration"]), self._overrun_ns()):
+            overrun_ns = self.at_ns if self.at_ns > duration(self.case["duration"]) else 0
+            if at_ns is not None and at_ns <= max(duration(case["duration"]), overrun_ns):
                 self.case, self.at_ns = case, at_ns
                 return True
         return False
-
-    def _overrun_ns(self) -> int:
-        """Return the time of the current failure if it is beyond the duration, else 0."""
-        return self.at_ns if self.at_ns > duration(self.case["duration"]) else 0
 
     def shorter(self, case: Case) -> Iterator[Case]:
         """Yield the case ending shortly after its failure, then much sooner. This is a shrink pass."""

@@ -34,11 +34,11 @@ SEEDS_MIN, SEEDS_MAX = 4, 240
 RESIDUAL_RATIO = 5
 """A fault still counts as necessary if, without it, up to one in this many failures remains."""
 _GOLDEN = (5**0.5 - 1) / 2
-"""Its multiples are spread evenly between 0 and 1, however few there are."""
+"""The golden ratio. The fractional parts of its first multiples are spread evenly between 0 and 1."""
 CHANCE = 0.02
-"""A variant is run so often that one without effect has no failure with at most this probability."""
+"""The highest probability with which a variant that has no effect may pass all its runs by chance."""
 CONFIRMING_FAILURES = 60
-"""If there is time, it is then run until the unchanged scenario would have failed this often.
+"""If there is time, a variant is run until the unchanged scenario would have failed this often.
 
 That rules out, with 95 % confidence, that more than one in 20 of the failures remain.
 """
@@ -162,7 +162,7 @@ class _Trials:
     ) -> None:
         self.signature, self._case, self._confirming_s, self._pool = signature, case, confirming_s, pool
         start_s, variants = work_s(), 3 + len(injected_faults(case))  # baseline and two fault classes
-        # A bug, or one particular outage, is sought with the very timing that has shown it.
+        # A bug, or one particular outage, may depend on the exact timing, so its faults are not shifted.
         self.shift_ns = 0 if signature.is_bug or signature.period_ns else room_to_shift(case)
         self.failing: list[int] = []
         self.seeds: list[int] = []
@@ -185,7 +185,7 @@ class _Trials:
         self.significant = self.are_fewer(0)
 
     def _with_seed(self, case: Case, seed: int) -> Case:
-        """Return a variant with a seed. Except with the user's own, its faults also strike a little later."""
+        """Return a variant with a seed. Unless that is the user's seed, the faults are also delayed."""
         if seed == self._case["seed"] or not self.shift_ns:
             return {**case, "seed": seed}
         return {**delayed(case, round(self.shift_ns * (seed * _GOLDEN % 1))), "seed": seed}
@@ -334,7 +334,7 @@ def _mitigations(
     candidates = list(dict.fromkeys((*likely, *mitigations(scenario))))
     effective: dict[Mitigation, int] = {}
     for mitigation in candidates:
-        # Fencing changes nothing that a fault depends on, so it is not why one misses with some seeds.
+        # Fencing cannot make a fault miss its target, so a missed fault does not count against it.
         allowed = {*tolerated, "fault-missed"} if mitigation in fence(scenario) else tolerated
         is_advisable = partial(_is_advisable, trials.signature, allowed)
         own_end_s = inf if mitigation in likely else end_s

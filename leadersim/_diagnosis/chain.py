@@ -45,7 +45,7 @@ _AT = attrgetter("at_ns")
 
 @dataclass(frozen=True, slots=True)
 class _Incident:
-    """The period that a chain tells.
+    """The period that a chain covers.
 
     Attributes:
         harm: The steps that state the subject itself.
@@ -134,7 +134,7 @@ def _outage(facts: Facts, outage: Outage) -> _Incident:
 
 
 def _horizon_ns(facts: Facts, subject: Outage | LeaderChange, from_ns: int) -> int:
-    """Return the start of the fault that caused it or, without one, the time that a recovery may take ago."""
+    """Return when the fault that caused the subject began or, without one, one recovery bound earlier."""
     if subject.fault is not None:
         return min(subject.fault.at_ns, from_ns)
     return from_ns - facts.start.recovery_bound_ns
@@ -234,11 +234,8 @@ def _raw_steps(facts: Facts, traffic: Traffic, incident: _Incident) -> Iterator[
 
 
 def _distinct(steps: Iterable[ChainStep]) -> list[ChainStep]:
-    kept: list[ChainStep] = []
-    for each in steps:
-        if each not in kept:
-            kept.append(each)
-    return kept
+    """Return the steps in their order, without exact duplicates."""
+    return list({repr(each): each for each in steps}.values())
 
 
 def _without_repeats(steps: Iterable[ChainStep]) -> list[ChainStep]:

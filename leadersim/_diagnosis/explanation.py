@@ -128,7 +128,7 @@ def _incident(scenario: Scenario, case: Case) -> tuple[Result, Finding | None, F
 def _ended_by(
     exception: FailureSignature, scenario: Scenario, case: Case
 ) -> tuple[Result, Finding, FailureSignature]:
-    """Return a run up to its exception. That may be only a consequence of a bug, which then comes first."""
+    """Return a run up to its exception. If a bug came before the exception, that is explained."""
     incident = Result(**vars(full_trace(case, exception)), expect=scenario.expect, scenario=scenario)
     raised = next((f for f in incident.summary.findings if f.metric == VIOLATION_PREFIX + EXCEPTION), None)
     if raised is None:

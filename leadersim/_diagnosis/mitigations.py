@@ -44,7 +44,7 @@ _UNKNOWN = "not known"
 _GIVES_UP_SOONER = "a shorter loss of contact makes a healthy leader give up"
 _REPLACED_LATER = "a dead or paused leader is replaced later, and longer faults can still cause this"
 STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
-    # The kind, the factor and the cost, the cheapest first. Flags and texts declare their own.
+    # The kind, the factor and the cost, the cheapest first. A flag or text declares its own change and cost.
     ("validity", 1, _UNKNOWN),
     ("renewal", HALF, "more messages"),
     ("heartbeat", HALF, "more messages"),
@@ -134,7 +134,9 @@ def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:
 
 def _longest_ns(length: int | Distribution | None) -> int:
     """Return a fixed duration, or the 99th percentile of a distribution."""
-    return length or 0 if isinstance(length, int | None) else quantiles(length, [0.99])[0]
+    if isinstance(length, int | None):
+        return length or 0
+    return quantiles(length, [0.99])[0]
 
 
 def fence(scenario: Scenario) -> Iterator[Mitigation]:

@@ -126,21 +126,15 @@ def fuzz(
     campaign = FuzzCampaign(target, first_case(seed) if first is None else first, folder, paths)
     campaign.run(SearchLimits.of(seconds, cases), jobs, scheduler)
     result = campaign.result()
-    return saved(result, out) if result and out is not None else result
-
-
-def saved(result: FuzzResult, path: Path | str) -> FuzzResult:
-    """Write the counterexample, and return the result with that `file`."""
-    result.write(path)
-    return replace(result, file=Path(path))
+    return result._saved(out) if result and out is not None else result
 
 
 @dataclass(slots=True)
 class FuzzCampaign:
-    """A search and its shrinking, while they run. `result` is valid throughout, also after an interruption.
+    """A running search, followed by the shrinking of its counterexample.
 
-    The attributes are those of `FuzzResult`. `on_found` is told of a counterexample before it is shrunk, and
-    `result` may use `report_s` CPU seconds.
+    `result` can be called at any time, also after an interruption, and may use `report_s` CPU seconds.
+    `on_found` is called with a counterexample before it is shrunk. `FuzzResult` has the other attributes.
     """
 
     target: FuzzTarget
@@ -190,7 +184,7 @@ class FuzzCampaign:
             if self.counterexample and self.counterexample.source not in corpus.counterexamples():
                 try:
                     corpus.save(self.scenario)
-                except UserError as error:  # the result matters more
+                except UserError as error:  # the result must still be reported
                     self.skipped.append(f"saving the corpus: {error}")
 
     def _shrink(self, found: Counterexample) -> None:
@@ -372,9 +366,8 @@ def minimize(
         return finding.at_ns
 
     minimal, end_s = counterexample.case, work_s() + budget_s
-    if may_need_more_time(
-        minimal, violated
-    ):  # Confirming a liveness violation or a busy loop is slow. Shrink with a cheap check; confirm once.
+    # Confirming a liveness violation or a busy loop is slow, so shrink with a cheap check and confirm once.
+    if may_need_more_time(minimal, violated):
         guess = shrink.shrink_faults_and_nodes(minimal, lambda case: fails(case, confirm=False), budget_s / 2)
         minimal = minimal if fails(guess) is None else guess
     if counterexample.finding.is_livelock:

@@ -25,7 +25,14 @@ from typing import Any
 
 from leadersim._cases.oracle import STEPS
 from leadersim._fuzzing.probe import EventProfile, ProbeResult, can_be_fenced, probe, profile_events
-from leadersim._fuzzing.random_faults import Entry, FaultContext, log_uniform, random_faults, us
+from leadersim._fuzzing.random_faults import (
+    DRIFT_MAX_PPM,
+    Entry,
+    FaultContext,
+    log_uniform,
+    random_faults,
+    us,
+)
 from leadersim._fuzzing.random_parameters import ParameterSampler, timeouts_of
 from leadersim._fuzzing.targeted_faults import bad_network, churn, lost_replies, targeted_faults
 from protocols import registry
@@ -102,7 +109,7 @@ class CaseGenerator:
     def __init__(self, name: str, keep: Collection[str] = ()) -> None:
         """Prepare to generate cases for protocol `name`. Settings in `keep` stay at their defaults."""
         self.name = name
-        self.stream_name = f"hunt {name}"  # another text would give every seed other test cases
+        self.stream_name = f"hunt {name}"  # changing this name changes every test case
         self.spec = registry.get(name)
         self.sampler = ParameterSampler(self.spec, keep)
         self._log = keeps_log(self.spec)
@@ -346,7 +353,9 @@ class CaseGenerator:
         """Return clock drift and offsets within the fault model, often at its limits."""
         tolerates = context.tolerates
         ppm = (
-            DEFAULT_DRIFT_PPM if tolerates.clock_rate_ppm is None else min(300_000, tolerates.clock_rate_ppm)
+            DEFAULT_DRIFT_PPM
+            if tolerates.clock_rate_ppm is None
+            else min(DRIFT_MAX_PPM, tolerates.clock_rate_ppm)
         )
         error = max(context.timeouts) if tolerates.clock_error_ns is None else tolerates.clock_error_ns
         between: Any = {"uniform": [f"-{ppm}ppm", f"{ppm}ppm"]}

@@ -62,11 +62,7 @@ def probe(
             admin_commands = _admin_commands(cluster)
             uses_tcp = all(cluster.nodes[name].tcp.programs for name in cluster.roles)
             failover_ns, steps = _measure_failover(cluster, silent)
-    except (
-        Exception,
-        EndlessLoop,
-        SystemExit,
-    ):  # a bug in the protocol, which the test case itself will report
+    except (Exception, EndlessLoop, SystemExit):  # the test case itself will report this bug
         return ProbeResult()
     return ProbeResult(failover_ns, steps / max(1, cluster.now), admin_commands, uses_tcp)
 

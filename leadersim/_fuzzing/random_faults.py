@@ -18,6 +18,8 @@ Entry = dict[str, Any]
 US = 1000
 SHORTEST_NS = 2000
 """Pauses are generated only if the protocol tolerates longer ones than this."""
+DRIFT_MAX_PPM = 300_000
+"""The largest error of a clock's rate that is generated, whatever the protocol tolerates."""
 MAX_OCCURRENCES = 300
 """A cap on the expected occurrences of one recurring fault, which leaves steps for the protocol."""
 
@@ -120,9 +122,8 @@ def _isolate(rng: Stream, context: FaultContext, target: str) -> Entry:
 
 
 def _partition(rng: Stream, context: FaultContext, target: str) -> Entry:
-    other_side = (
-        "others" if rng.chance(0.6) else "a server"
-    )  # with one server, the rest stay connected to both sides
+    # With one server on the other side, the rest stay connected to both sides.
+    other_side = "others" if rng.chance(0.6) else "a server"
     return {"partition": [[target], [other_side]], "for": context.duration(rng), **_mode(rng, context)}
 
 
@@ -171,7 +172,7 @@ def _step(rng: Stream, context: FaultContext, target: str) -> Entry:
 
 def _rate(rng: Stream, context: FaultContext, target: str) -> Entry:
     limit_ppm = context.tolerates.clock_rate_ppm
-    rate = 300_000 if limit_ppm is None else min(300_000, limit_ppm)
+    rate = DRIFT_MAX_PPM if limit_ppm is None else min(DRIFT_MAX_PPM, limit_ppm)
     return {
         "clock": {"of": target, "rate": rng.choice(("", "-")) + f"{rate}ppm"},
         "for": context.duration(rng),

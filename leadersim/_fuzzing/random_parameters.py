@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import Field, fields, replace
 from typing import Any
 
@@ -206,7 +206,7 @@ class ParameterSampler:
         valid = [
             both for both in self._switched(new) if self.is_valid(both) and field in effective_fields(both)
         ]
-        return sampler.one_of(valid) if valid else None
+        return sampler.rng.choice(valid) if valid else None
 
     def is_valid(self, parameters: Any) -> bool:
         """Return whether the settings satisfy all rules. A rule that raises counts as violated."""
@@ -221,26 +221,20 @@ class ParameterSampler:
 
     def to_settings(self, parameters: Any) -> dict[str, Any]:
         """Return the values that have an effect and differ from the defaults, in scenario syntax."""
-        values = {
-            field.name: (getattr(parameters, field.name), field.metadata["unit"])
-            for field in effective_fields(parameters)
-        }
         return {
-            name: _FORMATTERS.get(unit, lambda value: value)(value)
-            for name, (value, unit) in values.items()
-            if value != getattr(self.default, name)
+            field.name: _written(field.metadata["unit"], getattr(parameters, field.name))
+            for field in effective_fields(parameters)
+            if getattr(parameters, field.name) != getattr(self.default, field.name)
         }
 
 
-def _duration(value: int) -> str:
-    return us(value) if value else "0s"
-
-
-_FORMATTERS: dict[str, Callable[[Any], Any]] = {
-    "duration": _duration,
-    "duration_range": lambda value: [_duration(end) for end in value],
-    "rate": lambda value: f"{max(1, round(SECOND / value))}/s",
-}
+def _written(unit: str, value: Any) -> Any:
+    """Return the value of a setting as a scenario has it."""
+    if unit == "duration":
+        return us(value) if value else "0s"
+    if unit == "duration_range":
+        return [_written("duration", end) for end in value]
+    return f"{max(1, round(SECOND / value))}/s" if unit == "rate" else value
 
 
 class _ValueSampler:
@@ -249,7 +243,7 @@ class _ValueSampler:
     def __init__(
         self, rng: Stream, current: Any, timeouts: list[int], sizes: Collection[str], quiescent: bool
     ) -> None:
-        self._rng = rng
+        self.rng = rng
         self._sizes = sizes
         self._current = current
         self._timeouts = timeouts
@@ -262,22 +256,21 @@ class _ValueSampler:
 
     def chance(self, field: Field[Any]) -> float:
         """Return the probability that a setting is changed."""
-        if field.metadata["unit"] in ("flag", "text"):
-            return self._flag_chance if field.metadata["unit"] == "flag" else 0.35
-        is_time = field.metadata["unit"].startswith("duration") and getattr(self._current, field.name)
-        if field.metadata["unit"] == "ratio":  # usually an error bound, and faults are as large as it allows
-            return 0 if self._quiescent else self._intensity * 0.7
-        return (
-            0 if self._quiescent else self._intensity * (0.9 if field.name in self._sizes or is_time else 0.4)
-        )
-
-    def one_of(self, settings: list[Any]) -> Any:
-        """Choose one of several valid settings."""
-        return self._rng.choice(settings)
+        unit = field.metadata["unit"]
+        if unit == "flag":
+            return self._flag_chance
+        if unit == "text":
+            return 0.35
+        if self._quiescent:
+            return 0
+        if unit == "ratio":  # usually an error bound, and faults are as large as it allows
+            return self._intensity * 0.7
+        is_time = unit.startswith("duration") and getattr(self._current, field.name)
+        return self._intensity * (0.9 if field.name in self._sizes or is_time else 0.4)
 
     def value(self, field: Field[Any], old: Any) -> Any:
         """Return a new value for a setting."""
-        rng, unit = self._rng, field.metadata["unit"]
+        rng, unit = self.rng, field.metadata["unit"]
         if unit == "duration_range":
             return self._range(*old)
         if unit == "duration":
@@ -294,13 +287,13 @@ class _ValueSampler:
 
     def _switched_on(self) -> int:
         """Return a duration whose default is zero. It may belong to the time scale of any other timeout."""
-        if self._rng.chance(0.5):
-            return self._near(self._rng.choice(self._timeouts))
-        return _whole_us(log_uniform(self._rng, self._shortest, 10 * self._shortest))
+        if self.rng.chance(0.5):
+            return self._near(self.rng.choice(self._timeouts))
+        return _whole_us(log_uniform(self.rng, self._shortest, 10 * self._shortest))
 
     def _near(self, time_ns: int) -> int:
         drawn = self._shortest * (time_ns / self._shortest) ** self._power
-        return _whole_us(drawn * log_uniform(self._rng, 0.4, 2.5))
+        return _whole_us(drawn * log_uniform(self.rng, 0.4, 2.5))
 
     def _range(self, first: int, last: int) -> tuple[int, int]:
         """Return a new range of the same relative width, which elections rely on (Raft §5.2)."""
@@ -312,8 +305,8 @@ class _ValueSampler:
     def _ratio(self, old: float) -> float:
         """Return a new ratio. Error bounds become large, to expose code that ignores them."""
         if 0.1 <= old < 1:  # a fraction, for example of a lease
-            return float(f"{log_uniform(self._rng, 0.05, 0.9):.4g}")
-        factor = log_uniform(self._rng, 5, 90)
+            return float(f"{log_uniform(self.rng, 0.05, 0.9):.4g}")
+        factor = log_uniform(self.rng, 5, 90)
         ratio = 1 + (old - 1) * factor if old >= 1 else min(0.5, old * factor)
         return float(f"{ratio:.4g}")
 

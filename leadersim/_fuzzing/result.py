@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -33,9 +33,12 @@ from sim.schema.yaml_document import to_yaml
 from sim.steps.file import has_steps
 
 DRAWN_MAX = 150
-"""A counterexample with more steps, as when the shrinking was cut short, is only saved."""
+"""The most steps that are drawn. A longer counterexample is only saved."""
 CASES_MIN = 100
-"""The fewest test cases with which a search passes. They find 95 % of the bugs that 3 % of cases show."""
+"""The fewest test cases with which a search passes.
+
+A bug that shows in 3 % of the test cases is then found with a probability of 95 %.
+"""
 LINES = 8
 """How many lines about skipped files are printed."""
 
@@ -173,6 +176,11 @@ class FuzzResult(Displayed):
         if not self:
             raise UserError(f"{path} was not written: there is no counterexample")
         write_text(Path(path), to_yaml(self.scenario))
+
+    def _saved(self, path: Path | str) -> FuzzResult:
+        """Write the counterexample, and return the result with that `file`."""
+        self.write(path)
+        return replace(self, file=Path(path))
 
     # The answer ---------------------------------------------------------------------------------
 

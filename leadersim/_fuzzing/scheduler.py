@@ -34,7 +34,7 @@ RARE = 0.015
 RECOVERY_TURNS = 100
 """The most turns for which a cluster that is stuck is left in peace."""
 RECOVERY_TIMEOUTS = 12
-"""After so many timers without a leader, the partition is taken to leave no quorum."""
+"""After this many timers without a leader, the scheduler assumes that the partition leaves no quorum."""
 TIMERS_MAX = 30
 """The most timers that one move fires."""
 
@@ -80,7 +80,7 @@ class StepScheduler:
         world.listen("service_led", self._on_elected)
 
     def drive(self, turns: int) -> None:
-        """Take steps for so many turns, or until the first violation."""
+        """Take steps for `turns` turns, or until the first violation."""
         rng, ready = self._rng, self._ready
         moves, weights = self._draw_moves()
         for event in EVENTS:

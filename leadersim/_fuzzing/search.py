@@ -294,7 +294,7 @@ class FuzzSearch:
         self.first = first
         self.stats = stats
         self.corpus = corpus or Corpus(target.protocol, target.keep)
-        self._finished: set[Path | None] = set()  # also the files that are beyond the assumptions
+        self._finished: set[Path] = set()  # also the files that are beyond the assumptions
         self.left_s = inf  # of the budget of the worker that has used most; negative in overtime
 
     def run(self, limits: SearchLimits, pool: Pool) -> Counterexample | None:
@@ -355,7 +355,7 @@ class FuzzSearch:
                 )
             self.corpus.skip(trial.source or f"test case {self.first + stats.cases}", reason)
             return None
-        if not outcome.is_incomplete:
+        if trial.source and not outcome.is_incomplete:
             self._finished.add(trial.source)
         stats.cases += 1
         stats.elections += outcome.elections

@@ -8,6 +8,7 @@ from typing import Any
 
 from leadersim._cases.oracle import CaseFinding
 from leadersim._fuzzing.generate import GROUP_SIZE
+from leadersim._fuzzing.random_faults import DRIFT_MAX_PPM
 from leadersim._fuzzing.random_parameters import ParameterSampler, timeouts_of
 from leadersim._fuzzing.scheduler import StepScheduler
 from leadersim._steps.verdict import judged
@@ -22,7 +23,6 @@ from sim.steps.file import takes_steps, written
 
 TURNS = (300, 1000, 2000)
 """The lengths of test cases. Short ones try more weights, and long ones reach deeper states."""
-DRIFT_MAX_PPM = 300_000
 
 
 def is_asynchronous(spec: ProtocolSpec) -> bool:
@@ -34,7 +34,7 @@ def is_asynchronous(spec: ProtocolSpec) -> bool:
 
 
 def groups_per_scenario_group(spec: ProtocolSpec) -> int:
-    """Return how many groups of executions follow each group of scenarios, each of which takes longer."""
+    """Return how many groups of executions follow each group of scenarios. Executions are much faster."""
     if not takes_steps(spec):
         return 0
     return 6 if is_asynchronous(spec) else 2
@@ -59,7 +59,7 @@ class StepCases:
         self._parameters = lru_cache(maxsize=1)(self._draw_parameters)
 
     def setup(self, number: int, near: Any = None) -> Setup:
-        """Return the settings and clocks of a test case. A clock that may drift does so as much as it may.
+        """Return the settings and clocks of a test case. Each clock drifts as much as the protocol allows.
 
         The settings are derived from those of `near`, if it is given.
         """
@@ -86,7 +86,7 @@ class StepCases:
 
 @quiet_collector()
 def explore(setup: Setup, number: int, turns: int = 0) -> StepCase:
-    """Run the test case with this number, for so many turns of the scheduler or for one of `TURNS`."""
+    """Run the test case with this number, for `turns` turns of the scheduler or for one of `TURNS`."""
     execution, rng = Execution(setup), Seed(number).stream("steps")
     scheduler = StepScheduler(execution, rng, timeouts_of(setup.spec, setup.parameters))
     finding = judged(execution, partial(scheduler.drive, turns or rng.choice(TURNS)))

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from copy import deepcopy
 
-from leadersim._fuzzing.probe import Event, EventProfile
+from leadersim._fuzzing.probe import EventProfile
 from leadersim._fuzzing.random_faults import (
     TARGETS,
     Entry,
@@ -143,17 +143,14 @@ def targeted_faults(rng: Stream, context: FaultContext, profile: EventProfile) -
     ]
 
 
-def condition(event: Event) -> Entry:
-    """Return the `when:` block that matches every occurrence of an event."""
-    kind, name = event
-    return {"event": kind} | ({"record" if kind == "saving" else "message": name} if name else {})
-
-
 def trigger(rng: Stream, context: FaultContext, profile: EventProfile) -> Entry:
     """Return an event trigger. It skips most occurrences of a frequent event, to allow progress."""
     (event, name), count = rng.choice(list(profile.events.items()))
     nth = count * context.failover_ns * log_uniform(rng, 1, 8) / profile.duration_ns
-    when = condition((event, name)) | {"nth": min(count, max(rng.choice((1, 2, 3)), round(nth)))}
+    when: Entry = {"event": event}
+    if name:
+        when["record" if event == "saving" else "message"] = name
+    when["nth"] = min(count, max(rng.choice((1, 2, 3)), round(nth)))
     if event == "saving":
         when["event"] = rng.choice(("saving", "saved"))
     jitter = {} if rng.chance(0.5) else {"jitter": us(context.latency_ns * log_uniform(rng, 0.3, 10))}

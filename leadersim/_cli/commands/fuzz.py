@@ -168,10 +168,8 @@ def _default_path(result: FuzzResult) -> Path:
 
 
 def _saved(result: FuzzResult, path: Path) -> FuzzResult:
-    from leadersim._fuzzing.fuzzer import saved
-
     try:
-        return saved(result, path)
+        return result._saved(path)
     except UserError as error:
         warn(f"{error}; the counterexample is printed instead")
         return result
