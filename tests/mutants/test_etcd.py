@@ -112,7 +112,7 @@ def watches_from_now(prefix: str, newest: int) -> Script:
 
 @mutant(election, wait_deletes=watches_from_now)
 def test_e12_a_watch_begins_where_the_read_ended(mutated: bool) -> None:
-    """Otherwise a contender waits for ever if the key is deleted in between."""
+    """A contender must not wait for ever if the key is deleted between its read and its watch."""
     made = store(1, 2)
     campaign(made, 1)
     step = campaign(made, 2)[1].waits_for
@@ -185,7 +185,7 @@ def herd(prefix: str, newest: int) -> Script:
 
 @mutant(election, wait_deletes=herd)
 def test_e16_a_change_wakes_one_contender(mutated: bool) -> None:
-    """And not all nine that wait."""
+    """A change of leader wakes one of the nine waiting contenders, not all of them."""
     made = store(*range(1, 11))
     waits = [campaign(made, lease)[1].waits_for for lease in range(1, 11)][1:]
     made.apply(LeaseRevoke(1))
@@ -212,7 +212,7 @@ def test_e05_a_deadline_from_the_reply_is_late(deadline: str, overlaps: bool) ->
 
 @pytest.mark.parametrize(("obey", "leaders"), [(True, ["n2"]), (False, ["n1", "n2"])])
 def test_e17_a_leader_stops_when_its_session_is_over(obey: bool, leaders: list[str]) -> None:
-    """Otherwise it leads beside the next one."""
+    """A leader that ignores the end of its session leads beside its successor."""
     bench = led_by_n1(obey_done=obey)
     bench.separate("n1")
     bench.pass_time(10 * S)
@@ -233,7 +233,7 @@ def test_e18_writes_need_a_fence(fenced: str, harm: bool) -> None:
 
 @pytest.mark.parametrize(("ensure", "leaders"), [(True, 1), (False, 2)])
 def test_e07_an_old_leader_must_not_answer_keep_alives(ensure: bool, leaders: int) -> None:
-    """Its client thinks for ever that it leads (etcd 15247). Without CheckQuorum, as if it were stuck."""
+    """A stuck old leader keeps its client leading for ever (etcd 15247). CheckQuorum is off for that."""
     # The clients start at different members, so that not all of them watch through the one that is cut off.
     orders = [["s1", "s2", "s3"], ["s2", "s3", "s1"], ["s3", "s1", "s2"]]
     with patch("protocols.etcd.client.shuffled", side_effect=orders):
@@ -249,7 +249,7 @@ def test_e07_an_old_leader_must_not_answer_keep_alives(ensure: bool, leaders: in
 
 @mutant(Lessor, demote=lambda lessor: None)
 def test_e08_an_old_lessor_must_not_revoke(mutated: bool) -> None:
-    """It would end leases that clients renew at the new leader (etcd 12528, 15247)."""
+    """An old lessor would end leases that clients renew at the new leader (etcd 12528, 15247)."""
     bench = led_by_n1(ensure_leadership=False)
     bench.separate(bench.member())
     bench.pass_time(4 * S)

@@ -51,7 +51,7 @@ def incident(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
 def test_the_pause_was_necessary_and_the_cut_was_not(
     incident: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The fence that it names is tried by the reader, and works."""
+    """The run passes with the setting that `explain` names."""
     assert status(["explain", incident, "--json"]) == 0
     output = json.loads(capsys.readouterr().out)
 
@@ -181,7 +181,7 @@ def test_a_fault_has_the_users_words_and_its_timing() -> None:
 
 
 def test_without_a_budget_each_fault_is_left_out_once_and_then_all() -> None:
-    """Runs may take long. What one run shows is called uncertain."""
+    """With no budget there is one run of each variant, and the result is not significant."""
     text = INCIDENT.replace("isolate: leader, for: 12s", "pause: leader, for: 40s").replace("160s", "200s")
     found = diagnose(
         {**yaml.safe_load(text), "seed": 1},
@@ -196,7 +196,7 @@ def test_without_a_budget_each_fault_is_left_out_once_and_then_all() -> None:
 
 @pytest.mark.slow
 def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """It takes two crashes of the leader to have three leaders."""
+    """Three leaderships need both crashes of the leader."""
     faults = "faults=[{at: 20s, crash: leader}, {at: 80s, crash: leader}]"
 
     assert status(["explain", incident, "--set", faults, "--set", "expect={detail.leaderships: '<= 2'}"]) == 0
@@ -240,7 +240,7 @@ def test_a_run_that_cannot_end_fails_and_is_explained(
     process: type[Raft],
     output: str,
 ) -> None:
-    """Like any other counterexample: exit code 1, the command that explains it, and a page."""
+    """An exception or a busy loop gives exit code 1, names `explain`, and has a page."""
     monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", 1000)
     monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=process))
     Path(incident).write_text(
@@ -262,7 +262,7 @@ def test_a_run_that_cannot_end_fails_and_is_explained(
 def test_a_setting_that_ends_in_an_exception_is_no_mitigation(
     incident: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The fence is still named."""
+    """Fencing is still offered after a candidate has raised an exception."""
     monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=Raises))
     offered = [Mitigation("protocol.name=slip", "none")]
     monkeypatch.setattr("leadersim._diagnosis.ablation.mitigations", lambda scenario: offered)
@@ -282,7 +282,7 @@ def test_a_run_that_went_well_has_nothing_to_explain(
 
 
 def test_a_failing_run_names_the_command(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """As its last line, with what changes the run."""
+    """The last line is the `explain` command, with the options that change the run."""
     assert status(["run", incident, "--seed", "4"]) == 1
     assert capsys.readouterr().out.splitlines()[-1] == "why:    leadersim explain frozen.yaml --seed 4"
 

@@ -72,14 +72,14 @@ def test_only_that_fault_class_is_removed(fault_class: FaultClass) -> None:
 
 @pytest.mark.parametrize("fault_class", FAULT_CLASSES, ids=lambda fault_class: fault_class.name)
 def test_a_case_without_it_stays_as_it_is(fault_class: FaultClass) -> None:
-    """Then nothing has to be tried. A crash for good is no restart."""
+    """An unchanged case needs no runs. A permanent crash does not count as a restart."""
     plain = {"protocol": {"name": "raft"}, "clocks": {}, "faults": ({"at": "1s", "crash": "leader"},)}
 
     assert fault_class.remove(plain) == plain
 
 
 def test_a_disk_that_takes_no_time_may_still_fail() -> None:
-    """Otherwise slow writes would be blamed for what a lying disk has lost."""
+    """Slow writes must not be blamed for what a lying disk has lost."""
     lying = {"at": "1s", "disk": {"of": "n1", "lying": True}}
     (disks,) = (each for each in FAULT_CLASSES if each.name == "disks")
 

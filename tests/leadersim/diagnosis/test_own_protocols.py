@@ -261,7 +261,7 @@ class HasTwoBugs(Toy):
 
 
 def test_an_ignored_violation_does_not_hide_a_later_one(case: Case) -> None:
-    """Not in the search, and not in the replay or the explanation of the counterexample either."""
+    """The search, the replay and the explanation all report the later violation."""
     case(HasTwoBugs)
     found = leadersim.fuzz("toy", start_with="toy.yaml", cases=1, ignore=["election_safety"])
     assert found.findings[0].fields["property"] == "monotone_term"
@@ -374,7 +374,7 @@ def test_a_run_that_does_not_fail_despite_its_finding_says_so(case: Case) -> Non
 
 @pytest.mark.parametrize("process", [Toy, RaisesAfterAViolation, Splits])
 def test_a_protocol_that_is_not_deterministic_is_refused(case: Case, process: type[Toy]) -> None:
-    """Also if this run happens to have nothing to explain."""
+    """`explain` refuses the protocol even if the run has nothing to explain."""
     starts = itertools.count(1)
 
     def start(self: Any) -> None:

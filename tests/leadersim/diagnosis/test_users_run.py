@@ -124,7 +124,7 @@ def test_progress_that_the_settings_rule_out_is_no_bug(latency: str, within: str
 
 @pytest.mark.slow
 def test_a_scenario_that_expects_its_harm_still_gets_advice() -> None:
-    """With the fence, its expectation of stale writes fails."""
+    """Fencing is advised although it makes the scenario's expectation of stale writes fail."""
     explanation = leadersim.explain("external-store-unfenced")
 
     assert explanation.summary.status == "unsafe_as_expected"
@@ -152,7 +152,7 @@ def test_raw_messages_are_shown_only_on_request() -> None:
 
 @pytest.mark.usefixtures("_hasty")
 def test_results_are_complete_and_immutable(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """Showing or saving them starts no simulation."""
+    """Showing or saving a result starts no simulation."""
     explanation, fuzzed = leadersim.explain(RAFT | {"faults": [CRASH]}), leadersim.fuzz("bully", cases=1)
     monkeypatch.delattr("sim.cluster.cluster.Cluster.start")
 

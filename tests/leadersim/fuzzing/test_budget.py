@@ -32,7 +32,7 @@ def _loop(name: str) -> str:
     ],
 )
 def test_an_endless_loop_is_a_counterexample(name: str, jobs: int) -> None:
-    """It is shrunk, and can be run and explained."""
+    """The counterexample is shrunk, and `run` and `explain` name the line of the loop."""
     result = leadersim.fuzz(f"{looping.__name__}:{name}", cases=5, jobs=jobs)
 
     assert _loop(name) in result.scenario["description"]
@@ -44,14 +44,14 @@ def test_an_endless_loop_is_a_counterexample(name: str, jobs: int) -> None:
 
 @pytest.mark.slow
 def test_an_endless_loop_of_a_service_is_refused_with_its_line() -> None:
-    """The service cannot catch that."""
+    """The loop is ended although the service catches every exception."""
     with pytest.raises(NotSimulated, match=_loop("HOSTED")):
         leadersim.fuzz(f"{looping.__name__}:HOSTED", cases=1)
 
 
 @pytest.mark.slow
 def test_a_hosted_test_case_is_cut_short_and_not_counted(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It would take several seconds."""
+    """A test case of this service would take several seconds."""
     monkeypatch.setattr(search, "OVERTIME_MIN_S", 0.3)
     result = leadersim.fuzz(f"{looping.__name__}:POLLING", seconds=0.1)
 
@@ -62,7 +62,7 @@ def test_a_hosted_test_case_is_cut_short_and_not_counted(monkeypatch: pytest.Mon
 def test_an_unconfirmed_failure_is_inconclusive(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The test cases that pass do not outweigh it."""
+    """One unconfirmed failure makes the search inconclusive, although the other test case passes."""
     is_late = iter([False, True])
 
     def confirmed(*_: Any) -> tuple[None, str]:

@@ -80,7 +80,7 @@ def mine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 
 def test_a_longer_deadline_does_not_change_the_faults() -> None:
-    """Otherwise a rare liveness violation would be confirmed in a different run, and be lost."""
+    """A rare liveness violation would be lost if it were confirmed in a run with other faults."""
     churn = {"every": "300ms", "jitter": "100ms", "crash": "a server", "restart_after": "50ms"}
     case = scenario([churn], seed=1, duration="4s", liveness={"heal_at": "3s", "within": "100ms"})
 
@@ -101,7 +101,7 @@ def test_nothing_counts_once_a_case_has_left_the_fault_model(mine: str, tmp_path
 
 
 def test_a_past_counterexample_is_run_first(mine: str, tmp_path: Path) -> None:
-    """It came from a scenario of the protocol that the user's is derived from."""
+    """The counterexample comes from a scenario of lock-server, from which the user's protocol derives."""
     (tmp_path / "cut-off.yaml").write_text(CUT_OFF)
     corpus = tmp_path / "corpus"
     found = leadersim.fuzz(f"{mine}:BROKEN", start_with=tmp_path / "cut-off.yaml", corpus=corpus, cases=1)
@@ -211,7 +211,7 @@ def test_a_counterexample_that_cannot_be_replayed_is_not_reported(mine: str, tmp
 def test_an_interruption_names_the_lines_that_were_running(
     mine: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """An endless loop may be in any of them."""
+    """Each of the user's lines on the stack is named, since an endless loop may be in any of them."""
     code, said = status(["fuzz", f"{mine}:INTERRUPTED", "--jobs", "1"]), capsys.readouterr()
     call = SOURCE.splitlines().index("        self.wait()") + 1
 

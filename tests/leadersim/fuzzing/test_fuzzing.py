@@ -75,7 +75,7 @@ def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(
 @pytest.mark.parametrize("violated", ["exclusive_leadership", "linearizability"])
 @pytest.mark.parametrize("fault", [{"pause": "leader", "for": "40s"}, {"crash": "contenders"}])
 def test_counterexample_is_judged_only_by_guarantees(violated: str, fault: dict[str, Any]) -> None:
-    """Once the bug is fixed it must pass, although it has split brain or ends without a leader."""
+    """A counterexample passes once the bug is fixed, even with split brain or no leader at the end."""
     readers = {"name": "database-primary", "rate": "1/s", "reads": "100%"}  # a history to check
     case: dict[str, Any] = {"duration": "70s", "protocol": "kubernetes", "workload": readers}
     case["faults"] = [{"at": "20s", **fault}]
@@ -126,7 +126,7 @@ def _registered(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_an_exception_in_the_protocol_is_a_counterexample(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Both `fuzz` and `explain` report it."""
+    """`fuzz` reports the exception, and `explain` blames the protocol for it."""
     monkeypatch.chdir(tmp_path)
 
     assert status(["fuzz", "lock-not-finished", "--jobs", "1", "--json"]) == 1
@@ -239,7 +239,7 @@ def test_a_timed_search_for_alarms_keeps_finished_turns_when_interrupted(
 
 
 def test_settings_that_are_kept_do_not_change() -> None:
-    """And one that does not exist is refused."""
+    """Kept settings stay at their defaults, and an unknown name in `keep` is refused."""
     cases = CaseGenerator("raft", keep=("nodes", "reads"))
     drawn = [cases.case(number)["protocol"] for number in range(40)]
 
@@ -257,7 +257,7 @@ def test_the_continue_command_repeats_the_options(capsys: pytest.CaptureFixture[
 
 
 def test_a_property_to_ignore_must_exist() -> None:
-    """Otherwise a typo would be noticed only after the whole search."""
+    """A misspelt property is refused before the search begins."""
     with pytest.raises(UserError, match="no property 'majorityvote'; did you mean 'majority_vote'"):
         leadersim.fuzz("raft", cases=1, ignore=["majorityvote"])
     assert not leadersim.fuzz("raft", cases=1, ignore=["majority_vote", "exception"])
@@ -300,7 +300,7 @@ LARGE: dict[str, Any] = {
 
 
 def test_shrinking_keeps_only_what_the_failure_needs() -> None:
-    """Here: a pause, and pre-vote; it happens at 13 s."""
+    """The failure needs a pause and pre-vote, and happens at 13 s."""
 
     def fails(case: dict[str, Any]) -> int | None:
         paused = any("pause" in fault for fault in case["faults"])
@@ -337,7 +337,7 @@ def test_a_duration_that_is_off_by_default_is_tried_on_all_time_scales() -> None
 
 
 def test_a_rare_failure_gets_more_seeds_while_its_case_is_large() -> None:
-    """With three nodes it shows under one seed of fifty."""
+    """With three nodes, only seed 50 shows the failure."""
 
     def fails(case: dict[str, Any]) -> int | None:
         nodes = case["protocol"]["nodes"]
@@ -429,7 +429,7 @@ def test_a_minority_that_crashes_gets_smaller_with_the_cluster() -> None:
 
 
 def test_faults_keep_their_random_draws_when_another_is_removed() -> None:
-    """Otherwise a rare failure would vanish with a fault that has no part in it."""
+    """A rare failure must not vanish when a fault that has no part in it is removed."""
     crash = {"rate": "5/s", "crash": "a server", "restart_after": {"uniform": ["1ms", "900ms"]}}
     case = {**LARGE, "schema": 2, "name": "a", "description": "b", "duration": "5s"}
     case["faults"] = [{"at": "1s", "heal": True}, {"at": "2s", "heal": True}, crash]
@@ -445,7 +445,7 @@ def test_faults_keep_their_random_draws_when_another_is_removed() -> None:
 
 
 def test_a_healed_cluster_without_a_leader_gets_more_steps() -> None:
-    """Its contenders poll in vain, and that uses the steps up."""
+    """The contenders use up the normal step budget by polling for a lease that never ends."""
     case = {
         "schema": 2, "name": "busy", "description": "The leader dies, and no lease ever ends.", "seed": 1,
         "duration": "601s", "protocol": {"name": corpus()["K09"].protocol},
@@ -468,7 +468,7 @@ def test_put_and_without_return_changed_copies() -> None:
 
 
 def test_a_cluster_that_never_recovers_is_found_in_a_busy_case() -> None:
-    """It gets much longer before that counts, and as many more steps as that takes."""
+    """A missed deadline is confirmed with a longer one, in a run whose step budget grows with it."""
     case = {
         "schema": 2, "name": "stuck", "description": "The leader dies, and no lease ever ends.", "seed": 1,
         "duration": "2500s", "protocol": {"name": corpus()["K09"].protocol},
@@ -518,7 +518,7 @@ def test_a_client_that_waits_on_a_half_open_connection_is_no_counterexample() ->
 
 @pytest.mark.parametrize(("protocol", "violated"), [("raft", None), ("raft-X38", "left_behind")])
 def test_a_follower_must_catch_up_without_new_entries(protocol: str, violated: str | None) -> None:
-    """It loses a snapshot that the mutant has acknowledged. Clients would bring about the next snapshot."""
+    """A follower loses a snapshot that the mutant acknowledged, and no client causes another one."""
     corpus()
     lost = {"when": {"event": "restored"}, "crash": "that node", "restart_after": "1ms"}
     case = {
@@ -533,7 +533,7 @@ def test_a_follower_must_catch_up_without_new_entries(protocol: str, violated: s
 
 
 def test_a_probe_run_measures_the_failover_time() -> None:
-    """Here as long as the lease; nobody takes over where there is one contender."""
+    """A failover takes as long as the lease, and a single contender has none."""
     lease = {"name": "lock-server", "ttl": "2s", "poll_interval": "100ms"}
     seen = probe(lease, 1e6, 60_000_000_000)
 
