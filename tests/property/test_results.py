@@ -15,7 +15,6 @@ from __future__ import annotations
 
 import ast
 import json
-import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from math import sqrt
@@ -438,13 +437,12 @@ def test_5_tune(number: int, save: Save) -> None:
 
 @sample(3, 52)
 def test_5_explain(number: int, save: Save) -> None:
-    """It also blames the protocol only if one of its guarantees was violated."""
+    """An explanation reports every harm, and never blames one of these correct protocols for it."""
     path = save(generated.mixed(number, cheap(number)))
-    (result,), screen = runs(path, 1), command("explain", path, "--seed", 0)
+    (result,), explanation = runs(path, 1), leadersim.explain(path, seed=0)
 
-    assert_words(screen.text, result.summary, [result])
-    if not any(not violation.broken_assumption for violation in result.violations):
-        assert not re.search(r"\bis a bug in\b", screen.text)
+    assert_words(" ".join(str(explanation).lower().split()), result.summary, [result])
+    assert explanation.as_dict().get("blame") != "bug"
 
 
 @sample(1, 24)

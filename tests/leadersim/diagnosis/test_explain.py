@@ -163,8 +163,9 @@ def test_a_bug_is_reported_with_its_fault_class(
     monkeypatch.setitem(registry._registered, "slip", spec)
     head = "schema: 2\nname: slip\ndescription: A slip.\nduration: 5s\nprotocol: {name: slip, nodes: 3}\n"
     idle = "network: {duplicate: 10%}\n"
+    output = explained(head + idle + blocks, capsys)
 
-    assert [each["name"] for each in explained(head + idle + blocks, capsys)["fault_classes"]] == [needs]
+    assert (output["blame"], [each["name"] for each in output["fault_classes"]]) == ("bug", [needs])
 
 
 def test_a_fault_has_the_users_words_and_its_timing() -> None:
