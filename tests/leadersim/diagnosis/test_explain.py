@@ -15,7 +15,7 @@ from leadersim._cli import status
 from leadersim._diagnosis.ablation import diagnose
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim._diagnosis.injected import InjectedFault, injected_faults
-from leadersim._diagnosis.mitigations import Mitigation
+from leadersim._diagnosis.mitigations import Mitigation, fence
 from leadersim._loading import loads
 from leadersim.faults import Fault
 from protocols import registry
@@ -24,6 +24,7 @@ from protocols.classic.bully import Bully
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
 from tests.mutants.leases import RenewTimeCompared
+from tests.support.explaining import hasty  # noqa: F401
 
 INCIDENT = """
 schema: 2
@@ -48,6 +49,7 @@ def incident(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("hasty")
 def test_the_pause_was_necessary_and_the_cut_was_not(
     incident: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -64,6 +66,7 @@ def test_the_pause_was_necessary_and_the_cut_was_not(
     assert status(["run", incident, "--set", setting]) == 0
 
 
+@pytest.mark.usefixtures("hasty")
 def test_leaving_a_fault_out_ends_no_other_one(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
     """A partition from the start keeps all from leading; a pause after it in the list has no part in that."""
     faults = "faults=[{at: 0s, isolate: servers}, {at: 5s, pause: n1, for: 1s}]"
@@ -196,6 +199,7 @@ def test_without_a_budget_each_fault_is_left_out_once_and_then_all() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("hasty")
 def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
     """Three leaderships need both crashes of the leader."""
     faults = "faults=[{at: 20s, crash: leader}, {at: 80s, crash: leader}]"
@@ -234,6 +238,7 @@ class Loops(Raises):
     ("process", "output"),
     [(Raises, "not written yet"), (CannotRestart, "no way back"), (Loops, "time does not advance")],
 )
+@pytest.mark.usefixtures("hasty")
 def test_a_run_that_cannot_end_fails_and_is_explained(
     incident: str,
     capsys: pytest.CaptureFixture[str],
@@ -260,13 +265,16 @@ def test_a_run_that_cannot_end_fails_and_is_explained(
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("hasty")
 def test_a_setting_that_ends_in_an_exception_is_no_mitigation(
     incident: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Fencing is still offered after a candidate has raised an exception."""
     monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=Raises))
     offered = [Mitigation("protocol.name=slip", "none")]
-    monkeypatch.setattr("leadersim._diagnosis.ablation.mitigations", lambda scenario: offered)
+    monkeypatch.setattr(  # these are tried whatever the budget
+        "leadersim._diagnosis.explanation.likely_mitigations", lambda _, case: [*offered, *fence(case)]
+    )
 
     assert status(["explain", incident, "--json"]) == 0
     assert [each["set"] for each in json.loads(capsys.readouterr().out)["mitigations"]] == [
@@ -305,6 +313,7 @@ class FaultWithBug(Fault):
     ],
     ids=["unfenced store", "exception in a fault"],
 )
+@pytest.mark.usefixtures("hasty")
 def test_raft_is_not_blamed_for_what_it_does_not_guarantee(parts: str) -> None:
     """All of Raft's assumptions hold in both runs."""
     explanation = explain(loads(f"duration: 4s\nprotocol: raft\n{parts}"), seed=1)

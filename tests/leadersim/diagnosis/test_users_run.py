@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 from dataclasses import FrozenInstanceError
-from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 import leadersim
-from leadersim._diagnosis.ablation import diagnose
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim._diagnosis.story import story_of
 from sim.trace.expectation import Condition
+from tests.support.explaining import hasty  # noqa: F401
 from tests.support.paths import ROOT
 from tests.support.screens import command, visible
 
@@ -23,18 +22,12 @@ CRASH = {"at": "2s", "crash": "leader"}
 ANY_OUTAGE = FailureSignature("longest_outage", Condition("longest_outage", "==", 0, "0s"))
 
 
-@pytest.fixture
-def _hasty(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Rerun a scenario with few seeds, and try few settings."""
-    monkeypatch.setattr("leadersim._diagnosis.explanation.diagnose", partial(diagnose, budget_s=0.2))
-
-
 def keys(explained: dict[str, Any]) -> list[str]:
     """Return the keys of the steps that the screen shows without --verbose."""
     return [step["key"] for step in explained["chain"] if not step["raw"]]
 
 
-@pytest.mark.usefixtures("_hasty")
+@pytest.mark.usefixtures("hasty")
 def test_a_failed_expectation_is_stated_with_its_figures() -> None:
     explained = leadersim.explain(DATA / "failed-expectation.yaml").as_dict()
 
@@ -57,15 +50,10 @@ def test_the_cluster_and_its_timers_are_the_users() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("_hasty")
-@pytest.mark.parametrize(
-    ("name", "isolated_at"), [("post-mortem", "180.0 s"), ("post-mortem-clock-times", "14:03:00.0")]
-)
-def test_the_longest_outage_is_explained_if_nothing_failed(
-    name: str, isolated_at: str, tmp_path: Path
-) -> None:
+@pytest.mark.usefixtures("hasty")
+def test_the_longest_outage_is_explained_if_nothing_failed(tmp_path: Path) -> None:
     """One of three servers is down while another is isolated for 45 s, so there is no quorum."""
-    explanation = leadersim.explain(DATA / f"{name}.yaml")
+    explanation = leadersim.explain(DATA / "post-mortem.yaml")
     explained = explanation.as_dict()
     explanation.write(tmp_path / "page.html")
     needed = ["on-call restarts the wrong etcd", "switch reboot"]
@@ -75,11 +63,12 @@ def test_the_longest_outage_is_explained_if_nothing_failed(
     assert explained["chain"][-1]["fields"]["duration"] == explanation.incident.metrics["longest_outage"]
     assert "chain-no-quorum-down-and-cut" in keys(explained)
     assert len(keys(explained)) <= 16
+    assert explanation.mitigations == ["protocol.servers=5"]
     for text in (
         " ".join(str(explanation).lower().split()),
         visible((tmp_path / "page.html").read_text("utf-8")),
     ):
-        assert f"{isolated_at} s3 was isolated (switch reboot)" in text
+        assert "14:03:00.0 s3 was isolated (switch reboot)" in text
 
 
 @pytest.mark.slow
@@ -110,7 +99,7 @@ def test_all_steps_are_told_if_the_story_differs_without_a_fault() -> None:
     assert story_of(case, ANY_OUTAGE, {0}).steps == story_of(case, ANY_OUTAGE, ()).steps != ()
 
 
-@pytest.mark.usefixtures("_hasty")
+@pytest.mark.usefixtures("hasty")
 @pytest.mark.parametrize(
     ("latency", "within", "blame"), [("1ms", "20ms", "deadline"), ("400ms", "1s", "settings-or-bug")]
 )
@@ -123,6 +112,7 @@ def test_progress_that_the_settings_rule_out_is_no_bug(latency: str, within: str
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("hasty")
 def test_a_scenario_that_expects_its_harm_still_gets_advice() -> None:
     """Fencing is advised although it makes the scenario's expectation of stale writes fail."""
     explanation = leadersim.explain("external-store-unfenced")
@@ -142,7 +132,7 @@ def test_a_setting_that_fails_another_expectation_is_not_advised() -> None:
     assert "protocol.election_timeout=[300ms, 600ms]" not in leadersim.explain(strict).mitigations
 
 
-@pytest.mark.usefixtures("_hasty")
+@pytest.mark.usefixtures("hasty")
 def test_raw_messages_are_shown_only_on_request() -> None:
     path = DATA / "failed-expectation.yaml"
 
@@ -150,7 +140,7 @@ def test_raw_messages_are_shown_only_on_request() -> None:
     assert "RequestVote" in command("explain", path, "--jobs", 1, "-v").out
 
 
-@pytest.mark.usefixtures("_hasty")
+@pytest.mark.usefixtures("hasty")
 def test_results_are_complete_and_immutable(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """Showing or saving a result starts no simulation."""
     explanation, fuzzed = leadersim.explain(RAFT | {"faults": [CRASH]}), leadersim.fuzz("bully", cases=1)

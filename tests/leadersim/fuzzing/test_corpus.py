@@ -17,6 +17,7 @@ from leadersim._fuzzing.corpus import Corpus
 from leadersim._fuzzing.generate import CaseGenerator
 from sim.errors import UserError
 from sim.rng.streams import Seed
+from sim.scenario.loading import library
 from sim.schema.yaml_document import to_yaml
 from sim.trace.records import Crashed
 from tests.support.faults import scenario
@@ -165,19 +166,22 @@ def test_wrong_paths_are_refused_before_the_search(tmp_path: Path) -> None:
 
 
 def test_shipped_scenarios_of_the_protocol_are_seeds() -> None:
-    corpus = list(Corpus("ring").shipped(Seed(1).stream("test")))
+    trials = list(Corpus("ring").shipped(Seed(1).stream("test")))
 
-    assert "ring-crash" in {trial.case["name"] for trial in corpus}
-    assert {trial.case["protocol"]["name"] for trial in corpus} == {"ring"}
+    assert "ring-crash" in {trial.case["name"] for trial in trials}
+    assert {trial.case["protocol"]["name"] for trial in trials} == {"ring"}
 
 
-@pytest.mark.slow
+@pytest.mark.parametrize(
+    "files",
+    [pytest.param(library, marks=pytest.mark.slow), pytest.param(all_scenarios, marks=pytest.mark.soak)],
+)
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_no_scenario_is_a_counterexample_of_a_correct_protocol(
-    protocol: str, monkeypatch: pytest.MonkeyPatch
+    protocol: str, files: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The scenarios in tests/data are tried as seeds too."""
-    monkeypatch.setattr("leadersim._fuzzing.corpus.library", all_scenarios)
+    """A search runs the shipped scenarios. Those in tests/data stand for the files of users."""
+    monkeypatch.setattr("leadersim._fuzzing.corpus.library", files)
     alarms = {}
     for trial in Corpus(protocol).shipped(Seed(1).stream("test")):
         alarms[trial.case["name"]] = judge(trial.case, steps=trial.steps)

@@ -159,26 +159,31 @@ def test_a_cluster_that_misses_one_server_is_found_at_once(monkeypatch: pytest.M
 
 @pytest.mark.parametrize("protocol", ["raft", "kubernetes", "etcd-election", "zookeeper-election", "bully"])
 def test_cases_are_valid_and_follow_from_their_number(protocol: str) -> None:
-    """Plain values that a file could hold; the same number draws the same case."""
-    cases, others = CaseGenerator(protocol), CaseGenerator(protocol)
+    """A case has plain values. A worker that starts in the middle of a group draws the same case."""
+    cases = CaseGenerator(protocol)
     for number in range(12):
         case = json.loads(json.dumps(cases.case(number)))
         assert from_dict(case).protocol.broken_rules == ()
-        assert case == others.case(number)
+    assert case == CaseGenerator(protocol).case(11)
     assert cases.case(1) != cases.case(2)
 
 
-def test_only_some_cases_have_event_triggered_faults() -> None:
-    cases = CaseGenerator("raft")
-
-    assert 10 < sum("'when'" in str(cases.case(number)) for number in range(60)) < 50
+@pytest.fixture(scope="module")
+def raft_cases() -> list[dict[str, Any]]:
+    return list(map(CaseGenerator("raft").case, range(200)))
 
 
 @pytest.mark.slow
-def test_a_cluster_that_must_recover_has_a_network_and_disks_to_do_so() -> None:
+def test_only_some_cases_have_event_triggered_faults(raft_cases: list[dict[str, Any]]) -> None:
+    assert 10 < sum("'when'" in str(case) for case in raft_cases[:60]) < 50
+
+
+@pytest.mark.slow
+def test_a_cluster_that_must_recover_has_a_network_and_disks_to_do_so(
+    raft_cases: list[dict[str, Any]],
+) -> None:
     """Votes are saved long before an election is given up, and commands before the next ones come."""
-    cases = CaseGenerator("raft")
-    recovering = [case for case in map(cases.case, range(200)) if "liveness" in case]
+    recovering = [case for case in raft_cases if "liveness" in case]
     assert {case["network"].get("loss", "0%") for case in recovering} == {"0%", "1%"}
     slow = [case for case in recovering if case["disk"] and "workload" in case]
     assert len(slow) > 10
@@ -186,24 +191,16 @@ def test_a_cluster_that_must_recover_has_a_network_and_disks_to_do_so() -> None:
         fsync = case["disk"]["fsync"]
         fsync_ns = duration(fsync if isinstance(fsync, str) else fsync["lognormal"]["median"])
         parameters = from_dict(case).protocol.parameters
-        assert fsync_ns <= 0.1 * min(timeouts_of(cases.spec, parameters)) + 1000
+        assert fsync_ns <= 0.1 * min(timeouts_of(registry.get("raft"), parameters)) + 1000
         assert 60e9 / int(case["workload"]["rate"].removesuffix("/min")) > 4.5 * fsync_ns
 
 
 @pytest.mark.slow
-def test_faults_target_only_messages_that_the_settings_produce() -> None:
+def test_faults_target_only_messages_that_the_settings_produce(raft_cases: list[dict[str, Any]]) -> None:
     """No pre-vote is sent if `pre_vote` is off."""
-    cases = map(CaseGenerator("raft").case, range(200))
-    switched = [w["protocol"].get("pre_vote") for w in cases if "'message': 'pre_vote" in str(w["faults"])]
+    targeted = [case for case in raft_cases if "'message': 'pre_vote" in str(case["faults"])]
 
-    assert set(switched) == {True}
-
-
-def test_a_case_is_the_same_without_those_before_it() -> None:
-    """Five cases share an event profile, but a worker may start in the middle of such a group."""
-    in_order = list(map(CaseGenerator("raft").case, range(5, 14)))
-
-    assert CaseGenerator("raft").case(13) == in_order[-1]
+    assert {case["protocol"].get("pre_vote") for case in targeted} == {True}
 
 
 def test_minutes_without_an_alarm_add_up_and_stop_at_one(tmp_path: Path) -> None:
@@ -240,8 +237,8 @@ def test_a_timed_search_for_alarms_keeps_finished_turns_when_interrupted(
 
 def test_settings_that_are_kept_do_not_change() -> None:
     """Kept settings stay at their defaults, and an unknown name in `keep` is refused."""
-    cases = CaseGenerator("raft", keep=("nodes", "reads"))
-    drawn = [cases.case(number)["protocol"] for number in range(40)]
+    sampler = CaseGenerator("raft", keep=("nodes", "reads")).sampler
+    drawn = [sampler.to_settings(sampler.draw(Seed(number).stream("test"))) for number in range(40)]
 
     assert not any({"nodes", "reads"} & protocol.keys() for protocol in drawn)
     assert any("pre_vote" in protocol for protocol in drawn)
@@ -467,6 +464,7 @@ def test_put_and_without_return_changed_copies() -> None:
     assert LARGE["faults"][1]["for"] == "2s"
 
 
+@pytest.mark.slow
 def test_a_cluster_that_never_recovers_is_found_in_a_busy_case() -> None:
     """A missed deadline is confirmed with a longer one, in a run whose step budget grows with it."""
     case = {

@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from leadersim._fuzzing import fuzzer
+from leadersim._fuzzing import fuzzer, search
+from leadersim._fuzzing.generate import GROUP_SIZE
 from leadersim._fuzzing.step_cases import StepCases, explore
 from leadersim._steps.replay import Replayer, load_steps
 from protocols import registry
@@ -56,9 +57,12 @@ def test_a_list_of_steps_that_shrinking_leaves_long_is_reported(monkeypatch: pyt
 
 @pytest.mark.slow
 def test_the_number_of_workers_does_not_change_the_result() -> None:
-    one, three = (leadersim.fuzz("raft", cases=48, seed=2, jobs=jobs).stats for jobs in (1, 3))
+    """The search has two batches, with both kinds of test case."""
+    cases = (search.BATCH + 1) * GROUP_SIZE
+    one, two = (leadersim.fuzz("bully", cases=cases, seed=2, jobs=jobs).stats for jobs in (1, 2))
 
-    assert (one.cases, one.elections) == (three.cases, three.elections)
+    assert (one.cases, one.elections) == (cases, two.elections)
+    assert two.cases == cases
 
 
 class _Exits(Raft):
