@@ -125,7 +125,7 @@ class _Collector:
     def __init__(self, listed: set[Path]) -> None:
         self._listed = listed
         self._found_any = False
-        self._doubtful: list[Path] = []  # not collected, although they have keys of a scenario
+        self._near_misses: list[Path] = []  # not collected, although they have keys of a scenario
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_ignore_collect(self, collection_path: Path, config: pytest.Config) -> bool | None:
@@ -172,7 +172,7 @@ class _Collector:
                 and _names_protocol(text)
             )
         if not is_scenario and len(keys & _TYPICAL_KEYS) >= 2:
-            self._doubtful.append(path)
+            self._near_misses.append(path)
         return is_scenario
 
     def pytest_report_collectionfinish(self, config: pytest.Config) -> list[str]:
@@ -181,7 +181,7 @@ class _Collector:
             return []
         hint = "not recognised as a scenario; if it is one, `leadersim run --dry-run` says what is wrong"
         return [
-            f"leadersim: {replay_command.shortest(path)}: {hint}" for path in dict.fromkeys(self._doubtful)
+            f"leadersim: {replay_command.shortest(path)}: {hint}" for path in dict.fromkeys(self._near_misses)
         ]
 
 
@@ -332,13 +332,12 @@ class _Reporter:
 
     def failure(self, result: leadersim.Result) -> str:
         """Return what `leadersim run` would print, or after the first time only its verdict."""
-        from analysis.answers import LABELS, say
+        from analysis.answers import LABELS
         from sim.escaping import escape, without_ci_commands
 
         if self._has_reported:
             label, finding = LABELS[result.verdict.status], result.summary.deciding
-            line = say("further-failure", label=label, seed=result.seed, finding=finding)
-            return without_ci_commands(escape(line))
+            return without_ci_commands(escape(f"{label} with seed {result.seed}: {finding}"))
         self._has_reported = True
         return _rendered(result._answer())
 

@@ -11,8 +11,8 @@ from itertools import accumulate, pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.answers import LABELS, Answer, Conclusion, Displayed, Finding, Paragraph, Step, by_severity, say
-from analysis.findings import ANOMALY_CODES
+from analysis.answers import LABELS, Answer, Conclusion, Displayed, Finding, Paragraph, Step, by_severity
+from analysis.formatting import counted, format_frequency, listed
 from analysis.measures.columns import AT_LEAST
 from analysis.verdict import ACCEPTED
 from leadersim._annual.estimator import Sample, Yearly, needed, prediction_interval, yearly
@@ -140,8 +140,8 @@ class Year(Displayed):
         self.scenario = scenario
         self.incidents = incidents = Incidents.of(scenario)
         self.rows: list[Row] = []
-        counted = {cause.name: cause.counted for cause in incidents.arrivals.causes}
-        self.samples = [Sample(kind, counted.get(kind.cause)) for kind in incidents.kinds]
+        observed = {cause.name: cause.counted for cause in incidents.arrivals.causes}
+        self.samples = [Sample(kind, observed.get(kind.cause)) for kind in incidents.kinds]
         self.has_figures = False
         self.relative_error = 1.0
         self._runner = runner or IncidentRunner()
@@ -266,10 +266,10 @@ class Year(Displayed):
     def _answer(self) -> Answer:
         scenario, start = self.scenario, topology_of(self.scenario).start_record
         subject = [Paragraph(scenario.description)] if scenario.description else []
-        system = say("year-system", system=start.system or start.protocol, count=len(self.rows))
-        subject.append(Paragraph(system, minor=True))
+        incidents = counted(len(self.rows), "simulated incident")
+        subject.append(Paragraph(f"{start.system or start.protocol}; {incidents}", minor=True))
         if faults := [cause.name for cause in self.incidents.arrivals.causes]:
-            subject.append(Paragraph(say("year-faults", faults=faults), minor=True))
+            subject.append(Paragraph(f"Faults: {listed(faults)}", minor=True))
         title = scenario.title or scenario.name
         if not self.has_figures:
             return Answer(title, subject)
@@ -280,11 +280,14 @@ class Year(Displayed):
 
     def _conclusion(self, status: str, deciding: Finding | None) -> Conclusion:
         if status == "pass":
-            key = "year-passed" if deciding is None else "year-passed-with-warning"
-            return Conclusion(status, LABELS[status], say(key, count=len(self.rows)))
+            incidents = counted(len(self.rows), "simulated incident")
+            text = f"Nothing unsafe happened in {incidents}."
+            if deciding is not None:
+                text = f"Nothing unsafe happened in {incidents}, but there are warnings."
+            return Conclusion(status, LABELS[status], text)
         text = ""
         if deciding is not None and "per_year" in deciding.fields:
-            text = say("year-how-often", per_year=deciding.fields["per_year"])
+            text = f"Such incidents happen about {format_frequency(deciding.fields['per_year'])}."
         return Conclusion(status, LABELS[status], text, deciding)
 
     def _steps(self, deciding: Finding | None) -> list[Step]:

@@ -54,7 +54,7 @@ AFTER_ANOMALIES = (
     "leader_changes", "downtime",
 )  # fmt: skip
 """The figures that every incident has and that are less severe than anomalies, the most severe first."""
-_DOUBTS = (*UNTESTED, "safety-not-guaranteed")
+_ABOUT_ONE_RUN = (*UNTESTED, "safety-not-guaranteed")
 """Warnings about what one run shows. The estimates over all incidents take their place."""
 VIOLATIONS = ("invariant-violated", "assumption-broken", "liveness-violated", "uncaught-exception")
 """The codes of the findings for which an incident counts in the figure `violations`."""
@@ -255,14 +255,14 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
 def _judged(metrics: Metrics, figures: Row) -> Row:
     """Return the serious `findings` of an incident, its `verdict`, the `reason` for that, and `violations`.
 
-    Two kinds of findings do not count: those about the start-up, which the figures leave out, and doubts
+    Two kinds of findings do not count: those about the start-up, which the figures leave out, and warnings
     about what the run tested, which only all incidents together can settle.
     """
     start, verdict = metrics.facts.start, judge(metrics.facts.run, (), (), metrics)
     summary = Summary("incident", start.protocol).add(rows_of(metrics, verdict, SUMMARY_METRICS, TABLES))
     absent = {metric_of(name) for name, value in figures.items() if not value}
     serious = (finding for finding in summary.findings if finding.is_serious)
-    certain = (f for f in serious if f.severity is not Severity.INCONCLUSIVE and f.code not in _DOUBTS)
+    certain = (f for f in serious if f.severity is not Severity.INCONCLUSIVE and f.code not in _ABOUT_ONE_RUN)
     findings = [finding for finding in certain if finding.metric not in absent]
     codes = {finding.code for finding in findings}
     reason = next((reason for reason in verdict.reasons if reason in codes), "")

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from analysis.answers import Block, Column, Paragraph, Table, say
-from analysis.findings import ANOMALY_CODES
-from analysis.formatting import format_estimate
+from analysis.answers import Block, Column, Paragraph, Table
+from analysis.formatting import format_estimate, format_percent
 from analysis.measures.metrics import HEADLINE_ANOMALIES
 from analysis.summary.runs import anomaly_title
 from leadersim._annual.arrivals import YEAR_S
@@ -15,9 +14,9 @@ from leadersim._annual.strata import AFTER_ANOMALIES, metric_of
 
 _DURATIONS = ("downtime", "split_brain_time")
 _OTHER_LABELS = {
-    "violations": "year-violations-label",
-    "not_recovered": "year-not-recovered-label",
-    "recovery_timeouts": "year-overdue-label",
+    "violations": "incidents with a violation",
+    "not_recovered": "failures to recover",
+    "recovery_timeouts": "overdue recoveries",
 }
 _COLUMNS = (
     Column("in a year"),
@@ -35,17 +34,23 @@ def table(
     rows = [
         [label, *_cells(figure, predictions[figure.name])] for label, figure in _lines(figures, is_fenced)
     ]
+    has_workload = "stale_writes" in figures or "lost_writes" in figures
     legend = []
     if not figures["downtime"].censored:
-        has_workload = "stale_writes" in figures or "lost_writes" in figures
-        key = "year-availability" if has_workload else "year-time-with-leader"
-        legend.append(say(key, availability=max(0.0, 1 - figures["downtime"].mean / YEAR_S)))
+        availability = format_percent(max(0.0, 1 - figures["downtime"].mean / YEAR_S))
+        if has_workload:
+            legend.append(f"The mean availability is {availability}.")
+        else:
+            legend.append(
+                f"The mean time with a leader is {availability}. "
+                "Only a workload shows whether requests succeed."
+            )
     if figures["split_brain_incidents"].hits and not is_fenced:
-        legend.append(say("legend-split-brain"))
-    if "stale_writes" not in figures and "lost_writes" not in figures:
-        legend.append(say("legend-no-writes"))
+        legend.append("Split brain by itself does not count as downtime.")
+    if not has_workload:
+        legend.append("Stale and lost writes were not checked, since no workload writes.")
     if any(figure.censored for figure in figures.values()):
-        legend.append(say("year-censored"))
+        legend.append('Some incidents did not end, so a total is unknown or has only a lower bound (">").')
     return [Table(_COLUMNS, rows), Paragraph(" ".join(legend), minor=True)]
 
 
@@ -53,7 +58,7 @@ def _lines(figures: Mapping[str, Yearly], is_fenced: bool) -> Iterator[tuple[str
     """Yield the label and the figure of each row. A year counts its elections, and does not time them."""
     yield "leader changes", figures["leader_changes"]
     if figures["split_brain_incidents"].hits:
-        yield say("fenced-label" if is_fenced else "unfenced-label"), figures["split_brain_time"]
+        yield "split brain, fenced" if is_fenced else "split brain, unfenced", figures["split_brain_time"]
         yield "  incidents", figures["split_brain_incidents"]
     else:
         yield "split brain", figures["split_brain_time"]
@@ -64,7 +69,7 @@ def _lines(figures: Mapping[str, Yearly], is_fenced: bool) -> Iterator[tuple[str
         is_anomaly = name not in (*AFTER_ANOMALIES, *_OTHER_LABELS)
         if is_anomaly and (figure.hits or name in HEADLINE_ANOMALIES.values()):
             yield _anomaly_label(name), figure
-    yield from ((say(key), figures[name]) for name, key in _OTHER_LABELS.items() if figures[name].hits)
+    yield from ((label, figures[name]) for name, label in _OTHER_LABELS.items() if figures[name].hits)
 
 
 def _anomaly_label(name: str) -> str:
@@ -74,9 +79,9 @@ def _anomaly_label(name: str) -> str:
 
 def _cells(figure: Yearly, prediction: tuple[float, float]) -> list[str]:
     if figure.censored:
-        return [f"> {_amounts(figure, figure.low)}" if figure.low else say("year-unknown"), "", "", ""]
+        return [f"> {_amounts(figure, figure.low)}" if figure.low else "unknown", "", "", ""]
     if not figure.hits:
-        return [say("none"), "", "", ""]
+        return ["none", "", "", ""]
     return [
         _amounts(figure, figure.mean),
         _amounts(figure, figure.low, figure.high),

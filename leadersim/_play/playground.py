@@ -19,7 +19,7 @@ from urllib.parse import parse_qs, urldefrag
 
 import yaml
 
-from analysis.answers import Answer, Table, say
+from analysis.answers import Answer, Table
 from analysis.answers.lanes import drawing
 from analysis.formatting import format_duration, format_value
 from analysis.summary.summary import Summary
@@ -281,9 +281,16 @@ def _store_note(topology: Topology) -> str:
     """Return why the store's stale writes are no fault of the protocol, or "" if there is no store."""
     if not topology.group.resources:
         return ""
-    has_log = topology.start_record.needs_quorum_to_serve
     store = topology.names.in_text(topology.group.resources[0])
-    return say("store-outside-log" if has_log else "store-outside-election", store=store)
+    if topology.start_record.needs_quorum_to_serve:
+        return (
+            f"The store {store} is outside the replicated log: any node that believes that it leads "
+            "writes to it directly. A write to the log would need a majority."
+        )
+    return (
+        f"The store {store} takes no part in the election: any node that believes that it leads "
+        "writes to it directly."
+    )
 
 
 def _shown(answer: Answer) -> dict[str, Any]:

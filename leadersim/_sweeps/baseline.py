@@ -34,9 +34,9 @@ from analysis.answers import (
     Step,
     Table,
     by_severity,
-    say,
 )
 from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
+from analysis.formatting import format_percent
 from analysis.measures.metrics import METRICS, format_metric
 from analysis.summary.findings import UNTESTED
 from analysis.summary.summary import Summary
@@ -56,6 +56,7 @@ SEEDS_MAX = 1_000_000
 COMPARED = ("downtime", "failover_time", "split_brain_time", "failed_writes", "messages_per_second")
 _HARM = (Severity.UNSAFE, Severity.ERROR, Severity.WARNING)
 Decision = Literal["within", "better", "worse", "open"]
+_DECISION_LABELS = {"within": "allowed", "better": "better", "worse": "worse", "open": "undecided"}
 
 
 def looks(seeds: int) -> list[int]:
@@ -331,15 +332,13 @@ class Check:
             deciding = self._of_comparison[0]
             conclusion, steps = Conclusion(status, LABELS[status], finding=deciding), self._steps(deciding)
         elif self.summary.ok:
-            compared = say(
-                "baseline-identical" if self.is_identical else "baseline-within",
-                allowed=self.allowed,
-                count=self.summary.runs,
-            )
+            compared = f"No mean is more than {format_percent(self.allowed)} above that of the baseline."
+            if self.is_identical:
+                compared = f"These {self.summary.runs:,} runs are identical to those of the baseline."
             conclusion = replace(conclusion, text=f"{compared} {conclusion.text}".rstrip())
         blocks = list(answer.blocks)
         if self.changes:
-            blocks.append(Section(say("heading-baseline"), [_table(self.changes)]))
+            blocks.append(Section("Means, compared with the baseline", [_table(self.changes)]))
         return replace(answer, blocks=blocks, findings=self.findings, conclusion=conclusion, steps=steps)
 
     def _steps(self, deciding: Finding) -> list[Step]:
@@ -348,8 +347,11 @@ class Check:
         if deciding.code != "regression-undecided":
             return []
         if self.summary.runs < self.before.seeds:
-            return [Step("next", say("baseline-all-seeds", count=self.before.seeds))]
-        return [Step("next", say("baseline-more-seeds", count=max(SEEDS, 4 * self.summary.runs)))]
+            return [
+                Step("next", f"Leave out --seeds to use all {self.before.seeds:,} seeds of the baseline.")
+            ]
+        seeds = max(SEEDS, 4 * self.summary.runs)
+        return [Step("next", f"Save the baseline of the old version with --seeds {seeds}.")]
 
     def as_dict(self) -> dict[str, Any]:
         """Return the summary as `Summary.as_dict` does, with the verdict and the findings of the check."""
@@ -372,8 +374,8 @@ def _table(changes: Iterable[Change]) -> Table:
             format_metric(each.metric, each.before),
             format_metric(each.metric, each.after),
             f"{each.change:+.0%}" if isfinite(each.change) else "-",
-            say("change-interval", low=each.low, high=each.high) if isfinite(each.high - each.low) else "-",
-            say(f"change-{each.decision}"),
+            f"{each.low:+.0%} to {each.high:+.0%}" if isfinite(each.high - each.low) else "-",
+            _DECISION_LABELS[each.decision],
         ]
         for each in changes
     ]

@@ -175,7 +175,7 @@ def _number(show: str) -> int:
 
 def _write(estimate: Year, number: int, out: Path | None) -> Exit:
     """Write an incident as a scenario file, and print what happened in it."""
-    from analysis import answers
+    from analysis.answers import Step
     from leadersim._runner.single import run
     from sim.schema.yaml_document import to_yaml
 
@@ -185,8 +185,8 @@ def _write(estimate: Year, number: int, out: Path | None) -> Exit:
         write_text(target, to_yaml(values))
     except UserError as error:
         raise UserError(f"{error}; to get this incident at once: --show {number} --out FILE") from None
-    saved = answers.say("year-incident-saved", number=number)
-    step = answers.Step("replay", saved, quoted(["leadersim", "run", str(target)]))
+    command = quoted(["leadersim", "run", str(target)])
+    step = Step("replay", f"Incident {number} is now a scenario of its own.", command)
     # The command was asked for a file and exits with 0, so it states no verdict.
     sys.stdout.write(rendered(replace(run(values)._answer(), conclusion=None, steps=[step])))
     return Exit.PASS

@@ -15,8 +15,8 @@ from analysis.answers import (
     Step,
     Table,
     by_severity,
-    say,
 )
+from analysis.formatting import counted
 from analysis.measures.distribution import Distribution
 from analysis.result import Result, year_steps
 from analysis.summary.figures import availability_title
@@ -29,11 +29,12 @@ from leadersim._sweeps.grid import settings
 
 
 def of_only_run(result: Result, verbose: bool) -> Answer:
-    """Return the answer of a run, and if it passes, how to learn more than one run can tell."""
+    """Return the answer of a single run. If the run passes, suggest running more seeds."""
     answer = result._answer(verbose)
     if result.verdict.status != "pass" or year_steps(result.summary, result.scenario):
         return answer
-    return replace(answer, steps=[*answer.steps, Step("next", say("more-seeds"))])
+    step = Step("next", "This is one run, and others may differ. To see them, add --seeds 100.")
+    return replace(answer, steps=[*answer.steps, step])
 
 
 def verdict_of(summary: Summary) -> Answer:
@@ -59,7 +60,7 @@ def overview(summaries: Sequence[Summary], planned: int, skipped: Sequence[Findi
     table = Table([Column(), *(Column(title, "number") for title in titles)], list(_rows(summaries)))
     figures: list[Table | Paragraph] = [table]
     if any(len(summary.rows("leader_changes")) > 1 for summary in summaries):
-        figures.append(Paragraph(say("legend-longest-election"), minor=True))
+        figures.append(Paragraph("The election time is the longest of the run.", minor=True))
     # Unlike the configurations of a comparison, each scenario has a verdict of its own to account for.
     findings = [replace(f, place=s.scenario) for s in summaries for f in s.findings if f.is_serious]
     together = merged({summary: summary.scenario for summary in summaries})
@@ -69,20 +70,20 @@ def overview(summaries: Sequence[Summary], planned: int, skipped: Sequence[Findi
     if len(summaries) < planned:
         conclusion = not_finished(missing_runs(len(summaries), planned))
     steps = [Step("replay", command=s.replay(s.worst_seed)) for s in summaries if not s.ok]
-    subject = [Paragraph(say("each-run-once"), minor=True)]
-    return Answer(say("scenarios", count=len(summaries)), subject, figures, (), findings, conclusion, steps)
+    subject = [Paragraph("Each ran once.", minor=True)]
+    return Answer(counted(len(summaries), "scenario"), subject, figures, (), findings, conclusion, steps)
 
 
 def verdict_of_all(statuses: Sequence[str]) -> Conclusion:
     """Return the worst of the verdicts of several scenarios, and how many have it."""
     status = decide(statuses)
     count, total = statuses.count(status), len(statuses)
-    key = "scenarios-some"
+    text = f"This verdict applies to {count:,} of the {total:,} scenarios."
     if status == "pass":
-        key = "scenarios-passed"
+        text = f"Nothing unsafe happened in {total:,} scenarios."
     elif count == total:
-        key = "scenarios-all"
-    return Conclusion(status, LABELS[status], say(key, count=count, total=total))
+        text = "This verdict applies to every scenario."
+    return Conclusion(status, LABELS[status], text)
 
 
 def _rows(summaries: Sequence[Summary]) -> Iterator[list[str]]:
@@ -104,7 +105,7 @@ def _rows(summaries: Sequence[Summary]) -> Iterator[list[str]]:
 def _election_time(summary: Summary) -> str:
     longest = summary.percentile("election_time", "max")
     if longest is not None and longest.censored:
-        return say("no-new-leader")
+        return "no leader"
     return Distribution("", "seconds").format(longest)
 
 
@@ -113,5 +114,5 @@ def _split_brain(summary: Summary) -> str:
     if count is None:
         return "-"
     if not count:
-        return say("none")
-    return say("brain-fenced" if summary.setting("fencing") == "fenced" else "brain-unfenced")
+        return "none"
+    return "fenced" if summary.setting("fencing") == "fenced" else "unfenced"
