@@ -45,7 +45,7 @@ MAX_INCIDENTS = 3000
 GROWTH = 4
 """The largest factor by which a sample grows in one round."""
 
-ProgressBar = Callable[[str, Callable[[], float]], AbstractContextManager[None]]
+ProgressBar = Callable[[str, Callable[[], float]], AbstractContextManager[object]]
 
 
 @checked

@@ -15,7 +15,17 @@ from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from analysis.verdict import ACCEPTED
 from leadersim._cli.options import Request, is_several
-from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, say_answer, warn, worst
+from leadersim._cli.output.console import (
+    OF_VERDICT,
+    Exit,
+    json_of,
+    rendered,
+    say,
+    say_answer,
+    warn,
+    why_stopped,
+    worst,
+)
 from leadersim._cli.output.documents import check_out, write_document
 from leadersim._cli.output.progress import Progress
 from leadersim._cli.output.screens import verdict_of
@@ -87,16 +97,9 @@ class Runner:
                     if batch.fresh:
                         progress.advance(len(verdicts), sum(verdict not in ACCEPTED for verdict in verdicts))
                     self.summaries[batch.configuration.key].add(batch.rows)
-            except KeyboardInterrupt as interruption:
-                self._stop(Exit.INTERRUPTED, "interrupted", interruption)
-            except SweepLost as lost:
-                self._stop(Exit.INCOMPLETE, str(lost), lost)
-            except UserError as error:
-                self._stop(Exit.BAD_INPUT, str(error), error)
-
-    def _stop(self, code: Exit, why: str, cause: BaseException) -> None:
-        self.code, self.stopped = worst((self.code, code)), why
-        self.stopped_by = cause
+            except (KeyboardInterrupt, SweepLost, UserError) as error:
+                code, self.stopped = why_stopped(error)
+                self.code, self.stopped_by = worst((self.code, code)), error
 
     def report(self) -> Exit:
         """Print the answer, write the document that --out names, and return the exit code."""

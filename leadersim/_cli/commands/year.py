@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
-from threading import Event, Thread
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -23,9 +22,10 @@ from leadersim._cli.output.console import (
     rendered,
     say,
     warn,
+    why_stopped,
 )
-from leadersim._cli.output.documents import check_out, is_document, write_answers
-from leadersim._cli.output.progress import Progress
+from leadersim._cli.output.documents import check_out, write_answers
+from leadersim._cli.output.progress import Line, bar
 from leadersim._replay_command import quoted
 from sim.errors import SweepLost, UserError
 from sim.files import check_writable, write_text
@@ -64,19 +64,7 @@ if TYPE_CHECKING:
 @click.option("--trust", is_flag=True, help="Allow the scenario to import code and read any file.")
 @color_option
 def year(
-    path: str,
-    relative_error: float,
-    show: str | None,
-    max_incidents: int,
-    overrides: tuple[str, ...],
-    protocol: str | None,
-    out: Path | None,
-    as_json: bool,
-    quiet: bool,
-    jobs: int | None,
-    scheduler: str | None,
-    resume: bool,
-    trust: bool,
+    path: str, relative_error: float, show: str | None, max_incidents: int, protocol: str | None, **flags: Any
 ) -> Exit:
     """Estimate downtime, split brain and anomalies per year from fault rates.
 
@@ -96,25 +84,22 @@ def year(
     if not 0 < relative_error <= 1:
         raise click.BadParameter("expected a percentage such as 10%", param_hint="--relative-error")
     protocols = (protocol,) if protocol else ()
-    request = Request.of(None, None, trust, paths=(path,), protocols=protocols, overrides=overrides, vary=())
-    if show is not None and (as_json or resume):
-        raise UserError("--show writes one incident, and cannot be combined with --json or --resume")
-    folder, document = _destinations(out, show)
-    runner = IncidentRunner(jobs, scheduler, folder, resume)
-    scenario = load(path, overrides, protocol, trusted=request.trusted)
-    estimate = Year(scenario, runner, _bar(quiet))
+    request = Request.of(None, None, paths=(path,), protocols=protocols, vary=(), **flags)
+    _check_output(request, show)
+    folder = request.folder if show is None else None
+    runner = IncidentRunner(request.jobs, request.scheduler, folder, request.resume)
+    scenario = load(path, request.overrides, protocol, trusted=request.trusted)
+    estimate = Year(scenario, runner, partial(_bar, request.quiet))
     if show is not None and show != "worst":
-        return _write(estimate, _number(show), out)
+        return _write(estimate, _number(show), request.out)
     if show is not None:
         estimate.simulate(relative_error, max_incidents)
-        return _write(estimate, estimate.worst()["seed"], out)
+        return _write(estimate, estimate.worst()["seed"], request.out)
     try:
         estimate.simulate(relative_error, max_incidents)
         code = OF_VERDICT[estimate.status]
     except (KeyboardInterrupt, SweepLost) as stop:
-        reason, code = (
-            (str(stop), Exit.INCOMPLETE) if isinstance(stop, SweepLost) else ("interrupted", Exit.INTERRUPTED)
-        )
+        code, reason = why_stopped(stop)
         if estimate.has_figures:
             warn(f"{reason}; these are the figures of the {len(estimate.rows)} incidents so far")
         else:
@@ -123,48 +108,26 @@ def year(
             say("finished incidents are saved; add --resume to the same command to continue")
         if not estimate.has_figures:
             return code
-    sys.stdout.write(json_of(estimate.as_dict()) if as_json else rendered(estimate._answer()))
-    if document is not None:
-        write_answers(document, [estimate._answer()])
-        say(f"wrote {document}")
+    sys.stdout.write(json_of(estimate.as_dict()) if request.as_json else rendered(estimate._answer()))
+    if request.document is not None:
+        write_answers(request.document, [estimate._answer()])
+        say(f"wrote {request.document}")
     return code
 
 
-def _bar(quiet: bool) -> Callable[[str, Callable[[], float]], Any]:
-    """Return a context manager factory that shows the progress of a batch of incidents on a terminal."""
-
-    @contextmanager
-    def watched(label: str, fraction: Callable[[], float]) -> Iterator[None]:
-        total, finished = int(label.split()[0]), Event()
-        with Progress(total, quiet) as progress:
-
-            def follow() -> None:
-                done = 0
-                while not finished.wait(0.2):
-                    now = round(fraction() * total)
-                    progress.advance(now - done)
-                    done = now
-
-            thread = Thread(target=follow, daemon=True)
-            thread.start()
-            try:
-                yield
-            finally:
-                finished.set()
-                thread.join()
-
-    return watched
+def _check_output(request: Request, show: str | None) -> None:
+    """Raise UserError if --out cannot be written, or if --show is combined with an option that it ignores."""
+    if show is None:
+        check_out(request.out)
+    elif request.as_json or request.resume:
+        raise UserError("--show writes one incident, and cannot be combined with --json or --resume")
+    elif request.out is not None:
+        check_writable(request.out)
 
 
-def _destinations(out: Path | None, show: str | None) -> tuple[Path | None, Path | None]:
-    """Check --out, and return it as the folder for the incidents or as the document, if it is either."""
-    if out is None:
-        return None, None
-    if show is not None:
-        check_writable(out)
-        return None, None
-    check_out(out)
-    return (None, out) if is_document(out) else (out, None)
+def _bar(quiet: bool, label: str, fraction: Callable[[], float]) -> Line:
+    """Return the progress bar of a round of incidents."""
+    return Line(lambda elapsed_s: bar(fraction(), label, elapsed_s), quiet)
 
 
 def _number(show: str) -> int:

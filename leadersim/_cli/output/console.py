@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 import click
 
+from sim.errors import SweepLost
 from sim.escaping import escape, without_ci_commands
 
 if TYPE_CHECKING:
@@ -50,6 +51,13 @@ OF_VERDICT = {
 def worst(codes: Iterable[Exit]) -> Exit:
     """Return the worst of the codes. Without any, nothing was checked, which is inconclusive."""
     return max(codes, key=list(Exit).index, default=Exit.INCONCLUSIVE)
+
+
+def why_stopped(error: BaseException) -> tuple[Exit, str]:
+    """Return the exit code and the message for a `KeyboardInterrupt`, a `SweepLost` or a `UserError`."""
+    if isinstance(error, KeyboardInterrupt):
+        return Exit.INTERRUPTED, "interrupted"
+    return Exit.INCOMPLETE if isinstance(error, SweepLost) else Exit.BAD_INPUT, str(error)
 
 
 # Arguments ------------------------------------------------------------------------------------------

@@ -96,10 +96,17 @@ class Progress(Line):
 
 def line(done: int, total: int, failed: int, elapsed_s: float) -> str:
     """Return the line: `[####----] 10/20 runs  1 not passed  5s, 5s left`."""
-    elapsed = format_value(round(elapsed_s), "seconds")
     if total == 1:
-        return f"running, {elapsed}"
-    filled = BAR_WIDTH * done // total
-    left = f", {format_value(round(elapsed_s * (total - done) / done), 'seconds')} left" if done else ""
+        return f"running, {_whole_seconds(elapsed_s)}"
     failures = f"  {failed} not passed" if failed else ""
-    return f"[{'#' * filled:-<{BAR_WIDTH}}] {done}/{total} runs{failures}  {elapsed}{left}"
+    return bar(done / total, f"{done}/{total} runs{failures}", elapsed_s)
+
+
+def bar(fraction: float, label: str, elapsed_s: float) -> str:
+    """Return a bar for the fraction of the work that is done, its label, and the time spent and left."""
+    left = f", {_whole_seconds(elapsed_s * (1 - fraction) / fraction)} left" if fraction else ""
+    return f"[{'#' * int(BAR_WIDTH * fraction):-<{BAR_WIDTH}}] {label}  {_whole_seconds(elapsed_s)}{left}"
+
+
+def _whole_seconds(seconds: float) -> str:
+    return format_value(round(seconds), "seconds")
