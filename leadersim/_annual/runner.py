@@ -24,7 +24,7 @@ from leadersim._annual.strata import Incidents, measure
 from leadersim._sweeps.dispatch import Dispatch
 from leadersim._sweeps.grid import Span
 from leadersim._sweeps.pools import Pool, pool_for
-from leadersim._sweeps.store import LOCK, Row, check_resumable
+from leadersim._sweeps.store import LOCK, Row, check_resumable, gaps
 from leadersim._sweeps.user_code import UserCode
 from leadersim._sweeps.worker import CODE, Done, Work
 from sim.errors import UserError, one_line
@@ -49,16 +49,16 @@ class IncidentRunner:
             raise UserError("--resume needs --out, the directory of the year to continue")
         self._jobs, self._scheduler, self._out, self._resume = jobs, scheduler, out, resume
         self._seconds_per_run = 0.01
-        self._pool: Pool | None = None
+        self._pool = Pool()
         self._uses: list[Any] = []  # the scenario, and the data files that each incident reads again
 
     @contextmanager
     def running(self, scenario: Scenario) -> Iterator[None]:
         """Lock the directory for a scenario; at the end, stop the workers."""
-        values = scenario.as_dict()
+        values, self._pool = scenario.as_dict(), Pool()
         self._uses = [values, *(path for _, path in scenario._data_files)]
         with ExitStack() as stack:
-            stack.callback(self._stop)
+            stack.callback(lambda: self._pool.close())  # `_simulate` may replace the pool
             if self._out is not None:
                 stack.enter_context(lock(self._out / LOCK))
                 code = UserCode.of(self._uses).fingerprints()
@@ -70,11 +70,6 @@ class IncidentRunner:
                 write_text(description, _json(identity))
             yield
 
-    def _stop(self) -> None:
-        if self._pool is not None:
-            self._pool.close()
-        self._pool = None
-
     def run(self, incidents: Incidents, spans: Sequence[Span]) -> Iterator[tuple[Span, list[Row]]]:
         """Yield the rows of the spans, at most one of each stratum, in order and in pieces.
 
@@ -82,24 +77,14 @@ class IncidentRunner:
             RuntimeError: A bug in leadersim or in the protocol ended an incident.
             SweepLost: The scheduler or all of its workers disappeared.
         """
-        found: list[tuple[Span, list[Row]]] = []
-        missing: list[Span] = []
-        for span in spans:
-            saved = self._saved(span.configuration)
-            for position in range(span.start, span.stop):
-                one = Span(span.configuration, position, position + 1)
-                if position in saved:
-                    found.append((one, [saved[position]]))
-                elif position > span.start and position - 1 not in saved:
-                    missing[-1] = replace(missing[-1], stop=one.stop)
-                else:
-                    missing.append(one)
+        found = [pair for span in spans for pair in self._saved(span)]
+        missing = list(gaps([span for span, _ in found], spans))
         yield from merge(found, self._simulate(incidents, missing), key=lambda pair: pair[0])
 
     def _simulate(self, incidents: Incidents, spans: list[Span]) -> Iterator[tuple[Span, list[Row]]]:
         if not spans:
             return
-        if self._pool is None or type(self._pool) is Pool:
+        if type(self._pool) is Pool:
             work_s = self._seconds_per_run * sum(span.length for span in spans)
             self._pool = pool_for(self._scheduler, self._jobs, work_s, self._uses)
         payload = pickle.dumps(incidents)
@@ -121,13 +106,13 @@ class IncidentRunner:
                     raise RuntimeError(f"incident {row['seed']} crashed:\n{row['error']}")
             yield span, done.rows["runs"]
 
-    def _saved(self, stratum: int) -> dict[int, Row]:
-        """Return the saved rows of a stratum by their position."""
-        paths = entries(self._out / "incidents", f"{stratum:04}-*.json") if self._out else ()
+    def _saved(self, span: Span) -> Iterator[tuple[Span, list[Row]]]:
+        """Yield the saved incidents of a span in order, each as a span with one row."""
+        paths = entries(self._out / "incidents", f"{span.configuration:04}-*.json") if self._out else ()
         rows = {int(position): row for path in paths for position, row in _read(path).items()}
-        for row in rows.values():
-            row["findings"] = [Finding(**each) for each in row["findings"]]
-        return rows
+        for position in sorted(rows.keys() & range(span.start, span.stop)):
+            findings = [Finding(**each) for each in rows[position]["findings"]]
+            yield replace(span, start=position, stop=position + 1), [rows[position] | {"findings": findings}]
 
 
 def _json(values: Any) -> str:

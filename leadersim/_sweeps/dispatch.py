@@ -15,7 +15,7 @@ from heapq import heappop, heappush
 from leadersim._sweeps.grid import Span
 from leadersim._sweeps.pools import PATIENCE_S, Pool
 from leadersim._sweeps.store import crashed
-from leadersim._sweeps.worker import Done, Work
+from leadersim._sweeps.worker import Done, Work, run_chunk
 from leadersim.errors import SweepLost
 from sim.errors import UserError, one_line
 
@@ -125,7 +125,7 @@ class Dispatch:
             if span is None:
                 break
             try:
-                self._in_flight[self._pool.submit(self._work(span))] = span
+                self._in_flight[self._pool.call(run_chunk, self._work(span))] = span
             except BrokenExecutor as error:
                 heappush(self._waiting, span)
                 self._replace_pool(error)

@@ -168,8 +168,9 @@ class SweepPlan:
 
     def store(self, folder: Path, resume: bool) -> Store:
         """Open and lock the output directory of this sweep."""
-        store = Store(folder, self.identity)
-        store.open(
+        return Store(
+            folder,
+            self.identity,
             resume,
             purpose=self.purpose,
             goal=self.goal,
@@ -177,7 +178,6 @@ class SweepPlan:
             notices=[finding.as_dict() for finding in self.notices],
             configurations=[configuration.described() for configuration in self.configurations],
         )
-        return store
 
     def summaries(self) -> Summaries:
         """Return an empty summary for each configuration, to which its rows can be added."""
@@ -231,7 +231,7 @@ def run_sweep(
             store.write(plan.configurations[span.configuration], span, done.rows)
 
     finished = [] if store is None else store.spans()
-    missing = list(gaps(finished, len(plan.configurations), len(plan.seeds)))
+    missing = list(gaps(finished, (Span(i, 0, len(plan.seeds)) for i in range(len(plan.configurations)))))
     stored = ((span, None) for span in finished)
     try:
         for span, done in merge(

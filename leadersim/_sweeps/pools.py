@@ -34,7 +34,7 @@ from types import ModuleType
 from typing import Any, Self, TypeVar
 
 from leadersim._sweeps.user_code import Bundle, UserCode
-from leadersim._sweeps.worker import CODE, Done, Work, code_version, run_chunk
+from leadersim._sweeps.worker import CODE, code_version
 from leadersim.errors import SweepLost
 from sim.engine import run_limits
 from sim.errors import UserError, install_command, one_line
@@ -110,10 +110,6 @@ class Pool:
         except Exception as error:
             future.set_exception(error)
         return future
-
-    def submit(self, work: Work) -> Future[Done]:
-        """Submit a chunk of a sweep, as `call` does."""
-        return self.call(run_chunk, work)
 
     def check_workers(self) -> None:
         """Raise SweepLost if no worker is left. Called whenever no call has finished for `PATIENCE_S`."""

@@ -13,8 +13,9 @@ from __future__ import annotations
 import json
 import os
 import platform
+import weakref
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import ExitStack
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -76,29 +77,25 @@ def arrow(table: str, configuration: Configuration, rows: Iterable[Row]) -> pa.T
 
 
 class Store:
-    """The output directory of a sweep. `identity` holds the code version, arguments and scenario texts."""
+    """The output directory of a sweep, which is locked until `close`.
 
-    def __init__(self, folder: Path, identity: Mapping[str, Any]) -> None:
+    Args:
+        folder: The directory. A new sweep is started in it, or the same one is resumed.
+        identity: The code version, the arguments and the scenarios' texts.
+        resume: Whether the directory may hold this sweep already.
+        **described: Further keys of `sweep.json`, with which `analysis.sweep` summarises the directory.
+
+    Raises:
+        UserError: The directory is not writable or is locked, or it holds a sweep and either `resume` is
+            False or the sweep has a different identity.
+    """
+
+    def __init__(self, folder: Path, identity: Mapping[str, Any], resume: bool, **described: Any) -> None:
         self.folder = folder
         self._identity = json.loads(json.dumps(identity))
-        self._lock: ExitStack | None = None
-
-    def open(self, resume: bool, **described: Any) -> None:
-        """Lock the directory until `close`, and start a new sweep in it or resume the same one.
-
-        `described` is added to `sweep.json`, so that `analysis.sweep` can summarise the directory.
-
-        Raises:
-            UserError: The directory is not writable or is locked, or it holds a sweep and either `resume` is
-                False or the sweep has a different identity.
-        """
-        self.close()
-        self._lock = lock(self.folder / LOCK)
-        try:
+        with lock(folder / LOCK) as held:
             self._prepare(resume, described)
-        except UserError:
-            self.close()  # a notebook keeps the traceback, and with it this object
-            raise
+            self.close = weakref.finalize(self, held.pop_all().close)  # also if the sweep never runs
 
     def _prepare(self, resume: bool, described: dict[str, Any]) -> None:
         from importlib.metadata import version
@@ -106,7 +103,7 @@ class Store:
         description = self.folder / sweep_files.DESCRIPTION
         if os.path.lexists(description):
             check_resumable(self.folder, "a sweep", sweep_files.describe(self.folder), self._identity, resume)
-            finished = {part(span) for span in self.spans()}
+            finished = {part(span).name for span in self.spans()}
             # Delete parts that are incomplete or overlap others. `runs` goes first: it marks completion.
             for table in reversed(TABLES):
                 for path in entries(self.folder / table, "*.par*"):
@@ -120,16 +117,6 @@ class Store:
         contents |= {**described, "versions": versions}
         write_text(description, json.dumps(contents, indent=2, default=str) + "\n")
 
-    def close(self) -> None:
-        """Release the lock on the directory."""
-        if self._lock is not None:
-            self._lock.close()
-            self._lock = None
-
-    def __del__(self) -> None:
-        """Release the lock even if the sweep never ran."""
-        self.close()
-
     def spans(self) -> list[Span]:
         """Return the finished chunks in order. Of two that overlap, only one is returned."""
         return [Span(*saved) for saved in sweep_files.disjoint(sweep_files.parts(self.folder))]
@@ -141,40 +128,33 @@ class Store:
         for table in TABLES:
             contents = arrow(table, configuration, rows.get(table, ()))
             write_atomically(
-                self.folder / table / part(span), partial(pq.write_table, contents, compression="zstd")
+                self.folder / table / part(span).name, partial(pq.write_table, contents, compression="zstd")
             )
 
     def read(self, span: Span) -> Rows:
         """Return the rows of a finished chunk from all tables."""
-        return {table: self._load(table, span) for table in TABLES}
-
-    def _load(self, table: str, span: Span) -> list[Row]:
         try:
-            return sweep_files.read(self.folder, table, _part(span), COLUMNS[table])
+            return {name: sweep_files.read(self.folder, name, part(span), COLUMNS[name]) for name in TABLES}
         except TraceError as error:
-            raise UserError(f"{error}; remove {part(span)} in runs/") from error
+            raise UserError(f"{error}; remove {part(span).name} in runs/") from error
 
 
-def part(span: Span) -> str:
-    """Return the name of the files of a chunk."""
-    return _part(span).name
-
-
-def _part(span: Span) -> sweep_files.Part:
+def part(span: Span) -> sweep_files.Part:
+    """Return the part that holds a chunk. Its `name` is that of the files."""
     return sweep_files.Part(span.configuration, span.start, span.stop)
 
 
-def gaps(finished: Sequence[Span], configurations: int, runs: int) -> Iterator[Span]:
-    """Yield, in order, the spans that `finished` lacks when each configuration needs `runs` runs."""
-    for configuration in range(configurations):
-        start = 0
+def gaps(finished: Sequence[Span], wanted: Iterable[Span]) -> Iterator[Span]:
+    """Yield the parts of the wanted spans that are not finished. `finished` is sorted, and lies in them."""
+    for whole in wanted:
+        start = whole.start
         for span in finished:
-            if span.configuration == configuration:
+            if span.configuration == whole.configuration:
                 if span.start > start:
-                    yield Span(configuration, start, span.start)
+                    yield replace(whole, start=start, stop=span.start)
                 start = span.stop
-        if start < runs:
-            yield Span(configuration, start, runs)
+        if start < whole.stop:
+            yield replace(whole, start=start)
 
 
 def check_resumable(

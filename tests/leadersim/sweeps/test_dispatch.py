@@ -7,6 +7,7 @@ from concurrent.futures import CancelledError, Future
 from concurrent.futures.process import BrokenProcessPool
 from queue import SimpleQueue
 from threading import Thread
+from typing import Any
 
 import pytest
 from hypothesis import given
@@ -40,7 +41,7 @@ class ScriptedPool(Pool):
         self._calls: SimpleQueue[bool] = SimpleQueue()
         Thread(target=self._serve, daemon=True).start()
 
-    def submit(self, work: Work) -> Future[Done]:
+    def call(self, function: Any, work: Any) -> Future[Any]:
         future: Future[Done] = Future()
         self._open.append((future, work.seeds))
         self.most_under_way = max(self.most_under_way, len(self._open))
@@ -258,7 +259,7 @@ def test_a_pool_without_workers_ends_the_sweep(monkeypatch: pytest.MonkeyPatch) 
     answers = iter([True, True, False])
 
     class Deserted(ScriptedPool):
-        def submit(self, work: Work) -> Future[Done]:
+        def call(self, function: Any, work: Any) -> Future[Any]:
             return Future()
 
         def check_workers(self) -> None:

@@ -172,7 +172,7 @@ def test_chunk_counts_as_finished_only_with_its_runs(tmp_path: Path) -> None:
     store = made.store(tmp_path, resume=False)
     list(run_sweep(made, store, jobs=1))
     (span,) = store.spans()
-    (tmp_path / "runs" / part(span)).unlink()
+    (tmp_path / "runs" / part(span).name).unlink()
 
     assert store.spans() == []
     assert [batch.fresh for batch in run_sweep(made, store, jobs=1)] == [True]
@@ -184,20 +184,20 @@ def test_left_overs_of_a_killed_client_are_removed(tmp_path: Path) -> None:
     made = plan(TOY, seeds=range(1))
     list(run_sweep(made, made.store(tmp_path, resume=False), jobs=1))
     half = tmp_path / "runs" / ".0000-000000001-000000002.parquet.99.part"
-    orphan = tmp_path / "leader_changes" / part(Span(0, 1, 3))
+    orphan = tmp_path / "leader_changes" / part(Span(0, 1, 3)).name
     for left in (half, orphan):
         left.write_text("left")
     made.store(tmp_path, resume=True)
 
     assert [half.exists(), orphan.exists()] == [False, False]
-    assert [path.name for path in tmp_path.glob("*/*")] == [part(Span(0, 0, 1))] * len(TABLES)
+    assert [path.name for path in tmp_path.glob("*/*")] == [part(Span(0, 0, 1)).name] * len(TABLES)
 
 
 def test_directory_of_a_sweep_is_not_overwritten(tmp_path: Path) -> None:
     """Only --resume touches it."""
-    Store(tmp_path, {"leadersim": "1"}).open(False)
+    Store(tmp_path, {"leadersim": "1"}, resume=False).close()
     with pytest.raises(UserError, match="continue with --resume"):
-        Store(tmp_path, {"leadersim": "1"}).open(False)
+        Store(tmp_path, {"leadersim": "1"}, resume=False)
 
 
 @pytest.mark.parametrize(
@@ -210,7 +210,7 @@ def test_directory_of_a_sweep_is_not_overwritten(tmp_path: Path) -> None:
 )
 def test_gaps_are_what_no_part_covers(finished: list[Span], expected: list[Span]) -> None:
     """Of two configurations with nine seeds."""
-    assert list(gaps(finished, 2, 9)) == expected
+    assert list(gaps(finished, [Span(0, 0, 9), Span(1, 0, 9)])) == expected
 
 
 def test_empty_tables_have_their_columns(tmp_path: Path) -> None:
@@ -260,7 +260,7 @@ def test_runs_are_never_counted_twice(tmp_path: Path) -> None:
 def test_damaged_parts_are_named(tmp_path: Path) -> None:
     """Cut off, of another type, or without a column: one line that names the file."""
     sweep(TOY, seeds=range(2), out=tmp_path, jobs=1)
-    file = tmp_path / "runs" / part(Span(0, 0, 2))
+    file = tmp_path / "runs" / part(Span(0, 0, 2)).name
     whole, table = file.read_bytes(), pq.read_table(file)
     names = [name if name != "digest" else "other" for name in table.column_names]
     as_text = table.set_column(table.column_names.index("seed"), "seed", [["0", "1"]])
