@@ -160,12 +160,9 @@ def configurations(
         each_of(scenarios), protocols or (None,), _combinations(vary or {})
     ):
         try:
-            grid.append(_configuration(source, protocol, varied, overrides, trusted))
+            if scenario := load_or_skip(source, [*overrides, *settings(varied)], protocol, trusted, skipped):
+                grid.append(_configuration(source, scenario, varied))
         except ScenarioError as error:
-            if skipped is not None and protocol and _is_valid(source, varied, overrides, trusted):
-                if (finding := skipping(source, protocol, error)) not in skipped:
-                    skipped.append(finding)
-                continue
             for problem in error.problems:
                 problems.setdefault(_as_vary(problem, varied), {})[protocol or ""] = None
             if refused is not None:
@@ -178,10 +175,34 @@ def configurations(
     return tuple(grid)
 
 
-def skipping(source: Source, protocol: str, error: ScenarioError) -> Finding:
-    """Return the finding for a scenario that is left out, because it is invalid with another protocol."""
-    fields = {"protocol": protocol, "reason": error.problems[0].message}
-    return Finding("scenario-skipped", fields, place=replay.shortest(str(source)))
+def load_or_skip(
+    source: Source,
+    overrides: Sequence[str],
+    protocol: str | None,
+    trusted: Trusted,
+    skipped: list[Finding] | None,
+) -> Scenario | None:
+    """Load a scenario. If it is valid only with its own protocol, add a finding to `skipped` and return None.
+
+    Raises:
+        ScenarioError: The scenario is invalid with its own protocol too, or `skipped` is None.
+    """
+    from leadersim._loading import load
+
+    try:
+        return load(source, overrides, protocol, trusted=trusted)
+    except ScenarioError as error:
+        if skipped is None or not protocol:
+            raise
+        try:
+            load(source, overrides, trusted=trusted)
+        except ScenarioError:
+            raise error from None
+        fields = {"protocol": protocol, "reason": error.problems[0].message}
+        finding = Finding("scenario-skipped", fields, place=replay.shortest(str(source)))
+        if finding not in skipped:
+            skipped.append(finding)
+        return None
 
 
 def nothing_to_run(skipped: Iterable[Finding]) -> UserError:
@@ -205,15 +226,6 @@ def _naming(problem: Problem, having: Collection[str], protocols: Sequence[str])
     return replace(problem, message=f"with {', '.join(having)}: {problem.message}")
 
 
-def _is_valid(source: Source, varied: Varied, overrides: Sequence[str], trusted: Trusted) -> bool:
-    """Return whether a scenario is valid with its own protocol."""
-    try:
-        _configuration(source, None, varied, overrides, trusted)
-    except ScenarioError:
-        return False
-    return True
-
-
 def _combinations(vary: Mapping[str, Sequence[str]]) -> list[Varied]:
     empty = next((path for path, values in vary.items() if not values), None)
     if empty is not None:
@@ -226,12 +238,9 @@ def settings(varied: Varied) -> list[str]:
     return [f"{path}={value}" for path, value in varied.items()]
 
 
-def _configuration(
-    source: Source, protocol: str | None, varied: Varied, overrides: Sequence[str], trusted: Trusted
-) -> Configuration:
-    from leadersim._loading import load, notices_of
+def _configuration(source: Source, scenario: Scenario, varied: Varied) -> Configuration:
+    from leadersim._loading import notices_of
 
-    scenario = load(source, [*overrides, *settings(varied)], protocol, trusted=trusted)
     name, flags = replay.origin(scenario)
     if isinstance(source, str | Path):
         # `load` has checked any links on the way.

@@ -178,16 +178,15 @@ def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
     from sim.scenario import find
 
     protocol = request.protocols[0] if request.protocols else None
-    files = find(request.paths)
     skipped: list[Finding] = []
-    files, scenarios = _load_all(files, request, protocol, skipped)
+    scenarios = _load_all(find(request.paths), request, protocol, skipped)
     check_out(request.out)
     out = request.folder
     if out is not None:
-        _check_folder(out, scenarios)
+        _check_folder(out, [scenario.name for scenario in scenarios.values()])
 
     def jobs() -> Iterator[Job]:
-        for file, scenario in zip(files, scenarios, strict=True):
+        for file, scenario in scenarios.items():
             seed = request.seeds[0] if request.seeds else scenario.seed
             subfolder = f"{scenario.name}-{scenario.protocol.name}-{seed}" if len(scenarios) > 1 else ""
             folder = None if out is None else out / subfolder.replace(":", "-")  # Windows allows no colon
@@ -264,42 +263,32 @@ def _validated(path: Path, request: Request) -> list[Finding]:
 
 def _load_all(
     files: Sequence[Path], request: Request, protocol: str | None, skipped: list[Finding]
-) -> tuple[list[Path], list[leadersim.Scenario]]:
-    """Return the files and their scenarios, or raise one ScenarioError with the problems of all of them.
+) -> dict[Path, leadersim.Scenario]:
+    """Return the scenario of each file, or raise one ScenarioError with the problems of all of them.
 
     If there are several scenarios, one that is valid only with its own protocol is added to `skipped`. For
     example, it may name a node that the other protocol does not have.
     """
-    from leadersim._loading import load
-    from leadersim._sweeps.grid import nothing_to_run, skipping
+    from leadersim._sweeps.grid import load_or_skip, nothing_to_run
 
-    def is_valid(file: Path) -> bool:
-        try:
-            load(file, request.overrides, trusted=request.trusted)
-        except ScenarioError:
-            return False
-        return True
-
+    may_skip = skipped if len(files) > 1 else None
     loaded: dict[Path, leadersim.Scenario] = {}
     problems: dict[Problem, None] = {}
     for file in files:
         try:
-            loaded[file] = load(file, request.overrides, protocol, trusted=request.trusted)
+            if scenario := load_or_skip(file, request.overrides, protocol, request.trusted, may_skip):
+                loaded[file] = scenario
         except ScenarioError as error:
-            if protocol and len(files) > 1 and is_valid(file):
-                skipped.append(skipping(file, protocol, error))
-            else:
-                problems |= dict.fromkeys(error.problems)
+            problems |= dict.fromkeys(error.problems)
     if problems:
         raise ScenarioError(list(problems))
     if not loaded:
         raise nothing_to_run(skipped)
-    return [*loaded], [*loaded.values()]
+    return loaded
 
 
-def _check_folder(out: Path, scenarios: Sequence[leadersim.Scenario]) -> None:
+def _check_folder(out: Path, names: Sequence[str]) -> None:
     """Check before anything runs that the results can be written and will not overwrite each other."""
-    names = [scenario.name for scenario in scenarios]
     duplicate = next((name for name in names if names.count(name) > 1), None)
     if duplicate is not None:
         raise UserError(
