@@ -17,6 +17,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from difflib import get_close_matches
 from fnmatch import fnmatch
+from functools import partial
 from glob import glob
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -210,17 +211,19 @@ class ScenarioFile(pytest.File):
         from sim.file_kinds import FileKind, kind_of
         from sim.trace.expectation import default_runs
 
+        source = replay_command.shortest(self.path)
         if kind_of(self.path.resolve()) is FileKind.STEPS:
-            yield StepsItem.from_parent(self, name="steps")
+            yield FileItem.from_parent(self, name="steps", run=partial(leadersim.replay, source))
             return
         try:
-            scenario = leadersim.load(replay_command.shortest(self.path))
+            scenario = leadersim.load(source)
         except UserError as error:
             raise self.CollectError(str(error)) from None
         seeds = _requested_seeds(self.config)
         if percentiles := [condition.percentile for condition in scenario.expect if condition.percentile]:
             seeds = seeds or range(default_runs(percentiles))
-            yield SweepItem.from_parent(self, name=f"seeds{seeds[0]}..{seeds[-1]}", seeds=seeds)
+            sweep = partial(leadersim.sweep, source, seeds=seeds, jobs=1)
+            yield FileItem.from_parent(self, name=f"seeds{seeds[0]}..{seeds[-1]}", run=sweep)
             return
         reporter = _Reporter()
         for seed in seeds or (scenario.seed,):
@@ -278,42 +281,23 @@ class ScenarioItem(pytest.Item):
         return self.path, 0, f"{self._scenario.name} seed {self._seed}"
 
 
-class SweepItem(pytest.Item):
-    """A test that runs one scenario with many seeds, and checks the percentiles that it expects."""
+class FileItem(pytest.Item):
+    """A test of a whole file: the replay of a step file, or a sweep that checks the expected percentiles."""
 
-    def __init__(self, *, seeds: range, **rest: Any) -> None:
+    def __init__(self, *, run: Callable[[], Any], **rest: Any) -> None:
         super().__init__(**rest)
-        self._seeds = seeds
+        self._run = run
 
     def runtest(self) -> None:
-        """Run the sweep. The test fails, with its summary, unless that is `ok`."""
-        sweep = leadersim.sweep(replay_command.shortest(self.path), seeds=self._seeds, jobs=1)
-        answer = sweep._answer()
-        _record_findings(self, answer, sweep.summary.ok)
-        if not sweep.summary.ok:
+        """Run the file. The test fails, with what `leadersim run` would print, unless the result passes."""
+        result = self._run()
+        answer = result._answer()
+        _record_findings(self, answer, bool(result))
+        if not result:
             pytest.fail(_rendered(answer), pytrace=False)
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
-        """Return the summary or the mistake, or the traceback of an unexpected exception."""
-        return _failure(self, excinfo)
-
-    def reportinfo(self) -> tuple[Path, int, str]:
-        """Return the location and the name of the test."""
-        return self.path, 0, f"{self.path.stem} {self.name}"
-
-
-class StepsItem(pytest.Item):
-    """A test that replays a step file."""
-
-    def runtest(self) -> None:
-        """Take the steps. The test fails, with their diagram, unless the replay passes."""
-        result = leadersim.replay(replay_command.shortest(self.path))
-        _record_findings(self, result._answer(), result.ok)
-        if not result.ok:
-            pytest.fail(_rendered(result._answer()), pytrace=False)
-
-    def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
-        """Return the diagram or the mistake, or the traceback of an unexpected exception."""
+        """Return the report or the mistake, or the traceback of an unexpected exception."""
         return _failure(self, excinfo)
 
     def reportinfo(self) -> tuple[Path, int, str]:
