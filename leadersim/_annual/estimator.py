@@ -29,7 +29,7 @@ NORMAL_ABOVE = 300
 
 
 @dataclass(slots=True)
-class Sample:
+class StratumSample:
     """The simulated incidents of one stratum: the quantile of each fault's duration, and the figures."""
 
     kind: Kind
@@ -96,14 +96,14 @@ def mean_and_error(values: Floats) -> tuple[float, float]:
     return float(values.mean()), math.hypot(math.sqrt(steps / size), typical / size)
 
 
-def without_hits(samples: Sequence[Sample], name: str) -> list[list[Sample]]:
+def without_hits(samples: Sequence[StratumSample], name: str) -> list[list[StratumSample]]:
     """Return the groups of strata in which a figure was never seen but might occur.
 
     A longer fault is assumed to do at least as much harm as a shorter one with the same cause. If no band of
     a cause had a hit, its bands form one group. Otherwise each band without a hit is its own group, starting
     with the one just below the shortest band that had a hit.
     """
-    families: dict[tuple[str, str], list[Sample]] = {}
+    families: dict[tuple[str, str], list[StratumSample]] = {}
     for sample in samples:
         families.setdefault(sample.kind.family, []).append(sample)
     groups = []
@@ -117,7 +117,7 @@ def without_hits(samples: Sequence[Sample], name: str) -> list[list[Sample]]:
     return groups
 
 
-def unseen(samples: Sequence[Sample], name: str) -> float:
+def unseen(samples: Sequence[StratumSample], name: str) -> float:
     """Return an upper bound on the incidents per year with a hit, among the strata that showed none.
 
     The largest bound of any one group also holds for their sum, because hits in one group leave less room for
@@ -130,7 +130,7 @@ def unseen(samples: Sequence[Sample], name: str) -> float:
     return max(limits, default=0.0)
 
 
-def yearly(samples: Sequence[Sample], name: str, censored: bool = False) -> Yearly:
+def yearly(samples: Sequence[StratumSample], name: str, censored: bool = False) -> Yearly:
     """Estimate the yearly total of a figure. If it is `censored`, the samples give only a lower bound."""
     if censored:
         bound = yearly(samples, name)
@@ -166,7 +166,7 @@ def yearly(samples: Sequence[Sample], name: str, censored: bool = False) -> Year
     )  # fmt: skip
 
 
-def _mean_if_nonzero(samples: Sequence[Sample], name: str) -> float:
+def _mean_if_nonzero(samples: Sequence[StratumSample], name: str) -> float:
     """Return the mean of a figure over the incidents in which it is not zero."""
     total = frequency = 0.0
     for sample in samples:
@@ -176,7 +176,7 @@ def _mean_if_nonzero(samples: Sequence[Sample], name: str) -> float:
     return total / frequency
 
 
-def _skew(samples: Sequence[Sample], name: str) -> float:
+def _skew(samples: Sequence[StratumSample], name: str) -> float:
     """Return the skewness of the estimated mean, which rare and large values cause."""
     square = cube = 0.0
     for sample in samples:
@@ -203,7 +203,7 @@ def _normal(quantiles: Floats) -> Floats:
     return np.asarray(ndtri(quantiles), dtype=np.float64)
 
 
-def _rates(samples: Sequence[Sample]) -> dict[str, Floats]:
+def _rates(samples: Sequence[StratumSample]) -> dict[str, Floats]:
     """Draw the ratio of the true to the observed rate, for each counted cause and each resampled year.
 
     After n observed events, the posterior of the rate under Jeffreys' prior is a gamma distribution with
@@ -218,7 +218,7 @@ def _rates(samples: Sequence[Sample]) -> dict[str, Floats]:
     }
 
 
-def prediction_interval(samples: Sequence[Sample], name: str) -> tuple[float, float]:
+def prediction_interval(samples: Sequence[StratumSample], name: str) -> tuple[float, float]:
     """Return the 90 % prediction interval of a year's total, by resampling the simulated incidents."""
     sums, rates = np.zeros(YEARS), _rates(samples)
     for number, sample in enumerate(samples):
@@ -256,7 +256,7 @@ def _poisson(mean: Floats, quantiles: Floats) -> np.ndarray[tuple[int, ...], np.
 # Sample sizes -------------------------------------------------------------------------------------------
 
 
-def needed(samples: Sequence[Sample], names: Sequence[str], relative_error: float) -> list[int]:
+def needed(samples: Sequence[StratumSample], names: Sequence[str], relative_error: float) -> list[int]:
     """Return the sample size of each stratum at which the named figures reach the relative error.
 
     Samples are allocated in proportion to each stratum's contribution to the error (Neyman, 1934). Strata
@@ -271,12 +271,12 @@ def needed(samples: Sequence[Sample], names: Sequence[str], relative_error: floa
     return wanted
 
 
-def yearly_mean(samples: Sequence[Sample], name: str) -> float:
+def yearly_mean(samples: Sequence[StratumSample], name: str) -> float:
     """Return the expected yearly total of a figure, without an interval."""
     return math.fsum(sample.kind.per_year * float(np.mean(sample.values[name])) for sample in samples)
 
 
-def _needed(samples: Sequence[Sample], name: str, target: float) -> list[int]:
+def _needed(samples: Sequence[StratumSample], name: str, target: float) -> list[int]:
     """Return sample sizes that split the target error: 0.8 for variance and 0.6 for unseen hits."""
     spreads = [
         sample.kind.per_year * mean_and_error(sample.ordered(name))[1] * math.sqrt(sample.size)

@@ -9,7 +9,7 @@ from dataclasses import replace
 from analysis.answers import Finding
 from analysis.verdict import decide
 from leadersim._annual.arrivals import SEVERAL, Cause
-from leadersim._annual.estimator import Sample, Yearly
+from leadersim._annual.estimator import StratumSample, Yearly
 from leadersim._sweeps.store import Row
 
 _HARMS = ("stale_writes", "lost_writes", "split_brain_incidents", "outages")
@@ -20,7 +20,7 @@ _ERROR_TOLERANCE = 1.5
 """An interval may be this many times as wide as requested before that is pointed out."""
 
 
-def of_incidents(rows: Sequence[Row], samples: Sequence[Sample]) -> Iterator[Finding]:
+def of_incidents(rows: Sequence[Row], samples: Sequence[StratumSample]) -> Iterator[Finding]:
     """Yield each code that any incident has, with the field `per_year`: how often such incidents occur.
 
     Its other fields are those of an example. That comes from the stratum which contributes most, because the

@@ -15,7 +15,7 @@ from analysis.answers import LABELS, Answer, Conclusion, Displayed, Finding, Par
 from analysis.formatting import counted, format_frequency, listed
 from analysis.measures.columns import AT_LEAST
 from analysis.verdict import ACCEPTED
-from leadersim._annual.estimator import Sample, Yearly, needed, prediction_interval, yearly
+from leadersim._annual.estimator import StratumSample, Yearly, needed, prediction_interval, yearly
 from leadersim._annual.findings import of_estimates, of_incidents, of_missed_faults, verdict
 from leadersim._annual.runner import IncidentRunner
 from leadersim._annual.strata import Incidents, measure, metric_of
@@ -141,7 +141,7 @@ class Year(Displayed):
         self.incidents = incidents = Incidents.of(scenario)
         self.rows: list[Row] = []
         observed = {cause.name: cause.counted for cause in incidents.arrivals.causes}
-        self.samples = [Sample(kind, observed.get(kind.cause)) for kind in incidents.kinds]
+        self.samples = [StratumSample(kind, observed.get(kind.cause)) for kind in incidents.kinds]
         self.has_figures = False
         self.relative_error = 1.0
         self._runner = runner or IncidentRunner()

@@ -26,7 +26,7 @@ from leadersim._sweeps.grid import Span
 from leadersim._sweeps.pools import Pool, pool_for
 from leadersim._sweeps.store import LOCK, Row, check_resumable, gaps
 from leadersim._sweeps.user_code import UserCode
-from leadersim._sweeps.worker import CODE, Done, Work
+from leadersim._sweeps.worker import CODE, ChunkResult, Work
 from sim.errors import UserError, one_line
 from sim.files import entries, lock, open_file, write_text
 from sim.scenario import Scenario
@@ -93,7 +93,7 @@ class IncidentRunner:
             numbers = [incidents.number(span.configuration, at) for at in range(span.start, span.stop)]
             return Work(payload, numbers, run=measure)
 
-        def keep(span: Span, done: Done) -> None:
+        def keep(span: Span, done: ChunkResult) -> None:
             self._seconds_per_run = done.seconds_per_run
             if self._out is not None and not any(row.get("error") for row in done.rows["runs"]):
                 name = f"{span.configuration:04}-{span.start:09}.json"

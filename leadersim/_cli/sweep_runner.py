@@ -37,7 +37,7 @@ from sim.errors import UserError
 
 def measure(request: Request, purpose: Purpose = "sweep", goal: str = "downtime") -> Exit:
     """Run the sweep, print its answer, and return the exit code."""
-    runner = Runner(request, purpose, goal)
+    runner = SweepRunner(request, purpose, goal)
     runner.run(["digest"] if request.document else [])  # a page repeats the worst run, and verifies it
     return runner.report()
 
@@ -62,7 +62,7 @@ def plan_sweep(request: Request, purpose: Purpose = "sweep", goal: str = "downti
     )
 
 
-class Runner:
+class SweepRunner:
     """A planned sweep and its state.
 
     Attributes:

@@ -33,7 +33,7 @@ POLICY = (
 )
 
 
-class Server(ThreadingHTTPServer):
+class PlayServer(ThreadingHTTPServer):
     """Serves one playground, and the shipped examples, until it is shut down."""
 
     daemon_threads = True
@@ -93,7 +93,7 @@ class Server(ThreadingHTTPServer):
 
 
 class _Handler(BaseHTTPRequestHandler):
-    server: Server
+    server: PlayServer
     protocol_version = "HTTP/1.1"
     timeout = IDLE_TIMEOUT_S
     disable_nagle_algorithm = True

@@ -237,7 +237,7 @@ def _ratio(now: float | None, before: float | None, unknown: float) -> float:
 
 
 @dataclass(frozen=True)
-class Check:
+class BaselineCheck:
     """The check of one configuration against its baseline, with the runs so far.
 
     Attributes:

@@ -15,7 +15,7 @@ from heapq import heappop, heappush
 from leadersim._sweeps.grid import Span
 from leadersim._sweeps.pools import PATIENCE_S, Pool
 from leadersim._sweeps.store import crashed
-from leadersim._sweeps.worker import Done, Work, run_chunk
+from leadersim._sweeps.worker import ChunkResult, Work, run_chunk
 from leadersim.errors import SweepLost
 from sim.errors import UserError, one_line
 
@@ -28,7 +28,7 @@ FAILURES_TO_REPORT = 4
 """A single seed is reported as crashed after this many failures, at least two of them while running alone."""
 BREAKS_MAX = 25
 """If the pool breaks this many times without finishing a chunk, the workers themselves are at fault."""
-Finished = tuple[Span, Done]
+Finished = tuple[Span, ChunkResult]
 
 
 class Chunker:
@@ -81,11 +81,11 @@ class Dispatch:
         self._chunker = Chunker(gaps, pool.workers, estimated_s)
         self._work = work
         self._waiting: list[Span] = []
-        self._in_flight: dict[Future[Done], Span] = {}
+        self._in_flight: dict[Future[ChunkResult], Span] = {}
         self._held: dict[tuple[int, int], Finished] = {}
         self._breaks = 0
 
-    def in_order(self, keep: Callable[[Span, Done], None]) -> Iterator[Finished]:
+    def in_order(self, keep: Callable[[Span, ChunkResult], None]) -> Iterator[Finished]:
         """Yield the finished chunks in the order of configurations and seeds.
 
         `keep` is called with each chunk as soon as it finishes, in any order. At most a few chunks per worker
@@ -143,7 +143,7 @@ class Dispatch:
 
     # Collecting ----------------------------------------------------------------------------------
 
-    def _settle(self, future: Future[Done]) -> Iterator[Finished]:
+    def _settle(self, future: Future[ChunkResult]) -> Iterator[Finished]:
         try:
             done = future.result()
         except BrokenExecutor as error:
@@ -157,7 +157,7 @@ class Dispatch:
         else:
             yield self._accept(self._in_flight.pop(future), done)
 
-    def _accept(self, span: Span, done: Done) -> Finished:
+    def _accept(self, span: Span, done: ChunkResult) -> Finished:
         self._breaks = 0
         self._chunker.learn(done.seconds_per_run)
         stop = span.start + done.ran
@@ -199,4 +199,4 @@ class Dispatch:
         else:
             (seed,) = self._work(span).seeds
             rows = crashed(seed, f"the worker process died in this run: {one_line(error)}")
-            yield span, Done(rows, 1, TARGET_S)
+            yield span, ChunkResult(rows, 1, TARGET_S)

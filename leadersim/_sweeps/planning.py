@@ -18,9 +18,9 @@ from leadersim._runner.single import run
 from leadersim._sweeps.dispatch import TARGET_S, Dispatch, Finished
 from leadersim._sweeps.grid import Configuration, Refused, Span, configurations, each_of
 from leadersim._sweeps.pools import pool_for
-from leadersim._sweeps.store import Rows, Store, gaps
+from leadersim._sweeps.store import Rows, SweepStore, gaps
 from leadersim._sweeps.user_code import UserCode, file_digest
-from leadersim._sweeps.worker import ALL_METRICS, CODE, Done, Work, run_chunk
+from leadersim._sweeps.worker import ALL_METRICS, CODE, ChunkResult, Work, run_chunk
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.scenario.loading import read_document
@@ -166,9 +166,9 @@ class SweepPlan:
         expected = (c.metric for configuration in self.configurations for c in configuration.load().expect)
         return list(dict.fromkeys((*SUMMARY_METRICS, split_percentile(self.goal)[0], *expected)))
 
-    def store(self, folder: Path, resume: bool) -> Store:
+    def store(self, folder: Path, resume: bool) -> SweepStore:
         """Open and lock the output directory of this sweep."""
-        return Store(
+        return SweepStore(
             folder,
             self.identity,
             resume,
@@ -203,7 +203,7 @@ class Batch:
 
 def run_sweep(
     plan: SweepPlan,
-    store: Store | None = None,
+    store: SweepStore | None = None,
     jobs: int | None = None,
     scheduler: str | None = None,
     metrics: Collection[str] = ALL_METRICS,
@@ -226,7 +226,7 @@ def run_sweep(
         seeds, payload = plan.seeds[span.start : span.stop], plan.configurations[span.configuration].payload
         return Work(payload, seeds, wanted, tables=wanted is ALL_METRICS)
 
-    def keep(span: Span, done: Done) -> None:
+    def keep(span: Span, done: ChunkResult) -> None:
         if store is not None:
             store.write(plan.configurations[span.configuration], span, done.rows)
 
@@ -249,7 +249,7 @@ def run_sweep(
 def _fresh(
     missing: list[Span],
     work: Callable[[Span], Work],
-    keep: Callable[[Span, Done], None],
+    keep: Callable[[Span, ChunkResult], None],
     jobs: int | None,
     scheduler: str | None,
     uses: Sequence[Mapping[str, Any]],

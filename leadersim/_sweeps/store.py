@@ -76,7 +76,7 @@ def arrow(table: str, configuration: Configuration, rows: Iterable[Row]) -> pa.T
 # The directory --------------------------------------------------------------------------------------
 
 
-class Store:
+class SweepStore:
     """The output directory of a sweep, which is locked until `close`.
 
     Args:

@@ -60,7 +60,7 @@ class Work:
 
 
 @dataclass(frozen=True, slots=True)
-class Done:
+class ChunkResult:
     """The rows of the first `ran` seeds of a chunk, and the CPU time of a run after warm-up."""
 
     rows: Rows
@@ -72,7 +72,7 @@ class Done:
 _one_at_a_time = Lock()
 
 
-def run_chunk(work: Work) -> Done:
+def run_chunk(work: Work) -> ChunkResult:
     """Run the seeds of a chunk in order until its budget is spent, but at least one.
 
     Raises:
@@ -92,7 +92,7 @@ def run_chunk(work: Work) -> Done:
                 first = now  # the first run pays for imports and caches, so it is not typical
             if now - begun > work.budget_s:
                 break
-    return Done(rows, ran, (now - first) / (ran - 1) if ran > 1 else first - begun)
+    return ChunkResult(rows, ran, (now - first) / (ran - 1) if ran > 1 else first - begun)
 
 
 @lru_cache(maxsize=8)

@@ -13,7 +13,7 @@ from leadersim import run
 from leadersim._loading import loads
 from leadersim._play.course import menu
 from leadersim._play.playground import Playground
-from leadersim._play.server import Server
+from leadersim._play.server import PlayServer
 from sim.scenario import find
 from tests.e2e.browsing import Page
 
@@ -21,9 +21,9 @@ pytestmark = [pytest.mark.slow, pytest.mark.browser]
 TOKEN = "a-token"
 
 
-def serving(path: Path) -> Iterator[Server]:
+def serving(path: Path) -> Iterator[PlayServer]:
     """Serve a scenario while a test runs."""
-    server = Server(Playground(path), TOKEN)
+    server = PlayServer(Playground(path), TOKEN)
     Thread(target=server.serve_forever, daemon=True).start()
     yield server
     server.shutdown()
@@ -31,7 +31,7 @@ def serving(path: Path) -> Iterator[Server]:
 
 
 @pytest.fixture(scope="module")
-def server() -> Iterator[Server]:
+def server() -> Iterator[PlayServer]:
     """Return a server of a cluster without faults, whose store is outside Raft."""
     yield from serving(find(["five-nodes-and-a-store"])[0])
 
@@ -39,7 +39,7 @@ def server() -> Iterator[Server]:
 class Play(Page):
     """The page, with no request to anywhere else."""
 
-    def __init__(self, browser: Any, server: Server, setup: str = "", **options: Any) -> None:
+    def __init__(self, browser: Any, server: PlayServer, setup: str = "", **options: Any) -> None:
         url = f"{server.address}#{setup}{'&' if setup else ''}token={TOKEN}"
         super().__init__(browser, url, (server.address,), **options)
         self.page.locator("h1").wait_for()
@@ -95,7 +95,7 @@ LESSONS = [
 MAGNIFIED = {2: "watch fired", 3: "vote granted", 4: "lock refused"}
 
 
-def test_a_student_takes_the_course_on_a_phone(browser: Any, server: Server) -> None:
+def test_a_student_takes_the_course_on_a_phone(browser: Any, server: PlayServer) -> None:
     opened = Play(browser, server, "scenario=01-why-a-leader", viewport={"width": 400, "height": 860})
     page, verdict = opened.page, opened.page.locator(".verdict")
     for number, (entry, (action, before, after)) in enumerate(zip(menu(), LESSONS, strict=True), 1):
@@ -121,7 +121,7 @@ def test_a_student_takes_the_course_on_a_phone(browser: Any, server: Server) -> 
     assert opened.complaints == []
 
 
-def test_a_lesson_follows_the_ordinary_controls_and_the_history(browser: Any, server: Server) -> None:
+def test_a_lesson_follows_the_ordinary_controls_and_the_history(browser: Any, server: PlayServer) -> None:
     opened = Play(browser, server, "scenario=12-job-scheduler")
     page = opened.page
     page.get_by_role("button", name="Pause", exact=True).click()
@@ -139,7 +139,7 @@ def test_a_lesson_follows_the_ordinary_controls_and_the_history(browser: Any, se
     assert opened.complaints == []
 
 
-def test_two_clicks_make_overlapping_faults(browser: Any, server: Server) -> None:
+def test_two_clicks_make_overlapping_faults(browser: Any, server: PlayServer) -> None:
     """A lease survives a slow clock, and a partition, but not both at once."""
     opened = Play(browser, server, "scenario=free-play&protocol=lease&seed=1")
     opened.page.get_by_role("button", name="Slow clock").click()
@@ -149,7 +149,7 @@ def test_two_clicks_make_overlapping_faults(browser: Any, server: Server) -> Non
     assert opened.complaints == []
 
 
-def test_a_fault_that_hit_no_node_is_not_drawn_as_if_it_had(browser: Any, server: Server) -> None:
+def test_a_fault_that_hit_no_node_is_not_drawn_as_if_it_had(browser: Any, server: PlayServer) -> None:
     """Nobody leads one second after the holder of a lease has crashed."""
     opened = Play(
         browser, server, "scenario=free-play&protocol=lease&seed=1&crash=leader@10:20&pause=leader@11:6"
@@ -163,13 +163,13 @@ def test_a_fault_that_hit_no_node_is_not_drawn_as_if_it_had(browser: Any, server
     assert "no node" in finding
 
 
-def test_an_address_without_the_token_says_what_to_open(browser: Any, server: Server) -> None:
+def test_an_address_without_the_token_says_what_to_open(browser: Any, server: PlayServer) -> None:
     opened = Page(browser, f"{server.address}#scenario=09-pause", (server.address,))
 
     opened.page.get_by_text("Open the address that leadersim play printed").wait_for()
 
 
-def test_a_process_that_exits_is_not_said_to_have_crashed(browser: Any, server: Server) -> None:
+def test_a_process_that_exits_is_not_said_to_have_crashed(browser: Any, server: PlayServer) -> None:
     """A Kubernetes controller exits when it cannot renew its Lease."""
     opened = Play(browser, server, "scenario=free-play&protocol=kubernetes&seed=1&partition=leader@10:20")
     lanes = opened.page.locator(".lanes")
@@ -180,7 +180,7 @@ def test_a_process_that_exits_is_not_said_to_have_crashed(browser: Any, server: 
     assert "crashed" not in lanes.text_content()
 
 
-def test_the_lanes_show_the_tokens_that_the_lesson_on_fencing_names(browser: Any, server: Server) -> None:
+def test_the_lanes_show_the_tokens_that_the_lesson_on_fencing_names(browser: Any, server: PlayServer) -> None:
     opened = Play(browser, server, "scenario=10-fencing")
     labels, digest = opened.page.locator(".zoom text, .token"), opened.shown()
     opened.until(lambda: labels.all_text_contents() == ["leads", "leads"])
@@ -192,7 +192,7 @@ def test_the_lanes_show_the_tokens_that_the_lesson_on_fencing_names(browser: Any
     ]
 
 
-def test_a_partition_causes_stale_writes_and_fencing_prevents_them(browser: Any, server: Server) -> None:
+def test_a_partition_causes_stale_writes_and_fencing_prevents_them(browser: Any, server: PlayServer) -> None:
     """One click partitions the leader, a second enables fencing, and Undo reverts the second."""
     opened = Play(browser, server)
     opened.page.get_by_role("button", name="Partition n5").click()
@@ -211,7 +211,7 @@ def test_a_partition_causes_stale_writes_and_fencing_prevents_them(browser: Any,
     assert opened.complaints == []
 
 
-def test_a_fault_is_dragged_in_and_moved(browser: Any, server: Server) -> None:
+def test_a_fault_is_dragged_in_and_moved(browser: Any, server: PlayServer) -> None:
     """By the mouse: from the tools to a lane, on to another time, and longer; each time the lanes follow."""
     opened = Play(browser, server)
     digests = [opened.shown()]
@@ -232,7 +232,7 @@ def test_a_fault_is_dragged_in_and_moved(browser: Any, server: Server) -> None:
 
 
 @pytest.mark.parametrize(("setup", "taken"), [("", ".tool:has-text('Pause')"), ("pause=n2@12:9", ".frame")])
-def test_a_paused_drag_keeps_its_fault(browser: Any, server: Server, setup: str, taken: str) -> None:
+def test_a_paused_drag_keeps_its_fault(browser: Any, server: PlayServer, setup: str, taken: str) -> None:
     """A fault that rests on n5 becomes one of "the leader". The same drag must still take it on to n1."""
     opened = Play(browser, server, f"seed=1&{setup}".rstrip("&"))
     opened.take(opened.page.locator(taken))
@@ -244,7 +244,7 @@ def test_a_paused_drag_keeps_its_fault(browser: Any, server: Server, setup: str,
     assert opened.complaints == []
 
 
-def test_a_fault_moves_by_keyboard(browser: Any, server: Server) -> None:
+def test_a_fault_moves_by_keyboard(browser: Any, server: PlayServer) -> None:
     """Arrows move it in time and to other nodes, Shift stretches it, Enter adds a node, Delete removes it."""
     opened = Play(browser, server, "seed=1&partition=n2@12:18")
     fault = opened.page.get_by_role("slider")
@@ -264,7 +264,7 @@ def test_a_fault_moves_by_keyboard(browser: Any, server: Server) -> None:
     assert opened.complaints == []
 
 
-def test_a_phone_is_enough(browser: Any, server: Server) -> None:
+def test_a_phone_is_enough(browser: Any, server: PlayServer) -> None:
     """400 pixels wide: nothing sticks out, and a finger drags a fault."""
     options = {"viewport": {"width": 400, "height": 860}, "has_touch": True, "is_mobile": True}
     opened = Play(browser, server, "seed=1&partition=leader@12:18&crash=leader@40:10", **options)
@@ -284,7 +284,7 @@ def test_a_phone_is_enough(browser: Any, server: Server) -> None:
     assert opened.complaints == []
 
 
-def test_the_copied_file_and_link_are_the_run_on_screen(browser: Any, server: Server) -> None:
+def test_the_copied_file_and_link_are_the_run_on_screen(browser: Any, server: PlayServer) -> None:
     """Who pastes the YAML or opens the link gets the same digest."""
     allowed = {"permissions": ["clipboard-read", "clipboard-write"]}
     opened = Play(browser, server, "seed=7&fence=off&partition=leader,n2@12.5:18&clock=n3@20:9", **allowed)
@@ -305,7 +305,7 @@ def test_the_copied_file_and_link_are_the_run_on_screen(browser: Any, server: Se
     assert opened.complaints == []
 
 
-def test_a_message_leads_to_its_cause(browser: Any, server: Server) -> None:
+def test_a_message_leads_to_its_cause(browser: Any, server: PlayServer) -> None:
     """The magnifier shows an election; a click on an answer shows the question, and the timer before it."""
     opened = Play(browser, server, "seed=1&crash=leader@12:5")
     opened.page.get_by_role("button", name="was elected").last.click()
@@ -319,7 +319,7 @@ def test_a_message_leads_to_its_cause(browser: Any, server: Server) -> None:
     assert opened.complaints == []
 
 
-def test_a_timeout_is_changed_and_kept_in_the_link(browser: Any, server: Server) -> None:
+def test_a_timeout_is_changed_and_kept_in_the_link(browser: Any, server: PlayServer) -> None:
     """A value that the protocol refuses is explained, and can be reset."""
     opened = Play(browser, server, "seed=1&raft.election_timeout=0.2,0.4")
     before, heartbeat = opened.shown(), opened.page.get_by_label("heartbeat interval in ms")
@@ -338,7 +338,7 @@ def test_a_timeout_is_changed_and_kept_in_the_link(browser: Any, server: Server)
     assert opened.complaints == []
 
 
-def test_seeds_are_dots_that_open_their_run(browser: Any, server: Server) -> None:
+def test_seeds_are_dots_that_open_their_run(browser: Any, server: PlayServer) -> None:
     """A dot appears for each seed, and the arrow keys go from one to the next."""
     opened = Play(browser, server, "seed=1&pause=leader@10:12")
     before = opened.shown()
@@ -350,7 +350,7 @@ def test_seeds_are_dots_that_open_their_run(browser: Any, server: Server) -> Non
     assert opened.complaints == []
 
 
-def test_a_screen_reader_gets_all_information(browser: Any, server: Server) -> None:
+def test_a_screen_reader_gets_all_information(browser: Any, server: PlayServer) -> None:
     """Chromium tells a screen reader what happened, and the role and name of all that can be done."""
     opened = Play(browser, server, "seed=1&partition=leader@12:18")
     opened.page.get_by_role("slider").focus()

@@ -73,9 +73,9 @@ def test_the_other_commands_run(without_posix: Python) -> None:
     )
     code = (
         "from pathlib import Path\nfrom leadersim._cli import status\n"
-        "from leadersim._play.server import Playground, Server\n"
+        "from leadersim._play.server import Playground, PlayServer\n"
         f"assert [status(command.split()) for command in {commands}] == {[0] * len(commands)}\n"
-        "with Server(ground := Playground(Path('toy.yaml')), '') as server:\n"
+        "with PlayServer(ground := Playground(Path('toy.yaml')), '') as server:\n"
         "    server.answer('glance', '', ground.start()['setup'])\n"
     )
     done = without_posix(code)

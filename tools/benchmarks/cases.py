@@ -35,7 +35,7 @@ import simpy
 import leadersim
 from leadersim._loading import from_dict
 from leadersim._play.playground import shipped
-from leadersim._play.server import Server
+from leadersim._play.server import PlayServer
 from leadersim._sweeps import plan, run_sweep
 from sim.cluster.topology import Topology
 from sim.engine.kernel import Kernel
@@ -355,7 +355,7 @@ def drags(rounds: int) -> Iterator[Measurement]:
         return
     from playwright.sync_api import sync_playwright
 
-    with Server(playground, "token") as server, sync_playwright() as playwright:
+    with PlayServer(playground, "token") as server, sync_playwright() as playwright:
         Thread(target=server.serve_forever, daemon=True).start()
         page = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS).new_page()
         page.goto(f"{server.address}#seed=1&partition=leader@12:18&token=token")

@@ -16,9 +16,9 @@ from leadersim._cli.options import Request
 from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, warn, worst
 from leadersim._cli.output.documents import check_out, write_answers
 from leadersim._cli.output.screens import brief, verdict_of_all
-from leadersim._cli.sweep_runner import Runner
+from leadersim._cli.sweep_runner import SweepRunner
 from leadersim._sweeps import baseline as baselines
-from leadersim._sweeps.baseline import Check, Recorded
+from leadersim._sweeps.baseline import BaselineCheck, Recorded
 from sim.errors import UserError
 from sim.file_kinds import FileKind, mismatch
 from sim.files import check_writable, is_below
@@ -28,7 +28,7 @@ def save(request: Request, out: Path) -> Exit:
     """Run the scenarios under many seeds as `run` does, and write a baseline, whatever their verdict."""
     seeds = _from_zero(request.seeds or range(baselines.SEEDS))
     check_writable(out)
-    runner = Runner(replace(request, seeds=seeds))
+    runner = SweepRunner(replace(request, seeds=seeds))
     if skipped := [each for each in runner.plan.notices if each.code == "scenario-skipped"]:
         raise UserError(f"{out} would lack a scenario. {skipped[0]}")
     runner.run(("digest", *baselines.COMPARED))
@@ -75,7 +75,7 @@ def check(request: Request, file: Path, allow: float) -> Exit:
     if not request.paths and request.trusted is not True:
         _check_sources(recorded, file)
     max_seeds = len(_from_zero(request.seeds)) if request.seeds else baselines.SEEDS_MAX
-    checks: list[Check] = []
+    checks: list[BaselineCheck] = []
     try:
         for before in recorded:
             checks.append(_checked(before, min(max_seeds, before.seeds), allow, request))
@@ -91,7 +91,7 @@ def check(request: Request, file: Path, allow: float) -> Exit:
     return worst(OF_VERDICT[each.status] for each in checks)
 
 
-def _print(checked: Check, request: Request, is_one_of_several: bool) -> None:
+def _print(checked: BaselineCheck, request: Request, is_one_of_several: bool) -> None:
     answer = checked.answer(request.verbose)
     if not request.quiet:
         sys.stdout.write(rendered(answer) + ("\n" if is_one_of_several else ""))
@@ -132,7 +132,7 @@ def _wanted(recorded: list[Recorded], paths: tuple[str, ...], file: Path) -> lis
     ]
 
 
-def _checked(before: Recorded, seeds: int, allowed: float, original: Request) -> Check:
+def _checked(before: Recorded, seeds: int, allowed: float, original: Request) -> BaselineCheck:
     """Run one scenario in growing batches of seeds until the check is decided."""
     request = replace(
         original,
@@ -141,7 +141,7 @@ def _checked(before: Recorded, seeds: int, allowed: float, original: Request) ->
         protocols=(before.protocol,),
         overrides=before.overrides,
     )
-    runner = Runner(request)
+    runner = SweepRunner(request)
     (configuration,) = runner.plan.configurations
     is_edited = baselines.input_digest(configuration) != before.input_digest
     for since, upto in pairwise([0, *baselines.looks(seeds)]):
@@ -149,7 +149,7 @@ def _checked(before: Recorded, seeds: int, allowed: float, original: Request) ->
         runner.run(("digest", *before.metrics))
         if runner.stopped_by is not None:
             raise runner.stopped_by
-        checked = Check(before, runner.summaries[configuration.key], allowed, is_edited)
+        checked = BaselineCheck(before, runner.summaries[configuration.key], allowed, is_edited)
         if checked.is_decided:
             break
     return checked

@@ -17,7 +17,7 @@ from leadersim._cli.output.console import Exit, color_option, read_names, read_s
 from sim.errors import UserError
 
 if TYPE_CHECKING:
-    from leadersim._play.server import Server
+    from leadersim._play.server import PlayServer
 
 PORT = 8377
 """The default port. It is fixed so that copied links keep working."""
@@ -57,7 +57,7 @@ def play(
     The page is served locally, and no data leaves this machine.
     """
     from leadersim._play.playground import FREE_PLAY, Playground, example
-    from leadersim._play.server import Server
+    from leadersim._play.server import PlayServer
 
     if len(protocols) > 1:
         raise click.UsageError("--protocol takes one name here; the page has tabs for the others")
@@ -70,7 +70,7 @@ def play(
     playground = Playground(file, changes, next(iter(protocols), None), trusted)
     own = playground.own  # report scenario errors in the terminal
     say(f"{own.name}: {' '.join((own.title or own.description).split())}")
-    with _listening(partial(Server, playground, secrets.token_urlsafe(16)), port) as server:
+    with _listening(partial(PlayServer, playground, secrets.token_urlsafe(16)), port) as server:
         address = f"{server.address}#{'&'.join(filter(None, (fragment, f'token={server.token}')))}"
         say(address, "Press Ctrl-C to stop.")
         if not no_browser:
@@ -89,7 +89,7 @@ def _file(scenario: str) -> Path:
     return files[0]
 
 
-def _listening(serve: Callable[[int], Server], port: int | None) -> Server:
+def _listening(serve: Callable[[int], PlayServer], port: int | None) -> PlayServer:
     """Start a server on `port`. If that is None, use `PORT`, or any free port if `PORT` is taken."""
     try:
         return serve(PORT if port is None else port)

@@ -193,7 +193,7 @@ def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
             changes = replay.flags(protocol, request.overrides, scenario.needs_trust)
             yield Job(scenario, seed, replay.command(file, seed, changes), folder)
 
-    runs = Runs(request, len(scenarios), skipped, trace, verify)
+    runs = SingleRuns(request, len(scenarios), skipped, trace, verify)
     runs.run_all(jobs())
     runs.finish()
     return runs.code
@@ -298,7 +298,7 @@ def _check_folder(out: Path, names: Sequence[str]) -> None:
 
 
 @dataclass(slots=True)
-class Runs:
+class SingleRuns:
     """A sequence of single runs: its options, which do not affect the simulation, and its results so far."""
 
     request: Request

@@ -17,7 +17,7 @@ import leadersim
 from analysis.formatting import format_estimate, format_frequency
 from leadersim._annual import Year
 from leadersim._annual.arrivals import YEAR_S, Arrivals, Cause, causes_of
-from leadersim._annual.estimator import Sample, prediction_interval, unseen, yearly
+from leadersim._annual.estimator import StratumSample, prediction_interval, unseen, yearly
 from leadersim._annual.strata import Incidents, Kind
 from leadersim._loading import from_dict, load
 from sim.errors import UserError
@@ -195,9 +195,11 @@ def _between(low: float, high: float) -> list[float]:
     return [low + (high - low) * (i + 0.5) / 1000 for i in range(1000)]
 
 
-def sample(per_year: float, values: Sequence[float], cause: str = "a", counted: int | None = None) -> Sample:
+def sample(
+    per_year: float, values: Sequence[float], cause: str = "a", counted: int | None = None
+) -> StratumSample:
     """Return incidents of one kind that did this."""
-    made = Sample(Kind(cause, per_year), counted)
+    made = StratumSample(Kind(cause, per_year), counted)
     for position, value in enumerate(values):
         made.add(position / len(values), {"x": value})
     return made

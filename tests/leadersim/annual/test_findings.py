@@ -13,7 +13,7 @@ import pytest
 import leadersim
 from analysis.answers import Finding
 from leadersim._annual import Year
-from leadersim._annual.estimator import Sample
+from leadersim._annual.estimator import StratumSample
 from leadersim._annual.findings import of_incidents
 from leadersim._annual.strata import Incidents, Kind, measure
 from leadersim.errors import UserError
@@ -78,7 +78,10 @@ def test_fenced_split_brain_passes_and_the_words_of_the_scenario_are_shown() -> 
 
 def test_the_example_of_a_finding_is_typical_and_its_frequency_is_weighted() -> None:
     """The rare fault has as many incidents as the frequent one, and comes first."""
-    samples = [Sample(Kind("rare", 0.001), fractions=[0, 1]), Sample(Kind("frequent", 8), fractions=[0, 1])]
+    samples = [
+        StratumSample(Kind("rare", 0.001), fractions=[0, 1]),
+        StratumSample(Kind("frequent", 8), fractions=[0, 1]),
+    ]
     rows = [{"seed": n, "findings": [Finding("same-term", seed=n)] if n < 4 else []} for n in (1, 2, 3, 4)]
     (finding,) = of_incidents(rows, samples)
 

@@ -111,7 +111,7 @@ def test_a_useless_output_path_is_refused_before_the_work(
     too_late = raising(AssertionError("the work has begun"))
     monkeypatch.setattr(explanation, "diagnose", too_late)
     monkeypatch.setattr(Year, "simulate", too_late)
-    monkeypatch.setattr("leadersim._cli.sweep_runner.Runner.run", too_late)
+    monkeypatch.setattr("leadersim._cli.sweep_runner.SweepRunner.run", too_late)
     done = leadersim(*command.split(), folder=tmp_path)
 
     assert (done.returncode, len(done.stderr.splitlines())) == (2, 1), done.stderr

@@ -18,7 +18,7 @@ from leadersim import run
 from leadersim._cli import status
 from leadersim._loading import from_dict, load, loads
 from leadersim._play.playground import Playground, example
-from leadersim._play.server import Server
+from leadersim._play.server import PlayServer
 from protocols.api import MS
 from sim.errors import UserError
 from sim.run import excerpt, simulate
@@ -199,15 +199,15 @@ def _written_at(record: Any) -> int:
 
 
 @pytest.fixture
-def server(ground: Playground) -> Iterator[Server]:
+def server(ground: Playground) -> Iterator[PlayServer]:
     """Return a server that listens."""
-    with Server(ground, "secret") as found:
+    with PlayServer(ground, "secret") as found:
         Thread(target=found.serve_forever, daemon=True).start()
         yield found
         found.shutdown()
 
 
-def asked(server: Server, method: str, path: str, body: str = "", **headers: str) -> tuple[int, str]:
+def asked(server: PlayServer, method: str, path: str, body: str = "", **headers: str) -> tuple[int, str]:
     """Return status and text of an answer."""
     connection = HTTPConnection("127.0.0.1", server.server_port, timeout=60)
     connection.request(method, path, body, headers)
@@ -217,7 +217,7 @@ def asked(server: Server, method: str, path: str, body: str = "", **headers: str
     return found
 
 
-def test_calls_need_the_token_and_the_right_host(server: Server) -> None:
+def test_calls_need_the_token_and_the_right_host(server: PlayServer) -> None:
     """A foreign page has no token, and comes under a name of its own."""
     ours = {"X-Token": "secret"}
     host = f"127.0.0.1:{server.server_port}"
@@ -242,7 +242,7 @@ def test_calls_need_the_token_and_the_right_host(server: Server) -> None:
         ("127.0.0.1.evil.example", 404),
     ],
 )
-def test_it_answers_localhost(server: Server, host: str, status: int) -> None:
+def test_it_answers_localhost(server: PlayServer, host: str, status: int) -> None:
     """On any port, as behind an SSH tunnel."""
     assert asked(server, "GET", "/", Host=host)[0] == status
 
@@ -251,14 +251,16 @@ def test_it_answers_localhost(server: Server, host: str, status: int) -> None:
     "length", ["many", "-1", "1, 2", "\xb2", "9" * 5000], ids=lambda text: ascii(text[:5])
 )
 def test_a_bad_header_is_a_bad_request(
-    server: Server, length: str, capsys: pytest.CaptureFixture[str]
+    server: PlayServer, length: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert asked(server, "POST", "/start", **{"Content-Length": length})[0] == 400
     assert capsys.readouterr().err == ""
 
 
 @pytest.mark.parametrize("sent", [b"", b"GET / HT"])
-def test_idle_connections_are_closed(server: Server, sent: bytes, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_idle_connections_are_closed(
+    server: PlayServer, sent: bytes, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Each occupies a thread."""
     handler: Any = server.RequestHandlerClass
     monkeypatch.setattr(handler, "timeout", handler.timeout / 1000)
@@ -268,7 +270,7 @@ def test_idle_connections_are_closed(server: Server, sent: bytes, monkeypatch: p
 
 
 def test_a_client_that_hangs_up_leaves_no_traceback(
-    server: Server, capsys: pytest.CaptureFixture[str]
+    server: PlayServer, capsys: pytest.CaptureFixture[str]
 ) -> None:
     try:
         raise ConnectionResetError
@@ -279,7 +281,7 @@ def test_a_client_that_hangs_up_leaves_no_traceback(
 
 
 @pytest.mark.slow
-def test_workers_that_died_are_replaced(server: Server, ground: Playground) -> None:
+def test_workers_that_died_are_replaced(server: PlayServer, ground: Playground) -> None:
     """The call that notices it says so, and the next one has the same answer as before."""
     setup = ground.start()["setup"]
     before = server.answer("glance", "", setup)
@@ -292,14 +294,14 @@ def test_workers_that_died_are_replaced(server: Server, ground: Playground) -> N
     assert server.answer("glance", "", setup) == before
 
 
-def test_a_page_can_open_examples_but_no_other_file(server: Server, ground: Playground) -> None:
+def test_a_page_can_open_examples_but_no_other_file(server: PlayServer, ground: Playground) -> None:
     assert server.answer("start", "03-raft")["name"] == "03-raft"
     for name in (str(ground.path), str(ground.path.with_suffix("")), "../course/03-raft"):
         with pytest.raises(UserError, match="is no example"):
             server.answer("start", name)
 
 
-def test_a_mistake_of_the_page_is_told_in_a_sentence(server: Server) -> None:
+def test_a_mistake_of_the_page_is_told_in_a_sentence(server: PlayServer) -> None:
     """And the server goes on."""
     setup = {"protocol": "raft", "seed": 1, "fenced": False, "faults": [{**NEW, "at": 99}]}
     told = json.loads(
@@ -313,7 +315,7 @@ def test_a_mistake_of_the_page_is_told_in_a_sentence(server: Server) -> None:
 @pytest.mark.slow
 def test_it_ends_while_seeds_are_tried(ground: Playground) -> None:
     """Ctrl-C ends the workers. A page that still asks them is told so, without a traceback."""
-    server, setup = Server(ground, "secret"), ground.start()["setup"]
+    server, setup = PlayServer(ground, "secret"), ground.start()["setup"]
     server.answer("glance", "", setup)
     with ThreadPoolExecutor(30) as asking:
         asked = [asking.submit(server.answer, "glance", "", {**setup, "seed": seed}) for seed in range(30)]

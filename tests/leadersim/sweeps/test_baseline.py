@@ -14,7 +14,7 @@ from analysis.measures.metrics import METRICS
 from analysis.summary.rows import rows_of
 from analysis.summary.summary import Summary
 from leadersim._loading import from_dict
-from leadersim._sweeps.baseline import VERSION, Check, Recorded, change, read, write
+from leadersim._sweeps.baseline import VERSION, BaselineCheck, Recorded, change, read, write
 from leadersim._sweeps.grid import Configuration
 from leadersim._sweeps.store import Row
 from sim.errors import UserError
@@ -54,9 +54,9 @@ def kept(found: list[Row], metric: str = COST) -> Recorded:
     )
 
 
-def check(before: Recorded, found: list[Row]) -> Check:
+def check(before: Recorded, found: list[Row]) -> BaselineCheck:
     """Return what these runs say against a baseline."""
-    return Check(before, summary(found), allowed=0.1)
+    return BaselineCheck(before, summary(found), allowed=0.1)
 
 
 def test_the_same_runs_are_decided_at_once() -> None:
@@ -114,7 +114,7 @@ def test_an_expected_percentile_needs_all_seeds() -> None:
     """The largest cost of the first 50 runs says nothing about that of 100."""
     found = rows([100.0] * 100)
     first = summary(found[:50], Condition(COST, "<", 200, "< 200/s", percentile="max"))
-    checked = Check(kept(found), first, allowed=0.1)
+    checked = BaselineCheck(kept(found), first, allowed=0.1)
 
     assert (checked.status, checked.is_decided) == ("pass", False)
 

@@ -17,7 +17,7 @@ from leadersim._sweeps.dispatch import Chunker, Dispatch, Finished
 from leadersim._sweeps.grid import Span
 from leadersim._sweeps.pools import Pool
 from leadersim._sweeps.store import CRASHED
-from leadersim._sweeps.worker import Done, Work
+from leadersim._sweeps.worker import ChunkResult, Work
 from leadersim.errors import SweepLost
 from sim.errors import UserError
 
@@ -37,12 +37,12 @@ class ScriptedPool(Pool):
         self.done: list[int] = []
         self.most_under_way = 0
         self.closed = False
-        self._open: list[tuple[Future[Done], Sequence[int]]] = []
+        self._open: list[tuple[Future[ChunkResult], Sequence[int]]] = []
         self._calls: SimpleQueue[bool] = SimpleQueue()
         Thread(target=self._serve, daemon=True).start()
 
     def call(self, function: Any, work: Any) -> Future[Any]:
-        future: Future[Done] = Future()
+        future: Future[ChunkResult] = Future()
         self._open.append((future, work.seeds))
         self.most_under_way = max(self.most_under_way, len(self._open))
         self._calls.put(True)
@@ -60,7 +60,7 @@ class ScriptedPool(Pool):
             if self._open:
                 self._serve_one(*self._open.pop())
 
-    def _serve_one(self, future: Future[Done], seeds: Sequence[int]) -> None:
+    def _serve_one(self, future: Future[ChunkResult], seeds: Sequence[int]) -> None:
         self.begun += 1
         try:
             self.fate(seeds, self.begun)
@@ -74,7 +74,7 @@ class ScriptedPool(Pool):
             ran = seeds[: self.most]
             self.done += ran
             rows = {"runs": [{"seed": seed, "verdict": "pass"} for seed in ran]}
-            future.set_result(Done(rows, len(ran), 0.2))
+            future.set_result(ChunkResult(rows, len(ran), 0.2))
 
 
 def dispatch(pool: ScriptedPool, gaps: Sequence[Span], kept: list[Span] | None = None) -> list[Finished]:

@@ -19,7 +19,7 @@ from leadersim import run
 from leadersim._loading import from_dict
 from leadersim._sweeps import plan, run_sweep, sweep
 from leadersim._sweeps.grid import Span
-from leadersim._sweeps.store import COLUMNS, TABLES, Row, Store, gaps, part
+from leadersim._sweeps.store import COLUMNS, TABLES, Row, SweepStore, gaps, part
 from leadersim._sweeps.worker import Work, fingerprint, run_chunk, run_one
 from sim.errors import TraceError, UserError
 
@@ -195,9 +195,9 @@ def test_left_overs_of_a_killed_client_are_removed(tmp_path: Path) -> None:
 
 def test_directory_of_a_sweep_is_not_overwritten(tmp_path: Path) -> None:
     """Only --resume touches it."""
-    Store(tmp_path, {"leadersim": "1"}, resume=False).close()
+    SweepStore(tmp_path, {"leadersim": "1"}, resume=False).close()
     with pytest.raises(UserError, match="continue with --resume"):
-        Store(tmp_path, {"leadersim": "1"}, resume=False)
+        SweepStore(tmp_path, {"leadersim": "1"}, resume=False)
 
 
 @pytest.mark.parametrize(
