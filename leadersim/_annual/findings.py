@@ -40,7 +40,7 @@ def of_incidents(rows: Sequence[Row], samples: Sequence[StratumSample]) -> Itera
 
 
 def of_missed_faults(rows: Sequence[Row]) -> Iterator[Finding]:
-    """Yield the faults that hit no node. As in a sweep, a fault tests nothing only if it never hits."""
+    """Yield the faults that hit no node. As in a sweep, that is inconclusive only if a fault never hits."""
     for cause in dict.fromkeys(row["cause"] for row in rows if row["missed"]):
         incidents = [row for row in rows if row["cause"] == cause]
         missed = [row["seed"] for row in incidents if row["missed"]]

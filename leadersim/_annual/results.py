@@ -298,7 +298,7 @@ class Year(Displayed):
         return [Step("example", command=command)]
 
     def worst(self) -> Row:
-        """Return the row of the incident with the most of the most severe figure that occurred.
+        """Return the row of the worst incident: the one in which the most severe nonzero figure is highest.
 
         Fenced split brain does not count as severe. Ties go to the most split brain, then the most downtime.
         """

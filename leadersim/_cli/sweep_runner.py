@@ -154,7 +154,7 @@ class SweepRunner:
 
 
 def _verdicts(sweep: Sweep) -> list[Answer]:
-    """Return the verdict of each configuration that does not pass, and why the whole has no result, if so."""
+    """Return the verdicts of the configurations that do not pass, and the sweep's if it adds a reason."""
     verdicts = [verdict_of(summary) for summary in sweep.summaries if not summary.ok]
     is_explained = verdicts and sweep.purpose == "sweep" and not sweep.unfinished
     if not (sweep.summary.ok or is_explained):

@@ -278,7 +278,7 @@ def _written_timeout(offered: Mapping[str, Any], numbers: list[float]) -> Any:
 
 
 def _store_note(topology: Topology) -> str:
-    """Return why the store's stale writes are no fault of the protocol, or "" if there is no store."""
+    """Return a note that the protocol does not protect the store, or "" if there is no store."""
     if not topology.group.resources:
         return ""
     store = topology.names.in_text(topology.group.resources[0])

@@ -282,8 +282,8 @@ class BaselineCheck:
 
     def _new_harm(self) -> Iterator[Finding]:
         if self.summary.status in ("fail", "crashed"):
-            return  # its own findings already say why
-        # These warnings are no harm, and the first runs may have them although all together do not.
+            return  # the findings of the runs already explain this verdict
+        # These warnings report no harm. The first runs may have them even if the whole sweep does not.
         known = (*self.before.findings, "safety-not-guaranteed", *UNTESTED)
         for finding in self.summary.findings:
             if finding.severity in _HARM and finding.code not in known:

@@ -322,7 +322,7 @@ class SingleRuns:
         return self.planned == 1 and not self.skipped
 
     def run_all(self, jobs: Iterable[Job]) -> None:
-        """Run the jobs in order, and print what is due after each. An interruption skips the rest."""
+        """Run the jobs in order, and print the result of each. An interruption skips the rest."""
         from leadersim._cli.output.progress import Progress
 
         with Progress(self.planned, self.request.quiet) as progress:
@@ -404,7 +404,7 @@ class SingleRuns:
         self._count(summary.add(crashed(job.seed, repr(sys.exception()), verdict)), progress)
 
     def _text(self, result: leadersim.Result) -> str:
-        """Return what stdout gets as soon as a run has finished."""
+        """Return the text to print on stdout as soon as a run has finished."""
         from leadersim._cli.output.screens import of_only_run, verdict_of
 
         if self.request.as_json:

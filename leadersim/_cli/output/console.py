@@ -199,7 +199,7 @@ def warn(message: str) -> None:
 
 
 class Output:
-    """Stands for standard output, and discards what is written once its reader has gone, as with `| head`.
+    """A wrapper of standard output that discards text after the reader has closed the pipe, as `head` does.
 
     The command therefore runs to its end, and exits with its verdict.
     """
