@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import signal
 import sys
@@ -33,6 +34,12 @@ settings.load_profile("fixed")
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the flag that regenerates golden transcripts."""
     parser.addoption("--rewrite", action="store_true", help="write golden transcripts instead of comparing")
+
+
+def pytest_collection_finish() -> None:
+    """Exempt the imported modules and the collected tests from the garbage collections that follow runs."""
+    gc.collect()
+    gc.freeze()
 
 
 class Golden:

@@ -7,12 +7,14 @@ plain one (see tests/repository/test_rules.py) and be quiet on correct code.
 from __future__ import annotations
 
 import ast
+import gc
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
+from sim.trace.files import without_collector
 from tests.support.paths import ROOT
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
@@ -59,7 +61,10 @@ def sources(*folders: str) -> tuple[Source, ...]:
 @cache
 def _sources(folder: str) -> tuple[Source, ...]:
     paths = sorted((ROOT / folder).rglob("*.py"))
-    return tuple(parse(path.relative_to(ROOT).as_posix(), path.read_text("utf-8")) for path in paths)
+    with without_collector():
+        parsed = tuple(parse(path.relative_to(ROOT).as_posix(), path.read_text("utf-8")) for path in paths)
+        gc.freeze()  # otherwise each collection in later tests would visit millions of nodes
+    return parsed
 
 
 # Names -------------------------------------------------------------------------------------------
