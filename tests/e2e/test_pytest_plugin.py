@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import io
 import os
 import re
 import subprocess
 import sys
+import warnings
 import xml.etree.ElementTree as ET
+from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 
 import pytest
@@ -15,9 +18,10 @@ from leadersim._pytest_plugin import SCENARIO_KEYS
 from sim.scenario import Scenario
 from tests.support.paths import ROOT
 
-pytestmark = pytest.mark.slow  # each test starts pytest in a process of its own
+pytestmark = pytest.mark.slow
 
-ALONE = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+ENVIRONMENT = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "COLUMNS": "80"}
+OPTIONS = ("-p", "no:cacheprovider", "-p", "leadersim._pytest_plugin")
 GOOD = """\
 schema: 2
 name: toy
@@ -42,13 +46,28 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def pytest_in(folder: Path, *arguments: str, plugin: bool = True) -> subprocess.CompletedProcess[str]:
-    """Run pytest there, without what else is installed, but for xdist."""
-    chosen = ["-p", "leadersim._pytest_plugin"] if plugin else []
+def pytest_in(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
+    """Run pytest in a folder, with no other plugin. It runs in this process, which has the engine loaded."""
+    out, err = io.StringIO(), io.StringIO()
+    with pytest.MonkeyPatch.context() as patch, warnings.catch_warnings():
+        warnings.resetwarnings()
+        patch.chdir(folder)
+        patch.syspath_prepend(folder)
+        for name, value in ENVIRONMENT.items():
+            patch.setenv(name, value)
+        with redirect_stdout(out), redirect_stderr(err):
+            code = pytest.main([*OPTIONS, "--assert=plain", "-p", "no:unraisableexception", *arguments])
+    for name in ("conftest", "other", "test_it"):
+        sys.modules.pop(name, None)
+    return subprocess.CompletedProcess(arguments, code, out.getvalue(), err.getvalue())
+
+
+def pytest_process(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
+    """Run pytest in a folder, in a new process."""
     return subprocess.run(
-        [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-p", "xdist.plugin", *chosen, *arguments],
+        [sys.executable, "-m", "pytest", *OPTIONS, *arguments],
         cwd=folder, capture_output=True, text=True, timeout=120, check=False,
-        env=os.environ | {"PYTHONPATH": os.pathsep.join([str(ROOT), *sys.path])} | ALONE,
+        env=os.environ | {"PYTHONPATH": os.pathsep.join([str(ROOT), *sys.path])} | ENVIRONMENT,
     )  # fmt: skip
 
 
@@ -152,36 +171,36 @@ def test_other_yaml_files_are_left_alone(folder: Path) -> None:
         "    heavy = {'simpy', 'numpy', 'pydantic', 'yaml', 'rich', 'pandas', 'click', 'sim.run'}\n"
         "    assert sorted(heavy & set(sys.modules)) == []\n"
     )
-    done = pytest_in(folder)
+    done = pytest_process(folder)
 
     assert (done.returncode, "1 passed in" in done.stdout) == (0, True), done.stdout
     assert "foreign" not in done.stdout
 
 
 def test_scenarios_without_a_version_are_collected(folder: Path) -> None:
-    """Without a version, a misspelt key makes a file doubtful."""
+    """Without a version, a misspelt key prevents collection, and the file is named."""
     head = "duration: 2s\nprotocol: raft\n"
     texts = {
         "flow": head + "faults: [{at: 1s, crash: leader}]\n",
         "block": "---\n" + head + "faults:  # one\n  # crash: it\n- at: 1s\n  crash: leader\n",
         "no-faults": head + "expect: {same_term: 0}\n",
-        "doubtful": head + "target: {same_term: 0}\n",
+        "near-miss": head + "target: {same_term: 0}\n",
     }
     for name, text in texts.items():
         (folder / f"{name}.yaml").write_text(text)
     done = pytest_in(folder, "-W", "error")
 
     assert (done.returncode, "3 passed in" in done.stdout) == (0, True), done.stdout
-    assert "leadersim: doubtful.yaml: not recognised as a scenario" in done.stdout
+    assert "leadersim: near-miss.yaml: not recognised as a scenario" in done.stdout
 
 
 def test_the_plugin_knows_every_key_of_a_scenario() -> None:
-    """It has a copy of the list, because it must not import pydantic into other people's suites."""
+    """The plugin has a copy of the list, because it must not import pydantic into other people's suites."""
     assert {field.alias or name for name, field in Scenario.model_fields.items()} == SCENARIO_KEYS
 
 
 def test_scenarios_are_recognised_in_every_style_and_with_mistakes(folder: Path) -> None:
-    """A mistake must not make a safety test disappear. What is doubtful is named."""
+    """A mistake must not make a safety test disappear. A near miss is named."""
     line = "protocol: {name: raft, nodes: 3}"
     texts = {
         "short": GOOD.replace(line, "protocol: raft  # the default"),
@@ -195,16 +214,16 @@ def test_scenarios_are_recognised_in_every_style_and_with_mistakes(folder: Path)
     for name, text in texts.items():  # without faults, so that the protocol has to decide
         (folder / f"{name}.yaml").write_bytes(re.sub("faults:.*\n.*\n", "", text).encode())
     (folder / "wrong-name.yaml").write_text(GOOD.replace("raft", "rfat"))
-    (folder / "doubtful.yaml").write_text(GOOD.replace("schema", "shcema"))
+    (folder / "near-miss.yaml").write_text(GOOD.replace("schema", "shcema"))
     done = pytest_in(folder, "--continue-on-collection-errors")
 
     assert "4 passed, 4 errors" in done.stdout, done.stdout
-    assert "leadersim: doubtful.yaml: not recognised as a scenario" in done.stdout
+    assert "leadersim: near-miss.yaml: not recognised as a scenario" in done.stdout
 
 
 @pytest.mark.parametrize("pattern", ["safety", "./safety/**/*.yaml"])
 def test_ini_says_exactly_which_files_are_scenarios(folder: Path, pattern: str) -> None:
-    """Those are scenarios whatever they contain, and no others are."""
+    """The listed files are scenarios whatever they contain, and no others are."""
     (folder / "pytest.ini").write_text(f"[pytest]\nleadersim_scenarios = {pattern}\n")
     (folder / "safety" / "deep").mkdir(parents=True)
     for name, text in {"other.yaml": WRONG, "safety/deep/toy.yaml": GOOD, "safety/odd.yaml": "a: 1"}.items():
@@ -244,9 +263,8 @@ def test_simulate_fails_the_test_unless_the_run_passes(folder: Path) -> None:
 def test_junit_has_the_metrics(folder: Path) -> None:
     """As properties of the test case, also from the processes of xdist."""
     (folder / "toy.yaml").write_text(GOOD)
-    done = pytest_in(
-        folder, "-n", "2", "--seeds", "0..3", "--junitxml", "out.xml", "-o", "junit_family=xunit1"
-    )
+    junit = ("--junitxml", "out.xml", "-o", "junit_family=xunit1")
+    done = pytest_process(folder, "-p", "xdist.plugin", "-n", "1", "--seeds", "0..3", *junit)
     cases = {case.get("name"): case for case in ET.parse(folder / "out.xml").iter("testcase")}
     found = {each.get("name"): each.get("value") for each in cases["seed2"].iter("property")}
 
@@ -328,7 +346,7 @@ def test_a_missing_extra_is_reported_without_a_traceback(folder: Path) -> None:
     scenario = "schema: 2\nduration: 9s\nprotocol: patroni\nfaults: []\n"
     (folder / "one.yaml").write_text(scenario)
     (folder / "sweep.yaml").write_text(scenario + "expect: {failover_time.p50: < 40s}\n")
-    output = pytest_in(folder, "-q").stdout
+    output = pytest_process(folder, "-q").stdout
 
     assert "2 failed" in output
     assert "Patroni, which is not installed" in output
