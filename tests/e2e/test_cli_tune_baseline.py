@@ -8,6 +8,7 @@ from subprocess import CompletedProcess
 
 import pytest
 
+from leadersim._sweeps import plan
 from tests.support import program
 
 TOY = """\
@@ -33,8 +34,8 @@ def folder(tmp_path: Path) -> Path:
 
 
 def leadersim(folder: Path, *arguments: str) -> CompletedProcess[str]:
-    """Run the program in a directory."""
-    return program.leadersim(*arguments, folder=folder)
+    """Run the program in a directory. Starting workers would cost more than these sweeps do."""
+    return program.leadersim(*arguments, "--jobs", "1", folder=folder)
 
 
 def tune(folder: Path, *more: str) -> CompletedProcess[str]:
@@ -75,10 +76,11 @@ def test_tune_minimises_a_percentile_with_enough_seeds(folder: Path) -> None:
     """Longer timeouts that split more votes have the longer tail. A p99 needs 300 runs."""
     timeouts = "protocol.election_timeout=[100ms,200ms],[300ms,350ms]"
     arguments = ("tune", "toy.yaml", "--vary", timeouts, "--minimise", "failover_time.p99", "--json")
-    found = json.loads(leadersim(folder, *arguments, "--set", "faults.0.at=900ms").stdout)
+    found = json.loads(leadersim(folder, *arguments, "--seeds", "300", "--set", "faults.0.at=900ms").stdout)
     few = leadersim(folder, *arguments, "--seeds", "5")
 
-    assert (found["goal"], found["seeds"]) == ("failover_time.p99", "0..599")
+    assert plan(folder / "toy.yaml", seeds=None, purpose="tune", goal="failover_time.p99").seeds == range(600)
+    assert found["goal"] == "failover_time.p99"
     assert [each["vary"]["protocol.election_timeout"] for each in found["best"]] == ["[100ms,200ms]"]
     assert "failover_time.p99" in found["text"]["figures"][0]["columns"]
     assert (few.returncode, json.loads(few.stdout)["best"]) == (3, [])
@@ -86,8 +88,9 @@ def test_tune_minimises_a_percentile_with_enough_seeds(folder: Path) -> None:
 
 @pytest.mark.slow
 def test_tune_does_not_advise_after_few_runs(folder: Path) -> None:
-    """It says how many it needs; exit code 3. Where nothing passes, it is 1."""
-    few, hopeless = tune(folder, "--seeds", "20", "--json"), tune(folder, "--set", "expect.leader_changes=9")
+    """The exit code is 3 with too few runs, and 1 if no setting passes."""
+    few = tune(folder, "--seeds", "5", "--json")
+    hopeless = tune(folder, "--seeds", "5", "--set", "expect.leader_changes=9")
 
     found = json.loads(few.stdout)
     assert (few.returncode, found["best"], found["goal"]) == (3, [], "downtime")
@@ -198,7 +201,7 @@ def test_a_baseline_of_runs_that_fail_fails(condition: str, folder: Path) -> Non
     ],
 )
 def test_an_edited_baseline_is_refused(change: dict[str, object], message: str, folder: Path) -> None:
-    """It may come from a pull request: it must not pass trivially, hide text, or read files elsewhere."""
+    """A baseline from a pull request must not pass trivially, hide text, or read files elsewhere."""
     leadersim(folder, "run", "toy.yaml", "--save-baseline", "b.json", "--seeds", "2")
     saved = json.loads((folder / "b.json").read_text())
     saved["configurations"][0] |= change

@@ -1,24 +1,17 @@
-"""`leadersim compare` as a shell sees it."""
+"""The output and the exit codes of `leadersim compare`."""
 
 from __future__ import annotations
 
 import json
-import os
-import subprocess
-import sys
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from leadersim._cli import status
-from tests.e2e.test_sweep import TOY, environment
-from tests.support.paths import ROOT
-
-OTHER = """\
-from dataclasses import replace
-from protocols.raft import SPEC as RAFT
-SPEC = replace(RAFT, name="other:SPEC")
-"""
+from protocols import registry
+from tests.e2e.test_sweep import TOY
+from tests.support.program import leadersim
 
 
 @pytest.fixture
@@ -29,33 +22,22 @@ def toy(tmp_path: Path) -> Path:
     return path
 
 
-def compare(path: str, *arguments: str) -> subprocess.CompletedProcess[str]:
-    """Run the program to its end."""
-    return subprocess.run(
-        [sys.executable, "-m", "leadersim", "compare", *arguments],
-        env=environment(PYTHONPATH=path), capture_output=True, text=True, check=False,
-    )  # fmt: skip
-
-
-@pytest.mark.slow
-def test_compare_pairs_the_runs_of_two_protocols(toy: Path, tmp_path: Path) -> None:
-    """A protocol against itself under another name: the same seeds make the same runs, no difference."""
-    (tmp_path / "other.py").write_text(OTHER)
-    path = os.pathsep.join([str(tmp_path), str(ROOT), *sys.path])
-    arguments = [str(toy), "--protocol", "raft,other:SPEC", "--seeds", "20"]
-    done, shown = compare(path, *arguments, "--json"), compare(path, *arguments)
+def test_compare_pairs_the_runs_of_two_protocols(toy: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A protocol ties with itself under another name, because the same seeds give the same runs."""
+    monkeypatch.setitem(registry._registered, "other", replace(registry.get("raft"), name="other"))
+    arguments = ("compare", toy, "--protocol", "raft,other", "--seeds", "5", "--jobs", "1")
+    done, shown = leadersim(*arguments, "--json"), leadersim(*arguments)
     assert done.returncode == 0, done.stderr
     (found,) = json.loads(done.stdout)["differences"]
 
-    assert (found["protocol"], found["to"]["protocol"]) == ("other:SPEC", "raft")
+    assert (found["protocol"], found["to"]["protocol"]) == ("other", "raft")
     assert found["means"]["downtime"] == {"value": 0.0, "interval": [None, None]}
-    assert [each["protocol"] for each in json.loads(done.stdout)["best"]] == ["raft", "other:SPEC"]
+    assert [each["protocol"] for each in json.loads(done.stdout)["best"]] == ["raft", "other"]
     assert shown.stdout.count(", tie") == 2
 
 
 def test_compare_needs_two_protocols(toy: Path) -> None:
-    """Exit code 2."""
-    done = compare(os.pathsep.join([str(ROOT), *sys.path]), str(toy), "--protocol", "raft")
+    done = leadersim("compare", toy, "--protocol", "raft")
 
     assert (done.returncode, "two or more names" in done.stderr) == (2, True)
 

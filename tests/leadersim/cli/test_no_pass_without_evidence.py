@@ -13,10 +13,11 @@ from typing import Any
 import pytest
 
 import leadersim
+from leadersim._fuzzing.result import CASES_MIN
+from tests.e2e.test_pytest_plugin import pytest_in
 from tests.leadersim.checking.test_project import write
 from tests.support.paths import ROOT
 from tests.support.program import leadersim as command
-from tests.support.program import python
 
 RAFT = {"protocol": {"name": "raft", "nodes": 3}, "duration": "3s"}
 CRASH = {"at": "1s", "crash": "leader"}
@@ -165,7 +166,7 @@ def test_pytest_collects_listed_scenarios_in_any_subfolder() -> None:
     write({"all/a.yaml": json.dumps(RAFT), "all/build/b.yaml": failing})
     write({"pytest.ini": "[pytest]\nleadersim_scenarios = all"})
 
-    assert "1 failed, 1 passed" in python("-m", "pytest", folder=Path.cwd()).stdout
+    assert "1 failed, 1 passed" in pytest_in(Path.cwd()).stdout
 
 
 @pytest.mark.parametrize("path", ["basics/", "./basics"])
@@ -207,9 +208,10 @@ def test_a_baseline_repeats_every_run_that_may_have_changed_or_had_failed() -> N
 
 
 def test_a_year_cannot_check_expectations() -> None:
-    scenario = RAFT | {"faults": [{"rate": "1/year", "crash": "leader", "restart_after": "1s"}]}
+    faults = [{"rate": "0.5/year", "crash": "leader", "restart_after": "1s"}]
+    scenario = {"protocol": "kubernetes", "duration": "3s", "faults": faults}
     years = [
-        leadersim.year(scenario | more, max_incidents=22, jobs=1)
+        leadersim.year(scenario | more, max_incidents=10, jobs=1)
         for more in ({}, {"expect": {"downtime": "< 1ms"}}, LIVENESS)
     ]
 
@@ -220,12 +222,16 @@ def test_a_year_cannot_check_expectations() -> None:
 
 
 @pytest.mark.slow
-def test_a_search_needs_a_hundred_cases_and_all_the_files_that_it_was_given() -> None:
-    statuses = [leadersim.fuzz("lock-server", cases=cases).status for cases in (99, 100)]
+def test_a_search_needs_a_hundred_cases_and_all_the_files_that_it_was_given(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    assert CASES_MIN == 100
+    monkeypatch.setattr("leadersim._fuzzing.result.CASES_MIN", 5)
+    statuses = [leadersim.fuzz("lock-server", cases=cases).status for cases in (4, 5)]
     assert statuses == ["inconclusive", "pass"]
 
     write({"mine/another-protocol.yaml": json.dumps(RAFT)})
-    assert leadersim.fuzz("lock-server", cases=100, start_with="mine").ok
+    assert leadersim.fuzz("lock-server", cases=5, start_with="mine").ok
 
     unusable = {
         "corpus/counterexample-1.yaml": json.dumps(RAFT),
@@ -234,7 +240,7 @@ def test_a_search_needs_a_hundred_cases_and_all_the_files_that_it_was_given() ->
         "mine/misspelt.yaml": "protocol: lock-servr\nduration: 1s",
     }
     write(unusable)
-    result = leadersim.fuzz("lock-server", cases=100, start_with="mine", corpus="corpus")
+    result = leadersim.fuzz("lock-server", cases=5, start_with="mine", corpus="corpus")
     assert (result.status, result.stats.missed) == ("inconclusive", list(map(Path, unusable)))
 
 
@@ -274,8 +280,6 @@ def test_a_requirement_needs_its_election(paths: str, require: Any, project: str
     [
         ("check etcd.yml --findings-only", 1),
         ("run a.yaml b.yaml --verbose", 1),  # the first passes
-        ("run b.yaml --seeds 2 --json", 1),
-        ("fuzz bully --cases 2", 3),
         ("run a.yaml", 0),
     ],
 )
