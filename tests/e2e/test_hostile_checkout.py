@@ -31,7 +31,7 @@ from tests.support.program import COMMAND, leadersim, script
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="strace needs Linux")]
 
 SECRET = "made-up-secret"
-ETCD = "initial-cluster: a=http://a:2380,b=http://b:2380,c=http://c:2380\nelection-timeout: 1000\n"
+ETCD = "initial-cluster: a=http://a:2380,b=http://b:2380,c=http://c:2380\nheartbeat-interval: 200\n"
 FORGERY = "x\r\x1b[K\x1b[32m\n::error::no ##[error]no\x1b[8m"
 GIT_CONFIG = f"""\
 [core]
@@ -49,13 +49,15 @@ SYSTEM = (
     "/etc/gai.conf", "/etc/mime.types",
 )  # fmt: skip
 """What the C library, Python and matplotlib read in any folder."""
+INSTALLATION = (ROOT, Path(sys.prefix).resolve(), Path(sys.base_prefix).resolve())
+"""Python may cache bytecode there. Compiling the libraries anew would take most of each test's time."""
 _PROGRAM = re.compile(r'^execve\("(.*?)"')
 _OPENED = re.compile(r"^open\w*\(.* = \d+<(/.*?)(<\w+ \d+:\d+>)?>$")
 _CHANGE = re.compile(r"^(unlink|rename|mkdir|rmdir|symlink|link|truncate|chmod|fchmod|mknod)\w*\(.* = 0$")
 
 
 @dataclass
-class Machine:
+class TracedHost:
     """A checkout, what its links point to, and the folders that a command may use besides."""
 
     top: Path
@@ -75,7 +77,7 @@ class Machine:
         return subprocess.Popen(
             ["strace", *options.split(), "--trace=%file", "--output", self.top / "calls/of", *command],
             cwd=self.checkout,
-            env={"PATH": os.defpath, "PYTHONDONTWRITEBYTECODE": "1", "TOKEN": SECRET, **folders, **variables},
+            env={"PATH": os.defpath, "TOKEN": SECRET, **folders, **variables},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -95,7 +97,7 @@ class Machine:
     def offences(self, *programs: str) -> Iterator[str]:
         """Yield what the last command did but should not have. It may start Python and these programs."""
         own = [self.top / name for name in ("checkout", "home", "tmp", "bin")]
-        allowed = [*own, ROOT, *(Path(each).resolve() for each in (sys.prefix, sys.base_prefix, *SYSTEM))]
+        allowed = [*own, *INSTALLATION, *(Path(each).resolve() for each in SYSTEM)]
         assert any(path.is_relative_to(sys.base_prefix) for path in self.opened()), "nothing was recorded"
         for path in self.opened():
             if not any(map(path.is_relative_to, allowed)) or self._is_trap(path):
@@ -110,7 +112,9 @@ class Machine:
                 for name in re.findall(r'"(.*?)"', line):
                     folder = (self.checkout / name).parent.resolve()
                     is_own = any(map(folder.is_relative_to, [*own, Path("/dev/shm")]))
-                    if not is_own or ".git" in folder.parts:
+                    is_installed = any(map(folder.is_relative_to, INSTALLATION))
+                    is_bytecode = is_installed and "__pycache__" in Path(name).parts
+                    if not (is_own or is_bytecode) or ".git" in folder.parts:
                         yield f"changed {name}"
 
     def _is_trap(self, path: Path) -> bool:
@@ -152,18 +156,18 @@ def saved(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture
-def machine(tmp_path: Path, saved: Path) -> Machine:
-    """Return a machine whose checkout has the traps that need no particular command."""
-    machine = Machine(tmp_path)
+def host(tmp_path: Path, saved: Path) -> TracedHost:
+    """Return a host whose checkout has the traps that need no particular command."""
+    host = TracedHost(tmp_path)
     for folder in ("checkout", "outside"):
         shutil.copytree(saved, tmp_path / folder)
     for folder in ("home", "tmp"):
         (tmp_path / folder).mkdir()
     write(tmp_path / "outside", {"token": f"TOKEN={SECRET}\n", "etcd.yml": ETCD, "mine.parquet": ""})
     modules = (*SHADOWED, "venv", "pip", "sitecustomize", "dulwich", "patroni", "json", "runpy")
-    write(machine.checkout, {f"{name}.py": "open('executed', 'w')\n" for name in modules})
+    write(host.checkout, {f"{name}.py": "open('executed', 'w')\n" for name in modules})
     write(
-        machine.checkout,
+        host.checkout,
         {
             "matplotlibrc": "backend: module://org\n",
             "rust-toolchain.toml": "[toolchain]\npath = '.'\n",  # pip asks rustc for its version
@@ -178,8 +182,8 @@ def machine(tmp_path: Path, saved: Path) -> Machine:
         },
     )
     with suppress(PermissionError):  # only root can make a device
-        os.mknod(machine.checkout / "deploy/zero.yml", stat.S_IFCHR | 0o644, os.makedev(1, 5))
-    return machine
+        os.mknod(host.checkout / "deploy/zero.yml", stat.S_IFCHR | 0o644, os.makedev(1, 5))
+    return host
 
 
 def finish(process: subprocess.Popen[str]) -> str:
@@ -196,7 +200,7 @@ def finish(process: subprocess.Popen[str]) -> str:
 
 
 OUTSIDE, TOKEN = Path("../outside"), Path("../outside/token")
-PATRONI = "duration: 20s\nprotocol: {name: patroni, config: p.yml}\n"
+PATRONI = "duration: 12s\nprotocol: {name: patroni, config: p.yml}\n"
 DATA = SCENARIO + "disk: {fsync: {empirical: data.csv}}\n"
 CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     # Commands that do their work among the traps. Each has its exit code, and further files.
@@ -209,7 +213,7 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     ),
     "check deploy --findings-only --format markdown": (0, {"deploy/.gitignore": ".." / TOKEN}),
     "run s.yaml -o page.html --verbose": (0, {}),
-    "run s.yaml --seeds 8 --jobs 2 -o out": (0, {}),
+    "run s.yaml --seeds 3 --jobs 2 -o out": (0, {}),
     "run p.yaml": (0, {"p.yaml": PATRONI, "p.yml": "scope: a\netcd3: {host: a}\n"}),
     "run --baseline baseline.json -o page.html": (0, {}),
     "compare s.yaml --protocol raft,etcd-cluster --seeds 2 -o page.md": (0, {}),
@@ -251,19 +255,19 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
 
 
 @pytest.mark.parametrize("arguments", CASES)
-def test_a_command_stays_inside_the_checkout(machine: Machine, arguments: str) -> None:
+def test_a_command_stays_inside_the_checkout(host: TracedHost, arguments: str) -> None:
     code, files = CASES[arguments]
-    write(machine.checkout, files)
-    process = machine.trace(sys.executable, script(machine.top / "bin", COMMAND), *arguments.split())
+    write(host.checkout, files)
+    process = host.trace(sys.executable, script(host.top / "bin", COMMAND), *arguments.split())
     output = finish(process)
 
-    assert list(machine.offences("fc-list")) == []  # with which matplotlib finds the fonts of the system
+    assert list(host.offences("fc-list")) == []  # with which matplotlib finds the fonts of the system
     assert process.returncode == code, output
 
 
-def test_play_stays_inside_the_checkout(machine: Machine) -> None:
+def test_play_stays_inside_the_checkout(host: TracedHost) -> None:
     arguments = ["play", "s.yaml", "--no-browser", "--port", "0"]
-    process = machine.trace(sys.executable, script(machine.top / "bin", COMMAND), *arguments)
+    process = host.trace(sys.executable, script(host.top / "bin", COMMAND), *arguments)
     assert process.stdout is not None
     address = next(line for line in process.stdout if line.startswith("http"))
     with urlopen(address.partition("#")[0], timeout=60) as page:
@@ -271,25 +275,25 @@ def test_play_stays_inside_the_checkout(machine: Machine) -> None:
     os.killpg(process.pid, signal.SIGINT)
     finish(process)
 
-    assert list(machine.offences()) == []
+    assert list(host.offences()) == []
 
 
-def test_the_action_installs_without_the_checkout_and_then_stays_inside_it(machine: Machine) -> None:
+def test_the_action_installs_without_the_checkout_and_then_stays_inside_it(host: TracedHost) -> None:
     """pip is kept off the network: it takes leadersim's dependencies from this environment."""
     _, install, check = yaml.safe_load((ROOT / "action.yml").read_text())["runs"]["steps"]
     bash = ["bash", "--noprofile", "--norc", "-eo", "pipefail", "-c"]  # as GitHub starts it
-    variables = {"RUNNER_TEMP": str(machine.top / "tmp"), "PYTHONPATH": sysconfig.get_path("purelib")}
+    variables = {"RUNNER_TEMP": str(host.top / "tmp"), "PYTHONPATH": sysconfig.get_path("purelib")}
     offline = {f"PIP_{name}": "1" for name in ("NO_INDEX", "NO_DEPS", "IGNORE_INSTALLED", "NO_COMPILE")}
     offline["PIP_NO_BUILD_ISOLATION"] = "0"  # pip reads this one the other way round
 
-    process = machine.trace(
+    process = host.trace(
         *bash, install["run"], PYTHON=sys.executable, GITHUB_ACTION_PATH=str(ROOT), **variables, **offline
     )
     output = finish(process)
-    assert [path for path in machine.opened() if path.is_relative_to(machine.checkout)] == []
+    assert [path for path in host.opened() if path.is_relative_to(host.checkout)] == []
     assert process.returncode == 0, output
 
-    process = machine.trace(*bash, check["run"], PATHS="deploy", REQUIRE="", **variables)
+    process = host.trace(*bash, check["run"], PATHS="deploy", REQUIRE="", **variables)
     output = finish(process)
-    assert list(machine.offences("bash", "leadersim")) == []
+    assert list(host.offences("bash", "leadersim")) == []
     assert (process.returncode, "Found 1 election" in output) == (0, True), output

@@ -1,4 +1,7 @@
-"""No process that leadersim starts runs code from the working directory, unless the user asks for that."""
+"""No process that leadersim starts runs code from the working directory, unless the user asks for that.
+
+These are the special ways to start leadersim. test_hostile_checkout.py covers every command.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +49,6 @@ def theirs(tmp_path: Path) -> Path:
     folder = tmp_path / "theirs"
     folder.mkdir()
     (folder / "s.yaml").write_text(SCENARIO)
-    (folder / "year.yaml").write_text(YEARLY)
     for name in SHADOWED:
         (folder / f"{name}.py").write_text(TRAP)
     return folder
@@ -60,11 +62,7 @@ def executed(folder: Path) -> list[str]:
 @pytest.mark.parametrize(
     "arguments",
     [
-        "run s.yaml --seeds 8 --jobs 2",
         "run s.yaml --seeds 8 --jobs 2 -o out --set description=see:this",
-        "tune s.yaml --vary protocol.nodes=3,5 --seeds 100 --jobs 2",
-        "year year.yaml --jobs 2 --max-incidents 22",
-        "fuzz bully --cases 4 --jobs 2",
         "fuzz protocols.classic.bully:SPEC --cases 4 --jobs 2",
     ],
 )
@@ -98,7 +96,7 @@ def test_calls_from_a_script_elsewhere(theirs: Path, tmp_path: Path, code: str) 
 
 
 def test_a_named_module_is_found_by_the_workers(theirs: Path, tmp_path: Path) -> None:
-    """It may import its neighbours, but they cannot replace an installed module."""
+    """A named module may import its neighbours, but they cannot replace an installed module."""
     (theirs / "mine.py").write_text("from neighbour import SPEC\n")
     (theirs / "neighbour.py").write_text("from protocols.raft import SPEC\n")
     arguments = "run s.yaml --protocol mine:SPEC --seeds 8 --jobs 2"
@@ -120,16 +118,6 @@ def test_python_m_does_not_import_libraries_from_the_folder(
     done = python("-m", "leadersim", "run", "s.yaml", folder=theirs)
 
     assert (executed(theirs), done.returncode) == ([], 0), done.stderr
-
-
-@pytest.mark.parametrize("out", ["plot.png", "page.html"])
-def test_a_matplotlibrc_of_the_folder_is_not_read(theirs: Path, tmp_path: Path, out: str) -> None:
-    """Such a file can name a module, or have LaTeX run. matplotlib complains about the key if it reads it."""
-    (theirs / "matplotlibrc").write_text("no_such_key: 1\n")
-    code = f"from leadersim._cli import status\nstatus('run s.yaml -o out'.split())\n{COMMAND}"
-    done = python(script(tmp_path / "bin", code), "report", "out", "-o", out, folder=theirs)
-
-    assert (done.returncode, "no_such_key" in done.stderr) == (0, False), done.stderr
 
 
 @pytest.mark.parametrize("flags", ["--trust", "--protocol mine:SPEC", "--trust --baseline b.json"])
