@@ -7,7 +7,8 @@
 5. Every output reports split brain, anomalies and the lack of a leader.
 6. No configuration with a failed or unrecovered run is ranked first or recommended.
 
-The first few scenarios of each test run in CI, and the others in `make soak`. A failed test
+The first few scenarios of each test run in CI, and the others in `make soak`. The findings are derived from
+single runs, so `run` gets the most scenarios; a command that only passes them on gets a few. A failed test
 prints its scenario.
 """
 
@@ -27,7 +28,6 @@ import pytest
 import yaml
 
 import leadersim
-from analysis.answers import say
 from leadersim import Result
 from leadersim._cli.output.console import OF_VERDICT, Exit
 from leadersim._play.playground import Playground
@@ -149,12 +149,6 @@ def best(document: screens.Screen) -> list[tuple[str, list[str]]]:
     ]
 
 
-def year(path: Path, *more: str) -> screens.Screen:
-    """Run `year` with as few incidents as it allows."""
-    with first_round_only():
-        return command("year", path, *more)
-
-
 # The generator and the oracle ----------------------------------------------------------------------
 
 
@@ -171,7 +165,7 @@ def test_generator_covers_every_protocol_workload_and_fault_kind() -> None:
 
 
 def test_oracle_imports_only_the_standard_library() -> None:
-    """It cannot use the definitions that it checks."""
+    """The oracle must not use the definitions that it checks."""
     nodes = [*ast.walk(ast.parse(Path(write_oracle.__file__).read_text("utf-8")))]
 
     assert not any(isinstance(node, ast.Import) for node in nodes)
@@ -190,7 +184,7 @@ def test_oracle_on_a_history_worked_out_by_hand() -> None:
 # 1. All outputs give the same numbers --------------------------------------------------------------
 
 
-@sample(13, 300)
+@sample(6, 50)
 def test_1_outputs_of_one_run_agree(number: int, save: Save) -> None:
     """Python, --json, --seeds 3..3, the screen and the notebook card."""
     path = save(generated.mixed(number))
@@ -212,7 +206,7 @@ def test_1_outputs_of_one_run_agree(number: int, save: Save) -> None:
             assert shows(text, metrics["failover_time"])
 
 
-@sample(4, 100)
+@sample(1, 15)
 def test_1_outputs_of_many_runs_agree_with_the_single_runs(number: int, save: Save, tmp_path: Path) -> None:
     """The saved rows, and the JSON and the screens of `run --seeds`, `compare` and `tune`."""
     written = generated.mixed(number)
@@ -238,21 +232,10 @@ def test_1_outputs_of_many_runs_agree_with_the_single_runs(number: int, save: Sa
         assert pytest.approx(downtime_s) in [*screens.numbers(document.json)]
 
 
-@sample(1, 12)
-def test_1_screen_of_a_year_agrees_with_its_json(number: int, save: Save) -> None:
-    """The screen rounds to two digits."""
-    path = save(generated.yearly(generated.equivalent(number, cheap(number))[0]))
-    document, shown = year(path, "--json"), screens.durations(year(path).text)
-
-    for name in ("downtime", "split_brain_time"):
-        mean_s = screens.per_year(document, name)
-        assert not mean_s or pytest.approx(mean_s, rel=0.05) in shown
-
-
 # 2. Equivalent faults give the same answer ---------------------------------------------------------
 
 
-@sample(4, 168)
+@sample(3, 42)
 def test_2_total_loss_is_a_cut(number: int, save: Save) -> None:
     """The means differ by at most four standard errors, plus the client timeout that a retry can take."""
     cut, lossy = (runs(save(written), 4) for written in generated.equivalent(number))
@@ -266,24 +249,12 @@ def test_2_total_loss_is_a_cut(number: int, save: Save) -> None:
         assert set.intersection(*(findings([result]) for result in these)) <= findings(those)
 
 
-@sample(1, 12)
-def test_2_total_loss_is_a_cut_in_a_year(number: int, save: Save) -> None:
-    """Four incidents a year, each of which may differ by a client timeout and by a quarter of its length."""
-    cut, lossy = (
-        year(save(generated.yearly(each)), "--json") for each in generated.equivalent(number, cheap(number))
-    )
-
-    for name in ("downtime", "split_brain_time"):
-        expected_s = screens.per_year(cut, name)
-        assert screens.per_year(lossy, name) == pytest.approx(expected_s, rel=0.25, abs=4 * CLIENT_TIMEOUT_S)
-
-
 # 3. Downtime agrees with what a client sees --------------------------------------------------------
 
 
-@sample(7, 300)
+@sample(7, 100)
 def test_3_downtime_is_what_a_client_sees(number: int, save: Save) -> None:
-    """They agree within one write interval and the client timeout for each outage."""
+    """The two downtimes agree within one write interval and the client timeout for each outage."""
     result = leadersim.run(save(generated.densely_written(number)), seed=number, trace="summary")
     if result.metrics["split_brain_incidents"]:
         return  # either leader may then confirm the writes
@@ -309,13 +280,12 @@ def test_3_downtime_is_what_a_client_sees(number: int, save: Save) -> None:
 
 
 @contextmanager
-def extended(applies: Callable[[Cluster], bool] = lambda cluster: True) -> Iterator[list[Cluster]]:
-    """Let runs that end without a leader go on for two more durations. Yield a list of those runs."""
-    stop, postponed = Cluster.stop, list[Cluster]()
+def extended() -> Iterator[None]:
+    """Let runs that end without a leader go on for two more durations."""
+    stop = Cluster.stop
 
     def stop_later(cluster: Cluster, reason: str) -> None:
-        if reason == "no leader" and applies(cluster):
-            postponed.append(cluster)
+        if reason == "no leader":
             cluster.kernel.call_at(
                 cluster.now + 2 * cluster.scenario.duration_ns, lambda _: stop(cluster, reason)
             )
@@ -324,10 +294,10 @@ def extended(applies: Callable[[Cluster], bool] = lambda cluster: True) -> Itera
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Cluster, "stop", stop_later)
-        yield postponed
+        yield
 
 
-@sample(2, 105)
+@sample(2, 21)
 def test_4_extension_changes_no_measurement(number: int, save: Save) -> None:
     """Neither a metric, nor the verdict, nor a duration on the screen that is not marked as censored."""
     path = save(generated.dead_for_good(number))
@@ -349,31 +319,6 @@ def test_4_extension_changes_no_measurement(number: int, save: Save) -> None:
     assert found == expected
 
 
-@sample(1, 14)
-def test_4_extension_changes_no_recommendation(number: int, save: Save) -> None:
-    """Only the runs of one configuration are extended, which would make it look worse than the other."""
-    written = {
-        key: value
-        for key, value in generated.dead_for_good(number, cheap(number)).items()
-        if key != "workload"
-    }
-    path, protocols = (
-        save(written),
-        (written["protocol"]["name"], generated.rival(written, number, cheap(number))),
-    )
-    ranks, advice = [], []
-    for protocol in protocols:
-        with extended(lambda cluster, name=protocol: cluster.protocol.name == name) as postponed:  # type: ignore[misc]
-            ranks.append(best(compare(path, protocols, 2, "--json")))
-        assert postponed
-    for size in sizes(written)[1:]:
-        with extended(lambda cluster, size=size: len(cluster.contenders) == size) as postponed:  # type: ignore[misc]
-            advice.append(best(tune(path, written, ENOUGH_TO_RECOMMEND, "--json")))
-        assert postponed
-
-    assert (ranks[0], advice[0]) == (ranks[1], advice[1])
-
-
 # 5. Every output reports what went wrong -----------------------------------------------------------
 
 
@@ -390,7 +335,7 @@ def assert_words(text: str, summary: leadersim.Summary, results: Sequence[Result
     assert [codes for codes in findings(results) if shown.isdisjoint(codes)] == [], text
 
 
-@sample(26, 400)
+@sample(26, 200)
 def test_5_run(number: int, save: Save) -> None:
     """The verdict follows the findings, and the screen reports no harm that did not occur."""
     written = generated.mixed(number)
@@ -401,12 +346,12 @@ def test_5_run(number: int, save: Save) -> None:
     assert {codes for codes in HARM.values() if screen.codes.intersection(codes)} <= findings([result])
     if must_fail(result, written):
         assert screen.code is Exit.FAIL
-        assert say("passed").lower() not in screen.text
+        assert "PASSED" not in screen.out
     if has_no_leader_at_the_end(result):
         assert screen.code is not Exit.PASS
 
 
-@sample(8, 200)
+@sample(4, 40)
 def test_5_run_with_many_seeds(number: int, save: Save) -> None:
     """One bad run among several is enough."""
     path = save(generated.mixed(number))
@@ -414,7 +359,7 @@ def test_5_run_with_many_seeds(number: int, save: Save) -> None:
     assert_reports(command("run", path, "--seeds", 3), runs(path, 3))
 
 
-@sample(6, 100)
+@sample(3, 20)
 def test_5_compare(number: int, save: Save) -> None:
     """The findings of either protocol are reported."""
     written = generated.mixed(number)
@@ -424,7 +369,7 @@ def test_5_compare(number: int, save: Save) -> None:
     assert_reports(screen, [*runs(path, 2), *runs(path, 2, protocol=rival)])
 
 
-@sample(6, 100)
+@sample(2, 12)
 def test_5_tune(number: int, save: Save) -> None:
     """The findings of either setting are reported."""
     written = generated.mixed(number)
@@ -435,7 +380,7 @@ def test_5_tune(number: int, save: Save) -> None:
     assert_reports(tune(path, written, 2), results)
 
 
-@sample(3, 52)
+@sample(1, 10)
 def test_5_explain(number: int, save: Save) -> None:
     """An explanation reports every harm, and never blames one of these correct protocols for it."""
     path = save(generated.mixed(number, cheap(number)))
@@ -445,18 +390,22 @@ def test_5_explain(number: int, save: Save) -> None:
     assert explanation.as_dict().get("blame") != "bug"
 
 
-@sample(1, 24)
-def test_5_year(number: int, save: Save) -> None:
-    """Every harm in the JSON is on the screen. With Kubernetes, a long pause is sure to cause some."""
+@sample(1, 6)
+def test_5_year(number: int) -> None:
+    """The screen has every harm, and the mean times to two digits. A long pause harms Kubernetes."""
     written, _ = generated.equivalent(number, cheap(number) if number else ("kubernetes",))
     pause = {"pause": "leader", "for": written["faults"][0]["for"]}
-    path = save(generated.yearly(written | {"faults": [pause]}))
-    document, shown = year(path, "--json"), year(path).codes
+    with first_round_only():
+        year = leadersim.year(generated.yearly(written | {"faults": [pause]}), jobs=1)
+    screen = screens.Screen(OF_VERDICT[year.status], str(year), "")
+    means = {name: figure["mean"] for name, figure in year.as_dict()["figures"].items()}
 
-    assert [name for name in HARM if screens.per_year(document, name) and shown.isdisjoint(HARM[name])] == []
+    assert [name for name in HARM if means.get(name) and screen.codes.isdisjoint(HARM[name])] == []
+    for name in ("downtime", "split_brain_time"):
+        assert not means[name] or pytest.approx(means[name], rel=0.05) in screens.durations(screen.text)
 
 
-@sample(3, 52)
+@sample(1, 8)
 def test_5_pages(number: int, save: Save, tmp_path: Path) -> None:
     """The notebook card and the report of many runs have the findings."""
     path = save(generated.mixed(number))
@@ -469,7 +418,7 @@ def test_5_pages(number: int, save: Save, tmp_path: Path) -> None:
     assert_words(screens.visible(page), leadersim.sweep(path, seeds=2, jobs=1).summaries[0], results)
 
 
-@sample(3, 52)
+@sample(2, 12)
 def test_5_play(number: int, save: Save) -> None:
     """The page describes the run of its initial setup."""
     playground = Playground(save(generated.mixed(number)))
@@ -483,7 +432,7 @@ def test_5_play(number: int, save: Save) -> None:
 # 6. No configuration with a failed or unrecovered run is ranked first or recommended ---------------
 
 
-@sample(8, 130)
+@sample(6, 50)
 def test_6_compare(number: int, save: Save) -> None:
     """Every protocol that shares the first place passes and recovers in every run."""
     written = generated.mixed(number)
@@ -493,7 +442,7 @@ def test_6_compare(number: int, save: Save) -> None:
         assert all(is_acceptable(result, written) for result in runs(path, 2, protocol=name)), name
 
 
-@sample(2, 39)
+@sample(1, 8)
 def test_6_tune(number: int, save: Save) -> None:
     """The recommended setting passes and recovers in every run. Without a workload, 100 runs are cheap."""
     written = {

@@ -87,8 +87,3 @@ def numbers(document: Any) -> Iterator[float]:
             yield from numbers(value)
     elif isinstance(document, int | float) and not isinstance(document, bool):
         yield document
-
-
-def per_year(screen: Screen, metric: str) -> float:
-    """Return the mean of a metric from the output of `year --json`; 0 if it was not measured."""
-    return float((screen.json["figures"].get(metric) or {}).get("mean") or 0)
