@@ -19,8 +19,9 @@ CLAIMS: dict[str, dict[str, str]] = yaml.safe_load(
 )
 SETUP = """
 %reset -f
-import os
+import gc, os
 import leadersim._sweeps.pools
+gc.freeze()  # so that the collections after each run do not visit the libraries
 leadersim._sweeps.pools.cores = lambda: 1  # other tests use the other cores
 os.chdir({folder!r})
 """

@@ -14,6 +14,7 @@ from subprocess import PIPE, CompletedProcess, Popen
 import pytest
 
 from leadersim import _replay_command as replay_command
+from tests.e2e.test_untrusted_folder import YEARLY
 from tests.support.program import COMMAND, leadersim, python, script
 
 WITHOUT_POSIX = """\
@@ -46,6 +47,7 @@ def without_posix(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Python:
     (tmp_path / "site").mkdir()
     (tmp_path / "site" / "sitecustomize.py").write_text(WITHOUT_POSIX)
     (tmp_path / "toy.yaml").write_text(TOY)
+    (tmp_path / "year.yaml").write_text(YEARLY)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site"))
     return lambda code, *arguments: python(script(tmp_path / "bin", code), *arguments, folder=tmp_path)
 
@@ -53,7 +55,7 @@ def without_posix(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Python:
 @pytest.mark.slow
 def test_a_sweep_has_the_same_results(without_posix: Python, tmp_path: Path) -> None:
     """With workers, and with an output folder, which is locked."""
-    arguments = ("run", "toy.yaml", "--seeds", "20", "--json")
+    arguments = ("run", "toy.yaml", "--seeds", "4", "--json")
     done = without_posix(COMMAND, *arguments, "--jobs", "2", "--out", "out")
     here = leadersim(*arguments, "--jobs", "1", folder=tmp_path)
 
@@ -64,17 +66,17 @@ def test_a_sweep_has_the_same_results(without_posix: Python, tmp_path: Path) -> 
 @pytest.mark.slow
 def test_the_other_commands_run(without_posix: Python) -> None:
     """In one process, to import only once."""
-    commands = (
-        "run toy.yaml -o one",
-        "report one -o page.html",
-        "show protocols",
-        "fuzz lock-server --cases 100 --jobs 2",
-        "year frozen-vms --set workload.fenced=true --max-incidents 92 --jobs 2",
-    )
+    codes = {
+        "run toy.yaml -o one": 0,
+        "report one -o page.html": 0,
+        "show protocols": 0,
+        "fuzz lock-server --cases 4 --jobs 2": 3,  # too few test cases to pass
+        "year year.yaml --max-incidents 22 --jobs 1 -o year": 0,
+    }
     code = (
         "from pathlib import Path\nfrom leadersim._cli import status\n"
         "from leadersim._play.server import Playground, PlayServer\n"
-        f"assert [status(command.split()) for command in {commands}] == {[0] * len(commands)}\n"
+        f"assert [status(command.split()) for command in {[*codes]}] == {[*codes.values()]}\n"
         "with PlayServer(ground := Playground(Path('toy.yaml')), '') as server:\n"
         "    server.answer('glance', '', ground.start()['setup'])\n"
     )

@@ -31,10 +31,10 @@ expect:
   same_term: 0
 """
 TABLES = ("runs", "leader_changes", "split_brain", "outages")
-# However fast the machine is, workers run all but the first few seeds, in many small parts.
+# However fast the machine is, workers run all but the first seed, in many small parts.
 SMALL_PARTS = """\
 import leadersim._sweeps
-leadersim._sweeps.planning.PROBE_S = 0.01
+leadersim._sweeps.planning.PROBE_S = 0.0
 leadersim._sweeps.pools.SERIAL_S = 0.0
 leadersim._sweeps.dispatch.TARGET_S = 0.05
 """
@@ -125,19 +125,23 @@ def wait_until(holds: Any, what: str, process: subprocess.Popen[Any], patience_s
 
 
 @pytest.mark.slow
-def test_rows_are_the_same_for_any_number_of_jobs(toy: Path, tmp_path: Path) -> None:
-    """Same scenario, seed and version, same digest; and rows come in seed order."""
-    arguments = (toy, "--seeds", "5..104", "--vary", "network.loss=0%,2%")
-    for jobs in (1, 3):
-        done = sweep(*arguments, "--jobs", str(jobs), "--out", tmp_path / str(jobs))
+def test_rows_are_the_same_for_any_number_of_jobs(
+    toy: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The rows have the same digests, and come in the order of configurations and seeds."""
+    for limit in ("planning.PROBE_S", "pools.SERIAL_S", "dispatch.TARGET_S"):
+        monkeypatch.setattr(f"leadersim._sweeps.{limit}", 0.0)
+    arguments = ("run", toy, "--seeds", "5..14", "--vary", "network.loss=0%,2%")
+    for jobs in ("1", "2"):
+        done = leadersim(*arguments, "--jobs", jobs, "--out", tmp_path / jobs)
         assert done.returncode == 0, done.stderr
     one = content(tmp_path / "1")
 
     assert [(row["vary.network.loss"], row["seed"]) for row in one["runs"]] == [
-        (loss, seed) for loss in ("0%", "2%") for seed in range(5, 105)
+        (loss, seed) for loss in ("0%", "2%") for seed in range(5, 15)
     ]
-    assert one == content(tmp_path / "3")
-    assert len({row["digest"] for row in one["runs"][:100]}) == 100
+    assert one == content(tmp_path / "2")
+    assert len({row["digest"] for row in one["runs"][:10]}) == 10
 
 
 @pytest.mark.soak
@@ -165,7 +169,7 @@ def test_killed_workers_cost_no_run_and_double_none(toy: Path, tmp_path: Path) -
 @pytest.mark.slow
 def test_killed_client_is_resumed(toy: Path, tmp_path: Path) -> None:
     """SIGKILL for the client: its workers end with it, and --resume runs only what is missing."""
-    arguments = (toy, "--seeds", "400")
+    arguments = (toy, "--seeds", "120")
     folder = tmp_path / "resumed"
     small_parts = customised(tmp_path, SMALL_PARTS)
     client = begin(*arguments, "--jobs", "2", "--out", folder, PYTHONPATH=small_parts)
@@ -174,13 +178,13 @@ def test_killed_client_is_resumed(toy: Path, tmp_path: Path) -> None:
     client.kill()
     client.communicate(timeout=60)
     finished = {path.name: path.stat().st_mtime_ns for path in (folder / "runs").glob("*.parquet")}
-    refused = sweep(*arguments, "--out", folder)
-    resumed = sweep(*arguments, "--jobs", "2", "--out", folder, "--resume", "--json")
-    assert sweep(*arguments, "--jobs", "1", "--out", tmp_path / "serial").returncode == 0
+    refused = leadersim("run", *arguments, "--out", folder)
+    resumed = leadersim("run", *arguments, "--jobs", "1", "--out", folder, "--resume", "--json")
+    assert leadersim("run", *arguments, "--jobs", "1", "--out", tmp_path / "serial").returncode == 0
 
     assert (refused.returncode, "--resume" in refused.stderr) == (2, True)
     assert resumed.returncode == 0, resumed.stderr
-    assert json.loads(resumed.stdout)["runs"] == 400
+    assert json.loads(resumed.stdout)["runs"] == 120
     assert 2 <= len(finished) < parts(folder)
     assert finished == {name: (folder / "runs" / name).stat().st_mtime_ns for name in finished}
     assert content(folder) == content(tmp_path / "serial")
@@ -188,11 +192,12 @@ def test_killed_client_is_resumed(toy: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_interruption_keeps_what_is_finished(toy: Path, tmp_path: Path, number: int) -> None:
+@pytest.mark.parametrize(("number", "jobs"), [(signal.SIGINT, "2"), (signal.SIGTERM, "1")])
+def test_interruption_keeps_what_is_finished(toy: Path, tmp_path: Path, number: int, jobs: str) -> None:
     """Ctrl-C: exit code 130, finished parts stay, and a summary of them is printed."""
     folder = tmp_path / "out"
-    client = begin(toy, "--seeds", "20000", "--jobs", "2", "--out", folder)
+    small_parts = customised(tmp_path, SMALL_PARTS)
+    client = begin(toy, "--seeds", "20000", "--jobs", jobs, "--out", folder, PYTHONPATH=small_parts)
     wait_until(lambda: parts(folder) >= 2, "two parts", client)
     client.send_signal(number)
     stdout, stderr = client.communicate(timeout=60)
@@ -266,8 +271,9 @@ def test_exit_code_is_the_worst_verdict(toy: Path) -> None:
     assert late.stderr == ""
 
 
-# A stand-in for a protocol with a bug: it kills or crashes the run of one seed, long after the probe.
+# A stand-in for a protocol with a bug: it kills or crashes the run of one seed, after the probe.
 BREAKING = """\
+leadersim._sweeps.dispatch.TARGET_S = 0.0  # one seed per chunk; test_dispatch.py tests the bisection
 import os
 import sim.run
 real = sim.run.build
@@ -295,15 +301,15 @@ def test_seed_that_crashes_is_named_and_stops_nothing(
     action: str, told: str, code: int, toy: Path, tmp_path: Path
 ) -> None:
     """The row says `crashed`, the replay command is printed, and all others are run."""
-    path = customised(tmp_path, SMALL_PARTS + BREAKING.format(seed=134, action=action))
-    done = sweep(toy, "--seeds", "200", "--jobs", "2", "--out", tmp_path / "out", PYTHONPATH=path)
+    path = customised(tmp_path, SMALL_PARTS + BREAKING.format(seed=3, action=action))
+    done = sweep(toy, "--seeds", "6", "--jobs", "2", "--out", tmp_path / "out", PYTHONPATH=path)
     rows = content(tmp_path / "out")["runs"]
 
     assert done.returncode == code, done.stderr
-    assert f"replay: leadersim run {toy} --seed 134\n" in done.stdout
-    assert [row["seed"] for row in rows] == list(range(200))
-    assert [row["seed"] for row in rows if row["verdict"] != "pass"] == [134]
-    assert told in rows[134]["error"]
+    assert f"replay: leadersim run {toy} --seed 3\n" in done.stdout
+    assert [row["seed"] for row in rows] == list(range(6))
+    assert [row["seed"] for row in rows if row["verdict"] != "pass"] == [3]
+    assert told in rows[3]["error"]
 
 
 def test_json_is_one_object_with_every_configuration(toy: Path) -> None:

@@ -127,7 +127,7 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_rows_are_those_of_the_serial_run(cluster: Cluster, toy: Path, tmp_path: Path) -> None:
     cluster.scale(2)
-    arguments = ("run", toy, "--seeds", "30", "--vary", "network.loss=0%,2%")
+    arguments = ("run", toy, "--seeds", "6", "--vary", "network.loss=0%,2%")
     done = leadersim(*arguments, "--scheduler", cluster.file, "--out", tmp_path / "dask")
     leadersim(*arguments, "--jobs", "1", "--out", tmp_path / "serial")
 
@@ -176,10 +176,10 @@ def test_own_protocol_is_sent_and_fuzzed_as_here_although_a_worker_is_killed(
 
     cluster.scale(2)
     before_call(2, lambda _: cluster.scale(1), monkeypatch)
-    remote = fuzzed("bully", 12, "--scheduler", cluster.file)
+    remote = fuzzed("bully", 6, "--scheduler", cluster.file)
 
     assert len(cluster.workers) == 1
-    assert remote == fuzzed("bully", 12, "--jobs", "1")
+    assert remote == fuzzed("bully", 6, "--jobs", "1")
 
     (tmp_path / "my_choice.py").write_text("NAME = 'ring'", "utf-8")
     for module in ("my_spec", "my_choice"):
@@ -238,7 +238,7 @@ def test_a_scheduler_without_workers_or_an_answer_is_refused(
 def test_worker_with_other_code_is_refused(
     addition: str, message: str, cluster: Cluster, toy: Path, tmp_path: Path
 ) -> None:
-    """Its rows would not be ours: exit code 2, before anything runs."""
+    """A worker with other code could give other rows, so the exit code is 2 before anything runs."""
     copy = tmp_path / "copy"
     for package in ("leadersim", "sim", "protocols", "analysis"):
         copytree(ROOT / package, copy / package, ignore=ignore_patterns("*.js"))

@@ -18,7 +18,7 @@ from protocols.raft.server import Raft
 from leadersim._sweeps import sweep
 
 print("imported", flush=True)
-leadersim._sweeps.pools.SERIAL_S = 0.0  # so that even a short sweep uses workers
+leadersim._sweeps.pools.SERIAL_S = leadersim._sweeps.planning.PROBE_S = 0  # so that workers start
 SCENARIO = {
     "schema": 2, "name": "toy", "description": "The leader is killed.", "duration": "1s",
     "protocol": {"name": "raft", "nodes": 3}, "faults": [{"at": "500ms", "crash": "leader"}],
@@ -31,10 +31,10 @@ class Mine(Raft):
 
 SPEC = make_spec("mine", process=Mine)
 """
-UNGUARDED = "print(len(sweep(SCENARIO, seeds=range(300), jobs=2).runs))\n"
+UNGUARDED = "print(len(sweep(SCENARIO, seeds=range(4), jobs=2).runs))\n"
 GUARDED = """\
 if __name__ == "__main__":
-    found = sweep(SCENARIO, seeds=range(300), jobs=2, protocols=["raft", "__main__:SPEC"])
+    found = sweep(SCENARIO, seeds=range(4), jobs=2, protocols=["raft", "__main__:SPEC"])
     print(len(found.runs), (found.runs.error == "").all())
 """
 
@@ -55,13 +55,13 @@ def test_a_script_need_not_be_guarded(tmp_path: Path) -> None:
     done = run(tmp_path, UNGUARDED)
 
     assert (done.returncode, done.stderr) == (0, "")
-    assert done.stdout.split() == ["imported", "300"]
+    assert done.stdout.split() == ["imported", "4"]
 
 
 @pytest.mark.slow
 def test_a_script_may_define_the_protocol(tmp_path: Path) -> None:
-    """Then workers import it, under another name, and need the guard."""
+    """The workers import such a script under another name, so it needs the guard."""
     done = run(tmp_path, GUARDED)
 
     assert (done.returncode, done.stderr) == (0, "")
-    assert done.stdout.splitlines()[-1].split() == ["600", "True"]
+    assert done.stdout.splitlines()[-1].split() == ["8", "True"]

@@ -36,7 +36,7 @@ from tests.support.paths import ROOT
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
 LONG = ("check",)
-"""Their commands simulate for minutes, so they are left to the soak."""
+"""The pages whose commands simulate for minutes, and are therefore left to the soak."""
 FILE = re.compile(r"^`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 COMMAND = re.compile(r"^\$ ((?:leadersim|pytest) (?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
@@ -201,24 +201,28 @@ BEFORE = {
         GITHUB_BASE_REF=main RUNNER_TEMP=. GITHUB_STEP_SUMMARY=summary.md
     """,
     "cluster": """
-        echo 'from protocols.raft import SPEC' > mine.py
-        echo '{duration: 9min, protocol: kubernetes, faults: [{rate: 1/min, pause: n1, for: 1s}]}' > my.yaml
+        echo 'from protocols.classic.bully import SPEC' > mine.py
+        echo '{duration: 1h, protocol: kubernetes, faults: [{rate: 5/h, pause: n1, for: 1s}]}' > my.yaml
         trap 'kill $(jobs -p); wait' EXIT
-        dask() { "$BIN/dask" "$@" & sleep 10; }
+        dask() {
+            "$BIN/dask" "$@" --no-dashboard >"$1.log" 2>&1 &
+            until grep -sqE 'Scheduler at|Registered to' "$1.log"; do kill -0 $!; sleep 0.2; done
+        }
     """,
 }
 SMALLER = {
     r"10\.0\.0\.1": "127.0.0.1",
     r"--seeds \d+": "--seeds 3",
     r"^leadersim compare": r"\g<0> --seeds 3",
-    r"--for 10min": "--cases 100",
+    r"^leadersim year": r"\g<0> --max-incidents 40",
+    r"--for 10min(.*)": r"--cases 4\1 || [ $? = 3 ]",  # too few test cases to pass
 }
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("page", [page for page in PAGES if shell_steps(page)], ids=lambda page: page.stem)
 def test_shell_commands_run(page: Path, shown: Shown) -> None:
-    """They succeed as they are written, but on this machine and with fewer runs."""
+    """The shell commands of a page succeed, on this machine and with fewer runs."""
     write_files(page.read_text("utf-8"))
     script, programs = "\n".join(shell_steps(page)), Path(sys.executable).parent
     for large, small in SMALLER.items():

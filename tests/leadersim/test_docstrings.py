@@ -88,15 +88,14 @@ def _class_omissions(cls: type, docstring: str, is_received: bool) -> Iterator[s
             yield "no Example"
 
 
-@pytest.mark.parametrize("name", OBJECTS)
-def test_the_docstring_is_complete(name: str) -> None:
-    """It documents all parameters, fields and the result, has an example, and names no private module."""
-    assert list(omissions(name, OBJECTS[name])) == []
+def test_the_docstrings_are_complete() -> None:
+    """Each documents all parameters, fields and the result, has an example, and names no private module."""
+    assert [(name, omission) for name, value in OBJECTS.items() for omission in omissions(name, value)] == []
 
 
 @pytest.mark.parametrize("name", [name for name, value in OBJECTS.items() if ">>>" in (value.__doc__ or "")])
 def test_the_examples_run(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """They use only what they import. `make wheel` runs them against the installed wheel too."""
+    """Examples use only what they import. `make wheel` runs them against the installed wheel too."""
     monkeypatch.setattr("protocols.registry._registered", {})  # examples register protocols
 
     assert failed_examples(name, OBJECTS[name]) == ""

@@ -7,7 +7,7 @@ import re
 import subprocess
 import sys
 import tomllib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 import pytest
@@ -168,20 +168,24 @@ OFFENCES = [
 ]
 
 
-def contracts_of(folder: Path) -> dict[str, str]:
-    """Return KEPT or BROKEN for each import contract, as the code in `folder` stands."""
-    command = (
-        "import sys; sys.path.insert(0, ''); from importlinter.cli import lint_imports_command as c; c()"
-    )
-    arguments = ["--config", str(ROOT / "pyproject.toml"), "--no-cache", "--no-logo"]
-    done = subprocess.run(
-        [sys.executable, "-c", command, *arguments], cwd=folder, capture_output=True, text=True, check=False
-    )
-    verdicts: dict[str, str] = {}
-    for contract in CONTRACTS:
-        verdict = re.search(re.escape(contract["name"]) + r"\s+(KEPT|BROKEN)", done.stdout)
-        verdicts[contract["id"]] = verdict[1] if verdict else done.stdout + done.stderr
-    return verdicts
+LINT_EACH = """
+import os, sys
+from importlinter.cli import lint_imports
+for folder in sys.argv[2:]:
+    os.chdir(folder)  # the linter puts the working directory first on the path
+    lint_imports(sys.argv[1], no_cache=True, no_logo=True)
+    print("END OF FOLDER")
+"""
+
+
+def broken_contracts(folders: Sequence[Path]) -> list[list[str]]:
+    """Return, for the code in each folder, the import contracts that the linter does not report as kept."""
+    command = [sys.executable, "-c", LINT_EACH, str(ROOT / "pyproject.toml"), *map(str, folders)]
+    reports = subprocess.check_output(command, text=True).split("END OF FOLDER")[:-1]
+    return [
+        [each["id"] for each in CONTRACTS if not re.search(re.escape(each["name"]) + r"\s+KEPT", report)]
+        for report in reports
+    ]
 
 
 def build(folder: Path, extra: dict[str, str]) -> None:
@@ -196,13 +200,14 @@ def build(folder: Path, extra: dict[str, str]) -> None:
         (folder / path).write_text(text)
 
 
-@pytest.mark.parametrize(("contract", "path", "text"), OFFENCES)
-def test_offence_breaks_its_contract(contract: str, path: str, text: str, tmp_path: Path) -> None:
+@pytest.mark.slow
+def test_each_offence_breaks_its_contract(tmp_path: Path) -> None:
     """A contract that a rename or a typo has disabled would accept any code."""
-    build(tmp_path, {path: text})
+    folders = [tmp_path / str(number) for number in range(len(OFFENCES))]
+    for folder, (_, path, text) in zip(folders, OFFENCES, strict=True):
+        build(folder, {path: text})
 
-    not_kept = {name: verdict for name, verdict in contracts_of(tmp_path).items() if verdict != "KEPT"}
-    assert not_kept == {contract: "BROKEN"}
+    assert broken_contracts(folders) == [[contract] for contract, _, _ in OFFENCES]
 
 
 def test_every_import_contract_has_an_offence() -> None:
@@ -216,7 +221,7 @@ def test_downward_imports_keep_every_import_contract(tmp_path: Path) -> None:
     }
     build(tmp_path, allowed)
 
-    assert set(contracts_of(tmp_path).values()) == {"KEPT"}
+    assert broken_contracts([tmp_path]) == [[]]
 
 
 def test_only_patroni_is_registered_from_a_higher_layer() -> None:

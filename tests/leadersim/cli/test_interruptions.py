@@ -86,7 +86,7 @@ def test_a_counterexample_that_cannot_be_written_is_printed_whole(out: str, tmp_
 def test_a_run_shows_its_answer_although_the_disk_is_full(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """And it does not claim to have written its files."""
+    """The command does not claim to have written its files."""
     monkeypatch.setattr(Result, "write", raising(UserError("cannot write out: No space left on device")))
     done = leadersim("run", "toy.yaml", "-o", "out", folder=tmp_path)
 
@@ -121,11 +121,13 @@ def test_a_useless_output_path_is_refused_before_the_work(
 def test_an_interrupted_year_shows_its_figures_so_far(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """They are those of a year that stops after its first round of incidents."""
+    """The figures are those of a year that stops after its first round of incidents."""
+    faults = "faults=[{rate: 0.2/year, crash: leader, restart_after: 1s}]"
+    arguments = ("year", "frozen-vms", "--set", faults, "--jobs", "1")
     with first_round_only():
-        first_round = leadersim("year", "frozen-vms", "--jobs", "1", folder=tmp_path)
+        first_round = leadersim(*arguments, folder=tmp_path)
     monkeypatch.setattr("leadersim._annual.results.needed", raising(KeyboardInterrupt()))
-    done = leadersim("year", "frozen-vms", "--jobs", "1", folder=tmp_path)
+    done = leadersim(*arguments, folder=tmp_path)
 
     assert (done.returncode, done.stdout.split("\n\n")[:2]) == (130, first_round.stdout.split("\n\n")[:2])
     assert "[year-interrupted]" in done.stdout

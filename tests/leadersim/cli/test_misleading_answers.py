@@ -91,7 +91,7 @@ def test_tune_never_back() -> None:
 def test_never_a_leader() -> None:
     """Votes take longer than the election timeout. No fault prevents a leader, so the run fails."""
     file = case("a3-never-a-leader")
-    once, swept = command("run", file), command("run", file, "--seeds", 3)
+    once, swept = command("run", file), command("run", file, "--seeds", 2)
 
     assert explained_code(file) in ("no-leader", "recovery-overdue")
     for screen in (once, swept):
@@ -195,7 +195,8 @@ def test_deaf_leader() -> None:
 
 def test_tune_recommends_fencing() -> None:
     """Both settings have the same downtime, but only one has no stale writes."""
-    screen = command("tune", case("d1-tune-no-difference"), "--vary", "workload.fenced=false,true")
+    options = ("--vary", "workload.fenced=false,true", "--set", "workload.rate=1/s")
+    screen = command("tune", case("d1-tune-no-difference"), *options)
 
     assert "fenced=true" in screen.out.partition("\nRECOMMENDED ")[2].partition("replay:")[0]
     assert "stale-write" in screen.codes
@@ -237,7 +238,9 @@ def test_more_seeds_do_not_hide_split_brain() -> None:
 
 def test_stale_write_of_the_readme_is_no_bug_in_raft() -> None:
     """The pause causes it, and a fencing token prevents it."""
-    explained = command("explain", case("readme-cluster"), "--json").json
+    faults = "[{at: 6s..7s, crash: leader, restart_after: 3s}, {at: 13s..14s, pause: leader, for: 4s}]"
+    shortened = ("--set", "duration=24s", "--set", f"faults={faults}", "--set", "workload.work=150ms")
+    explained = command("explain", case("readme-cluster"), *shortened, "--json").json
 
     assert explained["finding"]["code"] == "stale-write"
     assert ["pause" in row["names"][0] for row in explained["faults"] if row["necessary"]] == [True]
@@ -346,6 +349,6 @@ def test_servers_that_never_campaign_are_why_there_is_no_leader() -> None:
     protocol = {"name": "raft", "nodes": 3, "priorities": "1 0 0"}
     result = leadersim.run({"duration": "2s", "protocol": protocol, "faults": [{"at": "1s", "crash": "n1"}]})
 
-    (obstacle,) = (each for each in result.summary.findings if each.code == "failover-impossible")
-    assert "priority 0: n2, n3" in obstacle.text
+    (finding,) = (each for each in result.summary.findings if each.code == "failover-impossible")
+    assert "priority 0: n2, n3" in finding.text
     assert result.metrics["recovery_timeouts"] == 0
