@@ -76,7 +76,7 @@ def test_run_says_which_fence_it_is(scenario: str, fence: str) -> None:
 
 
 def test_run_without_a_fence_speaks_of_none() -> None:
-    """Nor where the leader's own log is its store."""
+    """Fencing is also not mentioned if the leader's own log is its store."""
     unfenced = leadersim("run", str(scenario_file("redlock-paused-unfenced")), "-v")
     log = leadersim("run", "scenarios/basics/leader-crash.yaml", "--set", "workload.fenced=true", "-v")
 

@@ -217,7 +217,7 @@ def test_terminal_without_the_symbols_gets_others(toy: Path) -> None:
 
 
 def test_shell_completion_answers(tmp_path: Path) -> None:
-    """As bash asks: the words so far, and which of them is to be completed. Click answers."""
+    """bash passes the words so far, and the index of the one to complete."""
     asked = {"COMP_WORDS": "leadersim run --prot", "COMP_CWORD": "2"}
     done = started(folder=tmp_path, _LEADERSIM_COMPLETE="bash_complete", **asked)
 

@@ -183,7 +183,7 @@ def test_a_baseline_that_cannot_decide_is_inconclusive(folder: Path) -> None:
 
 @pytest.mark.parametrize("condition", ["same_term=1", "failover_time.p50=< 10ms"])
 def test_a_baseline_of_runs_that_fail_fails(condition: str, folder: Path) -> None:
-    """Also if the runs are identical, and if only a percentile over all of them shows it."""
+    """The check fails even for identical runs, and if only a percentile over all of them is too high."""
     expect = f"--set=expect.{condition}"
     saved = leadersim(folder, "run", "toy.yaml", "--save-baseline", "b.json", "--seeds=5", expect)
     checked = leadersim(folder, "run", "--baseline", "b.json")

@@ -285,7 +285,7 @@ def test_a_phone_is_enough(browser: Any, server: PlayServer) -> None:
 
 
 def test_the_copied_file_and_link_are_the_run_on_screen(browser: Any, server: PlayServer) -> None:
-    """Who pastes the YAML or opens the link gets the same digest."""
+    """The pasted YAML and the opened link give the same digest."""
     allowed = {"permissions": ["clipboard-read", "clipboard-write"]}
     opened = Play(browser, server, "seed=7&fence=off&partition=leader,n2@12.5:18&clock=n3@20:9", **allowed)
     copied = {}
@@ -382,7 +382,7 @@ EVIL = "<img src=x onerror=document.title='broken'>"
 
 
 def test_what_a_file_or_a_link_says_stays_text(browser: Any, tmp_path: Path) -> None:
-    """Neither markup in a file nor in an address becomes a part of the page."""
+    """Markup in a file or in an address does not become a part of the page."""
     file = tmp_path / "evil.yaml"
     text = find(["leader-crash"])[0].read_text("utf-8")
     about = f'{{at: 2s..3s, description: "{EVIL}", '

@@ -98,7 +98,7 @@ def test_a_hosted_service_says_what_it_needs(without_posix: Python, tmp_path: Pa
 @pytest.mark.slow
 @pytest.mark.parametrize("topic", ["metrics", "leader-crash"])
 def test_a_reader_that_has_gone_is_no_error(topic: str, tmp_path: Path) -> None:
-    """As with `| head`. A long text fails when it is written, a short one when it is flushed."""
+    """Writing to a closed pipe fails at once for a long text, and only at the flush for a short one."""
     command = [sys.executable, str(script(tmp_path, COMMAND)), "show", topic]
     with Popen(command, stdout=PIPE, stderr=PIPE) as process:
         assert process.stdout

@@ -110,7 +110,7 @@ def test_failure_shows_evidence_lanes_and_replay_once(folder: Path) -> None:
 
 
 def test_harm_that_the_scenario_expects_passes(folder: Path) -> None:
-    """As a file, as a file with a percentile, and through the fixture."""
+    """The scenario runs as a file, as a file with a percentile, and through the fixture."""
     unsafe = (
         "schema: 2\nduration: 60s\nprotocol: kubernetes\nworkload: {name: database-primary, rate: 2/s}\n"
         "faults: [{at: 5s, pause: leader, for: 30s}]\nexpect:\n"
@@ -235,14 +235,14 @@ def test_ini_says_exactly_which_files_are_scenarios(folder: Path, pattern: str) 
 
 
 def test_a_pattern_that_matches_nothing_is_a_usage_error(folder: Path) -> None:
-    """Otherwise a typo would leave the suite green without any of its scenarios."""
+    """A typo must not leave the suite green without any of its scenarios."""
     done = pytest_in(folder, "-o", "leadersim_scenarios=scenaros/*.yaml")
 
     assert (done.returncode, "'scenaros/*.yaml' matches no YAML file" in done.stderr) == (4, True)
 
 
 def test_simulate_fails_the_test_unless_the_run_passes(folder: Path) -> None:
-    """Also if the test asserts nothing, or catches exceptions. `check=False` leaves the verdict to it."""
+    """A test fails even if it asserts nothing or catches exceptions, unless it passes `check=False`."""
     (folder / "slow.yaml").write_text(SLOW)
     (folder / "unreached.yaml").write_text(UNREACHED)
     (folder / "test_it.py").write_text(
@@ -261,7 +261,7 @@ def test_simulate_fails_the_test_unless_the_run_passes(folder: Path) -> None:
 
 
 def test_junit_has_the_metrics(folder: Path) -> None:
-    """As properties of the test case, also from the processes of xdist."""
+    """The metrics are properties of the test case, even if a process of xdist ran it."""
     (folder / "toy.yaml").write_text(GOOD)
     junit = ("--junitxml", "out.xml", "-o", "junit_family=xunit1")
     done = pytest_process(folder, "-p", "xdist.plugin", "-n", "1", "--seeds", "0..3", *junit)

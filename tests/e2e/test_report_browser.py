@@ -69,7 +69,7 @@ def test_keyboard_is_enough(browser: Any, file: Path) -> None:
 
 
 def test_a_violation_can_be_opened(browser: Any, tmp_path: Path) -> None:
-    """Its excerpt belongs to no leadership, and includes the messages of clients."""
+    """A violation's excerpt belongs to no leadership, and includes the messages of clients."""
     result = run("leader-crash", trace="full", overrides=["duration=2s", "faults=[]"])
     result.records.insert(-1, Violated(result.records[-1].at_ns, "linearizability", (), "", ""))
     file = tmp_path / "violation.html"

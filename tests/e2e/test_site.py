@@ -45,7 +45,7 @@ def test_site_is_small_and_alone(site: Path) -> None:
 
 
 def test_python_reference_shows_no_internals(site: Path) -> None:
-    """It has nothing of pydantic, no unparsed signature, and no sentence that was taken for a type."""
+    """The page has nothing of pydantic, no unparsed signature, and no sentence that was taken for a type."""
     text = (site / "reference" / "python.html").read_text("utf-8")
 
     assert set(re.findall(r"model_config|Annotated|~typing|Return type", text)) == set()

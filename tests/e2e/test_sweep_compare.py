@@ -43,7 +43,7 @@ def test_compare_needs_two_protocols(toy: Path) -> None:
 
 
 def test_compare_names_the_settings_left_out(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Otherwise the ranking would seem to compare the protocols with the same timeout."""
+    """The ranking must not seem to compare the protocols with the same timeout."""
     file = tmp_path / "raft.yaml"
     file.write_text("{duration: 4s, protocol: {name: raft, election_timeout: [400ms, 800ms]}}", "utf-8")
 

@@ -92,7 +92,7 @@ def test_no_key_of_a_constructor_raises_a_foreign_error() -> None:
     ],
 )
 def test_the_error_says_what_to_do(call: str, complaint: str) -> None:
-    """These are the mistakes that the names of the command line invite."""
+    """The calls have the mistakes that the names of the command line invite."""
     with pytest.raises(UserError, match=re.escape(complaint)):
         eval(f"leadersim.{call}")
 
@@ -117,5 +117,5 @@ def test_every_form_of_a_scenario_takes_every_form_of_overrides() -> None:
     ("seeds", "expected"), [(3, [0, 1, 2]), (np.int64(1), [0]), (np.array([5, 2]), [5, 2]), ([3], [3])]
 )
 def test_a_number_of_seeds_counts_from_zero(seeds: Any, expected: list[int]) -> None:
-    """As `--seeds 3` does."""
+    """`seeds=3` means the same as `--seeds 3`."""
     assert leadersim.sweep(VALUES, seeds=seeds, jobs=1).runs["seed"].tolist() == expected

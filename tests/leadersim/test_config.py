@@ -200,7 +200,7 @@ def test_text_stays_text_in_yaml(text: str) -> None:
 def test_a_constructor_names_the_mistake(
     cls: Callable[..., Any], args: list[Any], keys: dict[str, Any], complaint: str
 ) -> None:
-    """It is raised by the innermost object that can know it."""
+    """The innermost object that can detect a mistake raises the error."""
     with pytest.raises(ScenarioError, match=re.escape(complaint)):
         cls(*args, **keys)
 

@@ -75,7 +75,7 @@ def test_no_shipped_example_sets_it() -> None:
 
 
 def test_it_is_not_taken_over_from_a_replaced_protocol() -> None:
-    """Otherwise `compare` would simulate an etcd without CheckQuorum, which does not exist."""
+    """`compare` must not simulate an etcd without CheckQuorum, which does not exist."""
     values = scenario(name="raft", nodes=3, check_quorum=False)
 
     assert from_dict(values, protocol="etcd-election").dropped == ("check_quorum",)

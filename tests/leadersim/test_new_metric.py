@@ -65,7 +65,7 @@ def test_a_name_cannot_be_declared_twice() -> None:
 
 
 def test_the_loader_gets_the_whole_catalogue() -> None:
-    """It suggests the nearest name, and describes every metric to editors."""
+    """The loader suggests the nearest name, and the schema describes every metric."""
     with pytest.raises(ScenarioError, match=r"unknown metric 'failover_tim'.*'failover_time'"):
         loads(SCENARIO % "failover_tim")
     assert list(json_schema()["properties"]["expect"]["anyOf"][1]["properties"]) == list(METRICS)

@@ -56,7 +56,7 @@ def edit(folder: Path, **values: Any) -> None:
 def test_a_directory_has_the_summary_that_was_printed(
     command: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """That includes the expectation on a percentile, the ranking and its goal."""
+    """The summary includes the expectation on a percentile, the ranking and its goal."""
     (tmp_path / "a.yaml").write_text(leadersim.load(SCENARIO).to_yaml())
     options = ["--seeds", "5", "--jobs", "1", "--json", "--out", str(tmp_path / "out")]
     status([*command, str(tmp_path / "a.yaml"), *options])
@@ -77,7 +77,7 @@ def test_single_results_have_the_summary_of_their_sweep(saved: Path, tmp_path: P
 
 
 def test_results_with_other_settings_are_not_pooled() -> None:
-    """They have the same name and protocol, and differ in more than the seed."""
+    """The results have the same name and protocol, and differ in more than the seed."""
     results = [leadersim.run(SCENARIO, seed=n, overrides={"protocol.nodes": n}) for n in (3, 5)]
 
     assert leadersim.distributions(results)["runs"].max() == 1
@@ -115,7 +115,7 @@ def test_a_saved_scenario_runs_no_code_unless_trusted(
 
 
 def test_a_run_that_comes_out_differently_is_not_shown(saved: Path) -> None:
-    """Its lanes would contradict the summary."""
+    """The lanes of such a run would contradict the summary."""
     edit(saved, protocol={"name": "raft", "nodes": 5})
 
     with pytest.raises(UserError, match="now gives another run"):

@@ -174,7 +174,7 @@ def test_oracle_imports_only_the_standard_library() -> None:
 
 
 def test_oracle_on_a_history_worked_out_by_hand() -> None:
-    """Of one write a second, those at 3 s and 4 s fail, that at 7 s is slow, and that at 0 s is too early."""
+    """The writes at 3 s and 4 s fail, that at 7 s is slow, and that at 0 s precedes the first leader."""
     confirmed = [None, 1.1, 2.1, None, 6.5, 5.1, 6.1, 8.5, 8.1, None]
     writes = [write_oracle.Write(began, at) for began, at in enumerate(confirmed)]
 
@@ -299,7 +299,7 @@ def extended() -> Iterator[None]:
 
 @sample(2, 21)
 def test_4_extension_changes_no_measurement(number: int, save: Save) -> None:
-    """Neither a metric, nor the verdict, nor a duration on the screen that is not marked as censored."""
+    """The metrics, the verdict and the uncensored durations on the screen stay the same."""
     path = save(generated.dead_for_good(number))
 
     def measure() -> tuple[int, dict[str, Any]]:
@@ -458,7 +458,7 @@ def test_6_tune(number: int, save: Save) -> None:
 
 
 def test_6_the_better_of_two_sound_configurations_is_named(save: Save) -> None:
-    """Otherwise the tests above would pass if nothing were ever ranked, or if a ranking were not recognised.
+    """A sound configuration is ranked first. The other tests of rankings pass if nothing is ever ranked.
 
     After a crash, a successor waits for the lease to expire: 15 s by default in Kubernetes, and 30 s with the
     lock server.

@@ -72,7 +72,7 @@ def test_protocols_need_the_standard_library_only() -> None:
 
 
 def test_stranger_in_a_protocol_is_found() -> None:
-    """Also when the import hides in a function."""
+    """The rule also finds an import inside a function."""
     assert strangers(parse("protocols/x.py", "def f():\n    import numpy.random")) == {"numpy"}
 
 
@@ -133,7 +133,7 @@ def undeclared(checked: Iterable[Source], declared: set[str]) -> set[str]:
 
 
 def test_every_imported_library_is_declared() -> None:
-    """Else it works here, by another package's grace, and fails at a user's."""
+    """An undeclared library may be installed here by chance, and be missing for a user."""
     project = PYPROJECT["project"]
     extras = project["optional-dependencies"]
     requirements = [*project["dependencies"], *extras["cluster"], *extras["services"]]
@@ -294,7 +294,7 @@ def every_import() -> dict[str, set[str]]:
 
 @pytest.mark.slow
 def test_no_two_files_need_each_other() -> None:
-    """Not for types either: a stranger can read each file before those that use it."""
+    """No cycle exists, even for types, so each file can be read before those that use it."""
     assert circles(every_import()) == []
 
 

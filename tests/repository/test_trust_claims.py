@@ -110,7 +110,7 @@ def test_readme_quotes_bugs_that_are_reproduced() -> None:
 
 
 def test_only_what_was_measured_is_said_to_be_compared_with_real_processes() -> None:
-    """That claim needs data in tools/calibration."""
+    """The claim needs data in tools/calibration."""
     claimed = {name for name, each in of_protocols().items() if "real processes" in each.compared_with}
     sentence = re.search(r"Some models, such as ([^.]+) were never compared", prose(README))
 

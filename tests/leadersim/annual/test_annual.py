@@ -223,7 +223,7 @@ def test_a_kind_without_a_hit_widens_the_interval() -> None:
 
 
 def test_a_rate_from_a_count_is_the_larger_uncertainty() -> None:
-    """Of 4 seen the exact limits are 1.1 to 10.2 (Poisson); with Jeffreys' prior 1.35 to 9.5."""
+    """For 4 events, the exact Poisson limits are 1.1 to 10.2, and those with Jeffreys' prior 1.35 to 9.5."""
     known, counted = (yearly([sample(4, [1] * 400, counted=n)], "x") for n in (None, 4))
 
     assert known.high - known.low < 0.1
@@ -344,7 +344,7 @@ def test_a_histogram_without_fsyncs_or_faults_is_refused() -> None:
 
 
 def test_incidents_do_not_strike_the_first_leader_of_a_queue() -> None:
-    """Its timers are in step with those of its session, unlike those of every later leader."""
+    """Only the first leader's timers are in step with those of its session."""
     incidents = Incidents.of(scenario(protocol={"name": "etcd-election", "ttl": "10s", "servers": 1}))
     values, first_ns = incidents.scenario(1)
     run = simulate(from_dict(values), 1)

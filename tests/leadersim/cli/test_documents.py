@@ -28,7 +28,7 @@ def folder(tmp_path: Path) -> Path:
 
 @pytest.mark.parametrize(("command", "label"), COMMANDS.items())
 def test_markdown_has_the_verdict(command: str, label: str, folder: Path) -> None:
-    """The screen is printed too."""
+    """The file has the Markdown that the saved result gives in Python."""
     done = leadersim(*command.split(), "--jobs=1", "-o", "new/x.md", folder=folder)
 
     assert (label in done.stdout, done.stderr) == (True, "wrote new/x.md\n")

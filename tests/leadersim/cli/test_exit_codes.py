@@ -221,7 +221,7 @@ def test_unwritable_directory_is_refused_before_anything_runs(
 def test_two_scenarios_of_one_name_do_not_share_a_directory(
     monkeypatch: pytest.MonkeyPatch, capsys: Capture, tmp_path: Path
 ) -> None:
-    """Else the second would overwrite the files of the first."""
+    """The second scenario would overwrite the files of the first."""
     install(monkeypatch, explode, [FakeScenario("same"), FakeScenario("same")])
 
     assert status(["run", "toy", "--out", str(tmp_path)]) == 2
@@ -257,7 +257,7 @@ SPEC = replace(RAFT, name="broken:SPEC", roles=(replace(RAFT.roles[0], create=cr
 def test_exception_in_code_of_users_fails_their_runs(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """It is no bug of leadersim, also within many runs."""
+    """The exception is not reported as a bug in leadersim, in one run or in many."""
     monkeypatch.setattr("sim.errors.OURS", ("leadersim", "analysis", "sim", "protocols"))
     (tmp_path / "broken.py").write_text(BROKEN)
     monkeypatch.syspath_prepend(tmp_path)

@@ -36,12 +36,12 @@ def ten_seconds(*events: Record) -> list[Record]:
 
 
 def test_each_column_is_one_tenth_of_the_run() -> None:
-    """Of 10 s in 10 columns: n1 follows 1 s, campaigns 1 s, leads 3 s, and is down for 5 s."""
+    """n1 follows for 1 s, campaigns for 1 s, leads for 3 s, and is down for 5 s."""
     assert drawn(leader_crash()) == {"n1": "-?###xxxxx", "n2": "------?###", "n3": "----------"}
 
 
 def test_most_notable_state_of_a_column_is_shown() -> None:
-    """Of 10 s in 5 columns: n1's first has a candidacy in it, its third a leader and a crash."""
+    """With 10 s in 5 columns, n1's first column has a candidacy, and its third a leadership and a crash."""
     assert drawn(leader_crash(), 5) == {"n1": "?#xxx", "n2": "---?#", "n3": "-----"}
 
 
@@ -91,7 +91,7 @@ def test_node_is_not_cut_off_since_its_peers_crashed() -> None:
 
 
 def test_paused_leader_is_still_seen_to_lead() -> None:
-    """It may wake up and go on; a paused follower does no harm."""
+    """A paused leader may resume and go on leading, whereas a paused follower does no harm."""
     records = ten_seconds(
         Paused(3 * S, "n1"), Paused(3 * S, "n2"), Resumed(5 * S, "n1"), Resumed(5 * S, "n2")
     )
@@ -127,7 +127,7 @@ def test_run_that_ended_early_fills_the_chart() -> None:
 
 
 def test_unicode_and_plain_symbols_are_all_different() -> None:
-    """Else two states could not be told apart without colour. Each state has them."""
+    """Every state has its own symbols, so that states can be told apart without colour."""
     drawn = [state.name for state in STATES if state.name != "leader, paused"]
     assert drawn == [name.replace("crashed", "down") for name in NAMES]
     assert len({state.symbol for state in STATES}) == len(STATES)

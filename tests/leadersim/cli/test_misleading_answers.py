@@ -141,7 +141,7 @@ def test_bully_serves_without_a_majority() -> None:
 
 
 def test_paused_raft_leader_is_no_split_brain() -> None:
-    """It is a stale leader for the 30 s of its pause, less the election of its successor."""
+    """The node is a stale leader for the 30 s of its pause, less the election of its successor."""
     file = case("c1-paused-is-two")
     metrics, screen = command("run", file, "--json").json["metrics"], command("run", file)
 
@@ -249,7 +249,7 @@ def test_stale_write_of_the_readme_is_no_bug_in_raft() -> None:
 
 
 def test_tune_refuses_a_setting_without_effect() -> None:
-    """These servers count ticks, so they ignore `election_timeout`."""
+    """The scenario's servers count ticks, so they ignore `election_timeout`."""
     values = "protocol.election_timeout=[150ms,300ms],[1s,2s]"
     screen = command("tune", case("tune-without-effect"), "--vary", values, may_refuse=True)
 
@@ -327,7 +327,7 @@ def test_a_failed_expectation_is_the_verdict(tmp_path: Path) -> None:
 
 
 def test_a_leader_whose_clock_stands_still_does_not_serve(tmp_path: Path) -> None:
-    """Its timer for the next write never fires. A write is overdue after two intervals of 1 s."""
+    """The timer for the next write never fires. A write is overdue after two intervals of 1 s."""
     text = (
         "duration: 30s\nprotocol: {name: raft, nodes: 1}\nworkload: {name: external-store, rate: 1/s}\n"
         "faults: [{at: 5s, clock: {of: servers, freeze: true}, for: 20s}]"

@@ -65,7 +65,7 @@ def test_line_is_drawn_and_erased(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_what_is_over_within_a_second_draws_nothing() -> None:
-    """Nor does what is not watched."""
+    """No bar is drawn in the first second, whether or not the stream is a terminal."""
     for watched in (True, False):
         screen = Screen(watched)
         with Progress(3, stream=screen) as shown, shown.hidden():

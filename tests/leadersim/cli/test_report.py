@@ -25,7 +25,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.mark.parametrize(("ending", "magic"), [("png", b"\x89PNG"), ("svg", b"<?xml"), ("pdf", b"%PDF")])
 def test_picture_is_written_by_its_ending(ending: str, magic: bytes, folder: Path, tmp_path: Path) -> None:
-    """And nothing on stdout."""
+    """The suffix selects the format, and nothing is printed on stdout."""
     out = tmp_path / f"lanes.{ending}"
 
     assert status(["report", str(folder), "-o", str(out)]) == 0
@@ -33,7 +33,7 @@ def test_picture_is_written_by_its_ending(ending: str, magic: bytes, folder: Pat
 
 
 def test_table_has_a_row_for_each_run(folder: Path, tmp_path: Path) -> None:
-    """Of the run itself, or of what happened in it."""
+    """A table lists either the runs or what happened in them."""
     out = tmp_path / "rows.csv"
 
     assert status(["report", str(folder), "-o", str(out)]) == 0
@@ -86,7 +86,7 @@ def test_result_that_is_not_there_is_named(tmp_path: Path, capsys: Capture) -> N
 
 
 def test_markdown_has_the_verdict(folder: Path, tmp_path: Path) -> None:
-    """It is what the saved result gives in Python."""
+    """The file has the Markdown that the saved result gives in Python."""
     out = tmp_path / "report.md"
 
     assert status(["report", str(folder), "-o", str(out)]) == 0
@@ -96,7 +96,7 @@ def test_markdown_has_the_verdict(folder: Path, tmp_path: Path) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("out", ["x.html", "x.png"])
 def test_a_scenario_is_answered_with_commands_that_write_the_file(out: str, tmp_path: Path) -> None:
-    """They work as they are printed."""
+    """The suggested commands work as they are printed."""
     (tmp_path / "my toy.yaml").write_text("duration: 1s\nprotocol: raft\n")
     refused = leadersim("report", "my toy.yaml", "-o", out, folder=tmp_path)
     for command in refused.stderr.partition("use: ")[2].split(" && "):

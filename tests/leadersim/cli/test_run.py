@@ -24,7 +24,7 @@ Capture = pytest.CaptureFixture[str]
 
 
 def test_json_is_one_object_on_one_line(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
-    """Its keys are those that users rely on; metrics are flat, with the names of `expect:`."""
+    """The object has the keys that users rely on. Its metrics are flat, with the names of `expect:`."""
     install(monkeypatch, failing)
 
     assert status(words("run toy --json")) == 1
@@ -152,7 +152,7 @@ def test_rare_faults_that_never_struck_lead_to_the_year(seeds: str, tmp_path: Pa
 def test_files_of_one_run_are_in_the_directory_itself(
     monkeypatch: pytest.MonkeyPatch, capsys: Capture, tmp_path: Path
 ) -> None:
-    """Of several, in directories named after scenario, protocol and seed."""
+    """Several runs get directories that are named after their scenario, protocol and seed."""
     written: list[Path] = []
     monkeypatch.setattr(Result, "write", lambda self, directory: written.append(directory))
     install(monkeypatch, passing)
@@ -167,7 +167,7 @@ def test_files_of_one_run_are_in_the_directory_itself(
 
 
 def test_parameters_left_out_are_named(tmp_path: Path, capsys: Capture) -> None:
-    """Who compares protocols must know what the other one does not have."""
+    """A user who compares protocols must know which settings one of them lacks."""
     file = tmp_path / "toy.yaml"
     file.write_text("{duration: 1s, protocol: {name: raft, snapshot_entries: 10}}", "utf-8")
 
@@ -221,7 +221,7 @@ def test_replay_names_a_file_below_here_as_one_would_type_it() -> None:
 
 
 def test_replay_names_a_shipped_scenario_by_its_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its folder lies deep in an installation."""
+    """The path of a shipped scenario lies deep in the installation."""
     (file,) = find(["leader-crash"])
     monkeypatch.chdir(tmp_path)
 
@@ -231,7 +231,7 @@ def test_replay_names_a_shipped_scenario_by_its_name(tmp_path: Path, monkeypatch
 
 
 def test_trace_levels_are_those_of_the_engine() -> None:
-    """They are written out in the command, which must not import the engine for its help."""
+    """The command has a copy of the levels, because its help must not import the engine."""
     assert TRACE_LEVELS == LEVELS
 
 

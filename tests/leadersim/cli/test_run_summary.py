@@ -122,7 +122,7 @@ def test_violation_is_shown_with_evidence_and_replay() -> None:
 
 
 def test_violation_after_a_broken_assumption_says_which() -> None:
-    """It is no bug of the protocol, but it is unsafe."""
+    """Such a violation is unsafe, but is no bug of the protocol."""
     lines = shown(result(violated(outside="clock rate beyond 200 ppm")), verbose=False)
     verdict = " ".join(squeezed(lines)).partition(" FAILED ")[2]
 

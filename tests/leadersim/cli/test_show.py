@@ -122,7 +122,7 @@ def test_verbose_describes_every_parameter_and_the_sources_of_presets(capsys: Ca
 
 
 def test_a_new_fault_is_listed_and_described(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
-    """Its class is all that `show` needs."""
+    """`show` needs only the fault's class."""
 
     class Flood(Fault):
         """Flood the rack.
@@ -203,7 +203,7 @@ def test_show_alone_says_what_there_is(capsys: Capture) -> None:
 
 
 def test_every_metric_is_listed(capsys: Capture) -> None:
-    """And the one family whose names depend on the invariants."""
+    """The list includes the family of metrics whose names depend on the invariants."""
     assert status(words("show metrics --json")) == 0
     found = {each["name"]: each["unit"] for each in json.loads(capsys.readouterr().out)}
     assert found == {name: each.unit for name, each in METRICS.items()} | {

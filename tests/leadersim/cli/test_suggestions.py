@@ -11,7 +11,7 @@ from tests.support.program import leadersim
     ("guess", "meant"), [("help", "--help"), ("help run", "run --help"), ("help help", "--help")]
 )
 def test_help_is_also_a_command(guess: str, meant: str) -> None:
-    """It prints the same text as the option."""
+    """`help` prints the same text as `--help`."""
     done = leadersim(*guess.split())
 
     assert (done.returncode, done.stdout, done.stderr) == (0, leadersim(*meant.split()).stdout, "")
@@ -38,7 +38,7 @@ def test_help_is_also_a_command(guess: str, meant: str) -> None:
     ],
 )
 def test_a_common_guess_gets_the_right_suggestion(guess: str, suggestion: str) -> None:
-    """It is a usage error on one line."""
+    """The suggestion is a usage error on one line."""
     done = leadersim(*guess.split())
 
     assert (done.returncode, done.stdout, done.stderr.count("\n")) == (2, "", 1)

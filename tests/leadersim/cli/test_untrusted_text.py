@@ -86,7 +86,7 @@ def test_json_keeps_its_values_but_has_no_command() -> None:
 
 @pytest.mark.parametrize("description", ["\x1b[31mred", "\x00", "\x9b1m", "\u202eabc", "a\u2066b"])
 def test_texts_of_scenarios_are_printable(description: str) -> None:
-    """Also those that YAML writes as an escape, and those of a mapping."""
+    """The rule includes texts that YAML writes as an escape, and those of a mapping."""
     text = json.dumps(TOY | {"description": description})
 
     with pytest.raises(

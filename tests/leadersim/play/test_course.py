@@ -75,7 +75,7 @@ def test_lessons_are_few_and_short() -> None:
 
 
 def test_an_example_with_other_settings_is_no_lesson() -> None:
-    """Its text would describe another run."""
+    """The lesson's text would describe another run."""
     assert Playground(find("04-lease")[0], ("protocol.ttl=6s",)).start()["lesson"] is None
 
 
@@ -111,7 +111,7 @@ def test_raft_waits_for_long_and_votes_quickly(student: Student) -> None:
 
 @pytest.mark.parametrize("ttl", [3, 6])
 def test_a_crash_costs_the_rest_of_the_lease(student: Student, ttl: int) -> None:
-    """It is renewed after a third of its time, and asked for every second."""
+    """The lease is renewed after a third of its time, and the others ask for it every second."""
     assert (
         ttl * 2 / 3 <= student.metrics("04-lease", timeouts={"own": {"ttl": [ttl]}})["downtime"] <= ttl + 1.1
     )

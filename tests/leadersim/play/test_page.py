@@ -34,7 +34,7 @@ def made_of() -> str:
 
 @pytest.mark.parametrize("name", BUNDLES)
 def test_bundles_are_made_of_these_sources(name: str) -> None:
-    """Who changes page/src runs `make page`."""
+    """After a change in page/src, run `make page`."""
     text = (ROOT / name).read_text("utf-8")
 
     assert f"of {made_of()}" in text.partition("\n")[0]

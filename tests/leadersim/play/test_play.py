@@ -47,7 +47,7 @@ def ground(tmp_path: Path) -> Playground:
 
 
 def test_untouched_it_is_the_run_of_the_file(ground: Playground) -> None:
-    """Its world, clients, protocol and faults stay what they are."""
+    """The initial setup keeps the file's environment, clients, protocol and faults."""
     setup = ground.start()["setup"]
 
     assert ground.draw(setup)["digest"] == run(ground.path).digest
@@ -182,7 +182,7 @@ def test_a_page_can_name_neither_code_nor_files(ground: Playground, part: dict[s
 
 @pytest.mark.parametrize("ties", ["fifo", "seeded"])
 def test_an_excerpt_is_a_part_of_the_same_run(ties: str) -> None:
-    """It has every detail of a full trace between two moments, and no other."""
+    """An excerpt has exactly the details of a full trace between two times."""
     scenario = load(find(["leader-crash"])[0], ["duration=3s", "faults=[]", f"tie_break={ties}"])
     since, to = 1_000_000_000, 1_200_000_000
     whole = simulate(scenario, 3, "full").details
@@ -302,7 +302,7 @@ def test_a_page_can_open_examples_but_no_other_file(server: PlayServer, ground: 
 
 
 def test_a_mistake_of_the_page_is_told_in_a_sentence(server: PlayServer) -> None:
-    """And the server goes on."""
+    """The server answers with the error, and keeps running."""
     setup = {"protocol": "raft", "seed": 1, "fenced": False, "faults": [{**NEW, "at": 99}]}
     told = json.loads(
         asked(server, "POST", "/draw", json.dumps(["short", setup]), **{"X-Token": "secret"})[1]

@@ -41,7 +41,7 @@ def drawn(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 
 def test_bar_is_drawn_and_taken_away(drawn: list[str]) -> None:
-    """It tells the share; the label is escaped."""
+    """The bar shows the fraction done, and its label is escaped."""
     seen = Event()
 
     def share() -> float:

@@ -91,7 +91,7 @@ def test_determinism_is_verified_by_two_runs() -> None:
 
 
 def test_first_divergence_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Here the second run has another seed, which its first record tells."""
+    """The second run has another seed, so the first records differ."""
     seeds = iter((1, 2))
     honest = run
     monkeypatch.setattr(

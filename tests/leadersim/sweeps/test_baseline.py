@@ -95,7 +95,7 @@ def test_what_few_runs_cannot_tell_is_open() -> None:
 
 @pytest.mark.parametrize("before", ["pass", "fail"])
 def test_runs_that_fail_fail_the_check(before: str) -> None:
-    """It has the verdict of `run`, whatever the baseline had."""
+    """The check has the verdict of `run`, whatever the baseline had."""
     values = [100.0] * 10
 
     assert check(kept(rows(values, before)), rows(values, "fail")).status == "fail"
@@ -176,7 +176,7 @@ def test_from_nothing_or_to_nothing(before: float, after: float | None, decision
 
 
 def test_a_baseline_comes_back_as_it_was(tmp_path: Path) -> None:
-    """And the file is small."""
+    """A baseline is read as it was written, and its file is small."""
     before = kept(rows([100.0 + seed % 7 for seed in range(300)]))
     write(tmp_path / "b.json", [before])
 

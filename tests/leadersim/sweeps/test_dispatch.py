@@ -195,7 +195,7 @@ def test_workers_that_always_die_are_no_endless_loop() -> None:
     ("error", "expected"), [(UserError("other code"), UserError), (CancelledError(), SweepLost)]
 )
 def test_refusal_and_lost_scheduler_end_the_sweep(error: Exception, expected: type[Exception]) -> None:
-    """Neither becomes a crashed run."""
+    """These errors are raised, and do not become crashed runs."""
 
     def fate(seeds: Sequence[int], begun: int) -> None:
         raise error

@@ -97,7 +97,6 @@ def test_wrong_cells_are_refused_by_the_option_that_made_them(
 
 
 def test_mistakes_of_all_cells_are_told_at_once() -> None:
-    """Not one after each repair."""
     with pytest.raises(ScenarioError) as refused:
         configurations([TOY], vary={"network.loss": ["a", "b"], "protocol.nodes": ["3", "5"]})
 
@@ -122,7 +121,7 @@ def test_cells_of_one_name_are_refused() -> None:
 
 
 def test_values_may_be_numbers_and_lists_in_python() -> None:
-    """They are written as JSON, which --set reads."""
+    """Such values are written as JSON, which --set reads."""
     made = plan(TOY, seeds=range(2), vary={"protocol.nodes": [3, 5]})
 
     assert [configuration.varied for configuration in made.configurations] == [

@@ -90,7 +90,7 @@ def test_a_machine_without_a_library_or_a_data_file_is_refused(own: Path) -> Non
 
 
 def test_a_protocol_that_no_module_has_stays_in_this_process(monkeypatch: pytest.MonkeyPatch) -> None:
-    """That is so in a notebook."""
+    """Workers cannot import a protocol that is defined in a notebook."""
     monkeypatch.setitem(registry._registered, "inline", replace(registry.get("bully"), name="inline"))
 
     assert type(pool_for(None, 2, uses="inline")) is Pool

@@ -82,7 +82,7 @@ def test_run_row_has_verdict_digest_and_every_metric() -> None:
 
 
 def test_crash_of_ours_is_a_row_with_its_traceback(monkeypatch: pytest.MonkeyPatch) -> None:
-    """And leaves no half rows in the other tables."""
+    """A crashed run leaves no partial rows in the other tables."""
     monkeypatch.setattr("sim.errors.OURS", ("leadersim", "analysis", "tests"))
 
     def broken(*_: Any) -> None:
@@ -108,7 +108,7 @@ def test_row_has_only_the_metrics_that_are_asked_for() -> None:
 
 
 def test_chunk_ends_when_its_budget_is_spent() -> None:
-    """But does one run at least, and says how many it did."""
+    """A worker makes at least one run, and reports how many it made."""
     made = plan(TOY, seeds=range(50))
     done = run_chunk(Work(made.configurations[0].payload, range(50), budget_s=0))
 
@@ -116,7 +116,7 @@ def test_chunk_ends_when_its_budget_is_spent() -> None:
 
 
 def test_worker_of_other_code_refuses() -> None:
-    """Its rows would not be the client's."""
+    """A worker with other code could give other rows than the client."""
     made = plan(TOY, seeds=range(1))
     with pytest.raises(UserError, match=r"the client 0\.0\.1\+old: install the same"):
         run_chunk(Work(made.configurations[0].payload, range(1), code="0.0.1+old"))
@@ -209,7 +209,7 @@ def test_directory_of_a_sweep_is_not_overwritten(tmp_path: Path) -> None:
     ],
 )
 def test_gaps_are_what_no_part_covers(finished: list[Span], expected: list[Span]) -> None:
-    """Of two configurations with nine seeds."""
+    """The sweep has two configurations with nine seeds each."""
     assert list(gaps(finished, [Span(0, 0, 9), Span(1, 0, 9)])) == expected
 
 
