@@ -258,7 +258,9 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
 def test_a_command_stays_inside_the_checkout(host: TracedHost, arguments: str) -> None:
     code, files = CASES[arguments]
     write(host.checkout, files)
-    process = host.trace(sys.executable, script(host.top / "bin", COMMAND), *arguments.split())
+    # Importing the sweeps in order to force workers would slow down the commands that need none.
+    program = COMMAND if "--jobs 2" in arguments else "from leadersim._cli import main\nmain()\n"
+    process = host.trace(sys.executable, script(host.top / "bin", program), *arguments.split())
     output = finish(process)
 
     assert list(host.offences("fc-list")) == []  # with which matplotlib finds the fonts of the system
