@@ -20,7 +20,7 @@ from sim.schema.trust import Trusted
 from sim.schema.yaml_document import SIZE_MAX, decode
 
 if TYPE_CHECKING:
-    from sim.scenario import Scenario
+    from leadersim.config import Scenario
 
 Varied = dict[str, str]
 """The varied settings of a configuration, as text: {"network.loss": "5%"}."""
