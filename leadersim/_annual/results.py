@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis.answers import LABELS, Answer, Conclusion, Displayed, Finding, Paragraph, Step, by_severity
+from analysis.findings import ANOMALY_CODES
 from analysis.formatting import counted, format_frequency, listed
 from analysis.measures.columns import AT_LEAST
 from analysis.verdict import ACCEPTED

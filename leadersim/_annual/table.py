@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from analysis.answers import Block, Column, Paragraph, Table
+from analysis.findings import ANOMALY_CODES
 from analysis.formatting import format_estimate, format_percent
 from analysis.measures.metrics import HEADLINE_ANOMALIES
 from analysis.summary.runs import anomaly_title
