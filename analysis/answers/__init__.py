@@ -6,7 +6,7 @@ Nothing reads the text back: decisions use `Finding.code`, `Finding.severity` an
 """
 
 from analysis.answers.blocks import Block, Code, Column, Lanes, Paragraph, Plot, Section, Table
-from analysis.answers.catalogue import Severity, say
+from analysis.answers.catalogue import Severity
 from analysis.answers.displayed import Displayed
 from analysis.answers.finding import Finding, by_severity
 from analysis.answers.model import LABELS, Answer, Conclusion, Step, rank_of
@@ -29,5 +29,4 @@ __all__ = [
     "Table",
     "by_severity",
     "rank_of",
-    "say",
 ]

@@ -1,4 +1,4 @@
-"""The sentences of `catalogue.yaml`, and how values fill their slots."""
+"""The coded findings of `catalogue.yaml`, and how values fill the slots of their sentences."""
 
 from __future__ import annotations
 
@@ -56,37 +56,19 @@ class CatalogueEntry:
     about: str
 
 
-@dataclass(frozen=True, slots=True)
-class Catalogue:
-    """The entries of the findings by code, and the templates of all other text by key."""
-
-    findings: dict[str, CatalogueEntry]
-    phrases: dict[str, str]
-
-
 @cache
-def catalogue() -> Catalogue:
-    """Return the contents of `catalogue.yaml`."""
+def catalogue() -> dict[str, CatalogueEntry]:
+    """Return the entries of `catalogue.yaml` by their codes."""
     import yaml  # imported late, so that --help starts quickly
 
     text = Path(__file__).with_suffix(".yaml").read_text("utf-8")
     loaded = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
-    findings = {
+    return {
         code: CatalogueEntry(
             Severity(entry["severity"]), entry["title"], entry["one"], entry.get("many", ""), entry["about"]
         )
-        for code, entry in loaded["findings"].items()
+        for code, entry in loaded.items()
     }
-    return Catalogue(findings, loaded["phrases"])
-
-
-def say(key: str, /, **fields: Any) -> str:
-    """Return a phrase of the catalogue with its slots filled.
-
-    >>> say("downtime", downtime=0.38, period=9.8, availability=0.9612)
-    '0.38 s of 9.8 s (availability 96.12%)'
-    """
-    return fill(catalogue().phrases[key], fields)
 
 
 def fill(template: str, fields: Mapping[str, Any]) -> str:
@@ -117,7 +99,7 @@ class _Slots(Formatter):
             case "sentence":
                 return capitalised(value)
             case "title":
-                return catalogue().findings[value].title
+                return catalogue()[value].title
             case "measured":
                 return "not measured" if value is None else str(value)
         return format(value, format_spec)

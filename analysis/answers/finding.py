@@ -65,17 +65,17 @@ class Finding:
     @property
     def severity(self) -> Severity:
         """How much it matters: "unsafe", "error", "inconclusive", "warning", "note" or "detail"."""
-        return catalogue().findings[self.code].severity
+        return catalogue()[self.code].severity
 
     @property
     def title(self) -> str:
         """Its subject in a few words, such as "stale writes"."""
-        return catalogue().findings[self.code].title
+        return catalogue()[self.code].title
 
     @property
     def text(self) -> str:
         """The finding in whole sentences."""
-        entry = catalogue().findings[self.code]
+        entry = catalogue()[self.code]
         is_many = "total" in self.fields and bool(entry.many)
         return fill(entry.many if is_many else entry.one, self.fields)
 

@@ -24,7 +24,7 @@ _OUTAGES: dict[int | str, str] = {"none": "outage_without_fault", "unknown": "ou
 
 def anomaly_title(metric: str) -> str:
     """Return what one of `ANOMALY_CODES` counts, such as "stale writes"."""
-    return catalogue().findings[ANOMALY_CODES[metric]].title
+    return catalogue()[ANOMALY_CODES[metric]].title
 
 
 def line_title(cause: str, blocked: bool, from_last_contact: bool) -> str:

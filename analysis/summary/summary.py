@@ -111,7 +111,7 @@ class Summary(Runs, Displayed):
         """What was found in the runs, the most severe first. It may be empty."""
         found = [*of_single_runs(self), *self._overall]
         found += on_assumptions(self, self.protocol, any(each.severity is Severity.UNSAFE for each in found))
-        codes = list(catalogue().findings)
+        codes = list(catalogue())
         found.sort(key=lambda finding: codes.index(finding.code))
         return by_severity([*found, *self._notices])
 

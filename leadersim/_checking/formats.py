@@ -47,7 +47,7 @@ def _path(finding: FileFinding) -> Path:
 
 def sarif(findings: Sequence[FileFinding]) -> dict[str, Any]:
     """Return a log with one run, as JSON values."""
-    entries = {each.code: catalogue().findings[each.code] for each in findings}
+    entries = {each.code: catalogue()[each.code] for each in findings}
     rules = [
         {
             "id": code,

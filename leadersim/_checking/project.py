@@ -46,8 +46,8 @@ _CHOICES: dict[str, tuple[bool | str, ...]] = {
 
 
 def _ignorable(code: str) -> str:
-    if code not in catalogue().findings:
-        raise ValueError(f"unknown code '{code}'{nearest(code, catalogue().findings)}")
+    if code not in catalogue():
+        raise ValueError(f"unknown code '{code}'{nearest(code, catalogue())}")
     if code.startswith(("requirement-", "required-")) or code in ("no-stable-leader", "unreadable-file"):
         raise ValueError(f"'{code}' cannot be ignored, because a requirement could then fail unnoticed")
     return code

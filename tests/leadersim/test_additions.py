@@ -10,7 +10,6 @@ from typing import Any
 
 import pytest
 
-from analysis.answers import say
 from leadersim import Result, read, run
 from leadersim._cli import status
 from leadersim._diagnosis.fault_classes import FAULT_CLASSES
@@ -175,6 +174,4 @@ def test_explain_blames_a_new_fault_and_tunes_a_new_lease_protocol(
     assert [(each["names"], each["necessary"]) for each in output["faults"]] == [
         (["migration of the leader"], True)
     ]
-    assert [(each["set"], each["cost"]["text"]) for each in output["mitigations"]] == [
-        ("protocol.session=40s", say("cost-replaced-later"))
-    ]
+    assert [each["set"] for each in output["mitigations"]] == ["protocol.session=40s"]

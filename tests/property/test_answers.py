@@ -1,6 +1,6 @@
 """Three properties of the answers of all commands.
 
-- Wording decides nothing. Every sentence can be replaced, and only text changes.
+- Wording decides nothing. The sentences of findings and of protocols can be replaced, and only text changes.
 - No line exceeds the terminal. `tests/scenarios/test_library.py` checks that for the shipped examples.
 - The terminal, Markdown, HTML and JSON show the same figures.
 """
@@ -153,12 +153,10 @@ def noise(text: str) -> str:
 
 
 def reword_the_catalogue(patch: pytest.MonkeyPatch) -> None:
-    findings, phrases = catalogue().findings, catalogue().phrases
+    findings = catalogue()
     for code, entry in list(findings.items()):
-        texts = {name: noise(code + name) for name in ("title", "one", "many", "about")}
+        texts: dict[str, Any] = {name: noise(code + name) for name in ("title", "one", "many", "about")}
         patch.setitem(findings, code, replace(entry, **texts))
-    for key in list(phrases):
-        patch.setitem(phrases, key, noise(key))
 
 
 def reword_the_protocols(patch: pytest.MonkeyPatch) -> None:

@@ -531,7 +531,7 @@ def _metric_heading(metric: Item) -> str:
 
 
 def _findings() -> list[Item]:
-    entries = sorted(catalogue().findings.items(), key=lambda pair: pair[1].severity.rank)
+    entries = sorted(catalogue().items(), key=lambda pair: pair[1].severity.rank)
     return [
         {"name": code, "severity": entry.severity.value, "title": entry.title, "doc": entry.about}
         for code, entry in entries

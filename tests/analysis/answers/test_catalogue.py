@@ -42,7 +42,7 @@ def strings(tree: ast.AST) -> set[str]:
 
 
 def names_of(module: ast.Module, name: str) -> set[str]:
-    """Return how a module may spell a name of the package. The command line has a `say` of its own."""
+    """Return how a module may spell a name of the package."""
     imports = (node for node in ast.walk(module) if isinstance(node, ast.ImportFrom))
     ours = (alias for node in imports if "answers" in (node.module or "") for alias in node.names)
     return {f"answers.{name}", *(alias.asname or name for alias in ours if alias.name == name)}
@@ -108,19 +108,7 @@ def slots(template: str) -> dict[str, str]:
 
 @pytest.mark.slow
 def test_every_entry_is_used() -> None:
-    assert {*catalogue().findings, *catalogue().phrases} - spelled_out() == set()
-
-
-@pytest.mark.slow
-def test_every_phrase_that_is_said_exists_and_gets_its_slots() -> None:
-    said, phrases = list(calls("say")), catalogue().phrases
-    assert len(said) > len(phrases) / 2
-    assert {key for key, _ in said} - phrases.keys() == set()
-
-    for key, call in said:
-        given = {keyword.arg for keyword in call.keywords}
-        if None not in given:  # which stands for **fields
-            assert slots(phrases[key]).keys() <= given, ast.unparse(call)
+    assert catalogue().keys() - spelled_out() == set()
 
 
 @pytest.mark.slow
@@ -130,13 +118,13 @@ def test_every_code_that_is_found_exists() -> None:
         for code, _ in calls("Finding", "FileFinding", "deployment.finding", "self._found", "self._largest")
     }
 
-    assert len(found) > len(catalogue().findings) / 2
-    assert found - catalogue().findings.keys() == set()
+    assert len(found) > len(catalogue()) / 2
+    assert found - catalogue().keys() == set()
 
 
 def test_every_template_can_be_filled() -> None:
-    entries = catalogue().findings.values()
-    for template in (*catalogue().phrases.values(), *(e.one for e in entries), *(e.many for e in entries)):
+    entries = catalogue().values()
+    for template in (*(e.one for e in entries), *(e.many for e in entries)):
         fields = {name: SAMPLES.get(spec, 2) for name, spec in slots(template).items()}
         assert all(name.isidentifier() for name in fields), template
         assert "{" not in fill(template, fields) or "{{" in template
@@ -144,12 +132,12 @@ def test_every_template_can_be_filled() -> None:
 
 def test_many_runs_need_only_the_fields_of_one_and_their_counts() -> None:
     """Otherwise a finding that works in the tests of one run would raise in a sweep."""
-    for code, entry in catalogue().findings.items():
+    for code, entry in catalogue().items():
         assert slots(entry.many).keys() <= slots(entry.one).keys() | COUNTS, code
 
 
 def test_each_finding_has_whole_sentences_a_title_and_a_paragraph() -> None:
-    for code, entry in catalogue().findings.items():
+    for code, entry in catalogue().items():
         assert re.fullmatch("[a-z]+(-[a-z]+)*", code)
         assert re.fullmatch(r"[^{.]+", entry.title), code
         assert re.fullmatch(r"[A-Z`].*[.?]", entry.about), code
@@ -160,7 +148,7 @@ def test_each_finding_has_whole_sentences_a_title_and_a_paragraph() -> None:
 def test_no_key_is_defined_twice() -> None:
     """YAML would silently keep the last."""
     document: Any = yaml.compose((ROOT / "analysis" / "answers" / "catalogue.yaml").read_text("utf-8"))
-    keys = Counter((part.value, key.value) for part, entries in document.value for key, _ in entries.value)
+    keys = Counter(key.value for key, _ in document.value)
 
     assert [key for key, count in keys.items() if count > 1] == []
 

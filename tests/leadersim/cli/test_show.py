@@ -222,9 +222,9 @@ def test_every_finding_is_listed_and_has_its_paragraph(capsys: Capture) -> None:
     listed = {line.split()[0] for line in shown("findings", capsys)}
     others = {item["name"] for name, topic in TOPICS.items() if name != "findings" for item in topic.items()}
 
-    assert listed >= catalogue().findings.keys()
-    assert others.isdisjoint(catalogue().findings)
-    assert " ".join(shown("stale-write", capsys)).endswith(catalogue().findings["stale-write"].about)
+    assert listed >= catalogue().keys()
+    assert others.isdisjoint(catalogue())
+    assert " ".join(shown("stale-write", capsys)).endswith(catalogue()["stale-write"].about)
 
 
 def test_the_search_finds_findings(capsys: Capture) -> None:

@@ -24,7 +24,8 @@ class Primary:
         self.host = RecordingHost("s1")
         self.proposed: list[Any] = []
         self.leases = {7: Lease(10 * S, remaining_ns), 8: Lease(1000 * S)}
-        settings = EtcdParameters(**({"ensure_leadership": False} | parameters))
+        parameters.setdefault("ensure_leadership", False)
+        settings = EtcdParameters(**parameters)
         self.lessor = Lessor(self, settings, self.leases)  # type: ignore[arg-type]
         self.lessor.promote()
 
