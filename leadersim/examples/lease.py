@@ -56,26 +56,26 @@ class Parameters:
 class Acquire:
     """Asks for the lease, or renews it.
 
-    The reply repeats the random `request_id`, so that a late reply to an earlier request, even one from
-    before a crash, is not mistaken for it.
+    A grant repeats both fields. `asked_at` is the time on the contender's own clock, from which it counts the
+    lease. `incarnation` is drawn at each start, since times from before a restart mean nothing afterwards.
     """
 
-    request_id: int
+    incarnation: int
+    asked_at: int
 
 
 @message
 class Granted:
     """The lease belongs to the receiver for another `ttl`."""
 
-    request_id: int
+    incarnation: int
+    asked_at: int
     token: int
 
 
 @message
 class Denied:
     """Another contender holds the lease."""
-
-    request_id: int
 
 
 @record
@@ -108,9 +108,9 @@ class Server:
             self.host.save(self.lease)  # the reply waits until this is on disk
         if self.lease.holder == contender:
             self.expires_at = self.host.now() + self.ttl
-            self.host.send(contender, Granted(request.request_id, self.lease.token))
+            self.host.send(contender, Granted(request.incarnation, request.asked_at, self.lease.token))
         else:
-            self.host.send(contender, Denied(request.request_id))
+            self.host.send(contender, Denied())
 
 
 class Contender:
@@ -122,8 +122,7 @@ class Contender:
         self.parameters = parameters
 
         self.token: int | None = None  # while it leads
-        self.request_id: int | None = None
-        self.asked_at = 0
+        self.incarnation = host.random.randrange(1_000_000_000)
 
         self.request_timer = host.timer("request", self.ask)
         self.expiry_timer = host.timer("expiry", self.on_expiry)
@@ -136,9 +135,7 @@ class Contender:
 
     def ask(self) -> None:
         """Ask for the lease. The timer repeats this, whether the request is denied or a message is lost."""
-        self.request_id = self.host.random.randrange(1_000_000_000)
-        self.asked_at = self.host.now()
-        self.host.send(self.server, Acquire(self.request_id))
+        self.host.send(self.server, Acquire(self.incarnation, asked_at=self.host.now()))
         if self.token is None:
             self.request_timer.set(self.parameters.poll_interval)
         else:
@@ -148,14 +145,14 @@ class Contender:
         """Lead until the lease may have expired at the server."""
         # In the worst case, this node's clock is slow and the server's is fast.
         margin = 2 * self.parameters.ttl * MAX_DRIFT_PPM // 1_000_000
-        remaining = self.asked_at + self.parameters.ttl - margin - self.host.now()
-        if reply.request_id != self.request_id or remaining <= 0:
+        remaining = reply.asked_at + self.parameters.ttl - margin - self.host.now()
+        if reply.incarnation != self.incarnation or remaining <= 0:
             return
         self.expiry_timer.set(remaining)
         if self.token != reply.token:
             self.token = reply.token
             self.host.lead(reply.token)
-            self.request_timer.set(remaining // 3)
+            self.request_timer.set(remaining // 3)  # from now on it renews, and no longer polls
 
     def on_expiry(self) -> None:
         """Stop leading, without having heard from anybody."""

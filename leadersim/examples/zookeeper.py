@@ -210,7 +210,8 @@ class Client:
 
     def on_deleted(self, server: NodeId, notification: Deleted) -> None:
         """Try again. The notification does not make this client the leader: all watchers get it."""
-        # A deletion must be answered first, or it could arrive when this client leads again.
+        # Any other request is left to finish, and its reply tells whether the znode exists. If a client gave
+        # up its own "delete", that could still arrive and remove the znode under it after it had led again.
         if self.request is None or self.request.operation == "watch":
             self.ask("create")
 
@@ -227,7 +228,10 @@ class Client:
             self.host.lead(zxid)
 
     def resign(self) -> None:
-        """Stop leading and delete the znode, so that a successor need not wait for the session to expire."""
+        """Stop leading and delete the znode, so that a successor need not wait for the session to expire.
+
+        The workload `distributed-lock` calls this after each critical section.
+        """
         zxid = self.zxid
         if zxid is not None:
             self.step_down("released")
