@@ -581,6 +581,8 @@ class Role:
         storage: object = self.storage  # users may pass None, which readers then need not handle
         if storage is None:
             object.__setattr__(self, "storage", EmptyStorage)
+        if not callable(self.count):
+            raise TypeError(f"the count of a role is a function, as in count=lambda parameters: {self.count}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -780,6 +782,12 @@ class ProtocolSpec:
     loss_notice: Callable[[Any], str] = lambda parameters: ""
     not_modelled: tuple[tuple[str, str], ...] = ()
     restart: RestartPolicy = "systemd"
+
+    def __post_init__(self) -> None:
+        for declared in fields(self.parameters):
+            if "unit" not in declared.metadata:
+                name = f"{self.parameters.__name__}.{declared.name}"
+                raise TypeError(f"{name} must be declared as `= parameter(default, unit, doc)`")
 
     @property
     def is_hosted(self) -> bool:

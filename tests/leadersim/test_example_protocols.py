@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 import sys
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from math import sqrt
 from pathlib import Path
 from statistics import mean, variance
@@ -50,6 +50,13 @@ def test_an_example_imports_only_the_public_api(module: ModuleType) -> None:
 def test_an_example_meets_the_expectations_of_the_course(scenario: str, module: ModuleType) -> None:
     """The files were written for the full models."""
     assert leadersim.run(scenario, protocol=name_of(module)).verdict.status == "pass"
+
+
+def test_the_lease_is_acquired_although_replies_are_slower_than_the_polling() -> None:
+    """The round trip takes 1.2 s, and a contender asks every second."""
+    scenario = {"duration": "5s", "protocol": name_of(lease), "network": {"latency": "600ms"}}
+
+    assert leadersim.run(scenario).metrics["detail.leaderships"] == 1
 
 
 def election_times(protocol: dict[str, Any]) -> list[float]:
@@ -113,15 +120,15 @@ def test_a_long_search_finds_nothing_in_an_example(module: ModuleType) -> None:
 class WithoutTerms(lease.Contender):
     """Reports every renewal with `lead()`, as a lease without fencing tokens would."""
 
-    def deadline(self) -> int:
+    def deadline(self, reply: lease.Granted) -> int:
         """Return when the lease ends."""
-        return self.asked_at + self.parameters.ttl * 9 // 10
+        return reply.asked_at + self.parameters.ttl * 9 // 10
 
     def on_granted(self, server: NodeId, reply: lease.Granted) -> None:
         """Lead until the deadline."""
-        if reply.request_id == self.request_id and self.host.now() < self.deadline():
+        if reply.incarnation == self.incarnation and self.host.now() < self.deadline(reply):
             self.token = reply.token
-            self.expiry_timer.set(self.deadline() - self.host.now())
+            self.expiry_timer.set(self.deadline(reply) - self.host.now())
             self.request_timer.set(self.parameters.ttl / 3)
             self.host.lead()
 
@@ -129,7 +136,7 @@ class WithoutTerms(lease.Contender):
 class TimedFromTheReply(WithoutTerms):
     """Has the classic bug of leases: the time for which the reply travelled is not subtracted."""
 
-    def deadline(self) -> int:
+    def deadline(self, reply: lease.Granted) -> int:
         """Return a time after the lease has ended at the server."""
         return self.host.now() + self.parameters.ttl
 
@@ -163,3 +170,55 @@ def test_the_numbers_of_leaderships_are_no_fencing_tokens() -> None:
 def test_a_lease_without_terms_is_fuzzed(name: str, status: str) -> None:
     """The fuzzer leaves out the fenced store, and finds the bug in the variant that has it."""
     assert leadersim.fuzz(f"{__name__}:{name}", cases=100).status == status
+
+
+# Common mistakes in a first protocol ----------------------------------------------------------------
+
+
+class NamesAsKeys(lease.Contender):
+    """Lists a handler under the name of its class."""
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.handlers = {"Granted": self.on_granted}  # type: ignore[dict-item]
+
+
+class WithoutSource(lease.Contender):
+    """Has a handler that takes only the message."""
+
+    def on_granted(self, reply: lease.Granted) -> None:  # type: ignore[override]
+        """Do nothing."""
+
+
+class SendsAClass(lease.Contender):
+    """Sends a class in place of an instance."""
+
+    def ask(self) -> None:
+        """Send it."""
+        self.host.send(self.server, lease.Acquire)
+
+
+NAMES_AS_KEYS, WITHOUT_SOURCE, SENDS_A_CLASS = map(with_contender, (NamesAsKeys, WithoutSource, SendsAClass))
+
+
+@pytest.mark.parametrize(
+    ("name", "culprit"),
+    [("NAMES_AS_KEYS", "'Granted'"), ("WITHOUT_SOURCE", "on_granted"), ("SENDS_A_CLASS", "class Acquire")],
+)
+def test_a_message_that_cannot_reach_its_handler_is_the_users_error(name: str, culprit: str) -> None:
+    """It is neither ignored nor reported as a bug in leadersim."""
+    with pytest.raises(UserError, match=culprit):
+        leadersim.run("04-lease", protocol=f"{__name__}:{name}")
+
+
+def test_a_mistake_in_a_spec_is_raised_where_the_spec_is_made() -> None:
+    """The traceback then leads to the user's line."""
+
+    @dataclass(frozen=True)
+    class Undeclared:
+        ttl: int = 3
+
+    with pytest.raises(TypeError, match=r"Undeclared\.ttl"):
+        replace(lease.SPEC, parameters=Undeclared)
+    with pytest.raises(TypeError, match="count"):
+        replace(lease.SPEC.roles[0], count=1)  # type: ignore[arg-type]

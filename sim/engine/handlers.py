@@ -1,0 +1,31 @@
+"""Checks of a process's handlers, for mistakes that would go unnoticed or look like the simulator's."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from inspect import signature
+
+from protocols.api import Process
+from sim.errors import UserError
+
+
+def check_handlers(process: Process) -> None:
+    """Raise `UserError` unless messages can reach the handlers."""
+    owner = type(process).__name__
+    for key, handler in process.handlers.items():
+        if not isinstance(key, type):
+            raise UserError(f"{owner}.handlers has the key {key!r}; expected a class of messages")
+        try:
+            with suppress(ValueError):  # some built-in functions have no signature
+                signature(handler).bind("source", "message")
+        except TypeError:
+            name = getattr(handler, "__qualname__", repr(handler))
+            raise UserError(
+                f"{name}, the handler of {key.__name__}, must take two arguments: the source and the message"
+            ) from None
+
+
+def on_class(source: str, message: type) -> None:
+    """Handle a message that is itself a class, which no handler would ever receive."""
+    name = message.__name__
+    raise UserError(f"{source} sent the class {name}; expected an instance, as in {name}(...)")
