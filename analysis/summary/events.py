@@ -90,8 +90,11 @@ def events(facts: Facts) -> list[Event]:
         else:
             found.append(event)
     for outage in outages:
+        if nodes := [node for node, from_ns in interruptions if from_ns == outage.from_ns]:
+            interruption = interruptions.pop((nodes[-1], outage.from_ns))
+            found.append(replace(_outage(outage), what=_interruption(interruption).what))
         # An effect is shown at the time of its fault, so an outage that began much later is its own event.
-        if outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:
+        elif outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:
             by_fault[id(outage.fault)].append(_outage(outage))
         else:
             found.append(_outage(outage))

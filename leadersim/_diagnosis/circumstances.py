@@ -24,7 +24,9 @@ _CRASHES = {
     "disk full": ("chain-disk-full", "{node} ended because its disk was full"),
 }
 """The key and sentence for each cause of a crash. An exit has its own record, and a stop is a fault."""
-_FAULT_ENDS = {
+_FAULT_STEPS = {
+    "chain-crashed": "{node} crashed",
+    "chain-paused": "{node} was paused",
     "chain-restarted": "{node} restarted",
     "chain-resumed": "{node} resumed",
     "chain-described-fault-ended": "the {noun} ended ({description})",
@@ -53,7 +55,8 @@ def fault_steps(facts: Facts, since_ns: int, from_ns: int, to_ns: int) -> Iterat
             yield chain_step(first.at_ns, "chain-fault-recurred", text, name=name, count=len(earlier))
         for span in shown:
             yield _fault_started(span.start)
-            yield from (each for each in _fault_ended(facts, span) if each.at_ns <= to_ns)
+            later = [*_interruptions(facts, span.start, from_ns, to_ns), *_fault_ended(facts, span)]
+            yield from (each for each in later if each.at_ns <= to_ns)
 
 
 def _fault_started(fault: FaultStarted) -> ChainStep:
@@ -65,18 +68,28 @@ def _fault_started(fault: FaultStarted) -> ChainStep:
 
 
 def step(at_ns: int, key: str, /, **fields: Any) -> ChainStep:
-    """Return the step for the end of a fault, with its sentence in `_FAULT_ENDS`."""
-    return chain_step(at_ns, key, fill(_FAULT_ENDS[key], fields), **fields)
+    """Return the step for a later part of a fault, with its sentence in `_FAULT_STEPS`."""
+    return chain_step(at_ns, key, fill(_FAULT_STEPS[key], fields), **fields)
+
+
+def _interruptions(facts: Facts, fault: FaultStarted, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
+    """Yield the crashes and pauses that a custom fault made in a period, or else its last one before it."""
+    made = [each for each in facts.timeline.interruptions if each.fault == fault and each.from_ns <= to_ns]
+    during = [each for each in made if each.to_ns is None or each.to_ns >= from_ns]
+    for each in during or made[-1:]:
+        yield step(each.from_ns, "chain-crashed" if each.is_crash else "chain-paused", node=each.node)
+        if each.to_ns is not None:
+            yield step(each.to_ns, "chain-restarted" if each.is_crash else "chain-resumed", node=each.node)
 
 
 def _fault_ended(facts: Facts, span: FaultSpan) -> Iterator[ChainStep]:
     fault, at_ns = span.start, span.to_ns
-    if fault.category == "crash":
+    if fault.category == "crash" and not fault.custom:
         for node in fault.targets:
             starts = (each for each in facts.of(Started) if each.node == node and each.incarnation)
             if restart := next((each for each in starts if each.at_ns >= fault.at_ns), None):
                 yield step(restart.at_ns, "chain-restarted", node=node)
-    elif fault.category == "pause":
+    elif fault.category == "pause" and not fault.custom:
         for resumed in between(facts.of(Resumed), at_ns, at_ns):
             if resumed.node in fault.targets:
                 yield step(at_ns, "chain-resumed", node=resumed.node)

@@ -23,7 +23,8 @@ _OF_CHANGES = ("leader_changes", "leadership_lost", "detail.leaderships", *TIMES
 def subject_of(facts: Facts, name: str) -> Subject | None:
     """Return the first harm of a property or metric. For other metrics, return the longest outage or change.
 
-    It is None if the run has no such incident.
+    Of split brain it is the longest incident, which has the largest part in the total. The result is None
+    if the run has no such incident.
     """
     harms = _harms(facts, name.removeprefix(VIOLATION_PREFIX))
     if harms is not None:
@@ -40,7 +41,7 @@ def _harms(facts: Facts, name: str) -> Sequence[Subject] | None:
     if name in ("stale_write", "stale_writes"):
         return facts.stale_writes
     if name in _OF_SPLIT_BRAIN:
-        return facts.split_brain
+        return sorted(facts.split_brain, key=attrgetter("duration_ns"), reverse=True)
     if name == linearizability.PROPERTY:
         return _conflicts(facts.client_history)
     if name == "violations":

@@ -223,8 +223,8 @@ class Fault(Model):
             on: The occurrence, which has not begun yet. Its selectors have matched nodes.
         """
         if not on.targets:
-            return f"the cluster was hit by {self._in_a_sentence}"
-        return were(on.targets, f"hit by {self._in_a_sentence}")
+            return f"the cluster was targeted by {self._in_a_sentence}"
+        return were(on.targets, f"targeted by {self._in_a_sentence}")
 
     @property
     def _in_a_sentence(self) -> str:

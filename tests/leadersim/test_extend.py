@@ -11,6 +11,7 @@ import pytest
 from analysis.measures.facts import Facts
 from analysis.summary.events import events
 from leadersim import run
+from leadersim._diagnosis.chain import causal_chain
 from sim.errors import ScenarioError, UserError
 from sim.trace.records import Crashed, FaultEnded, FaultStarted, Started
 from tests.support.paths import ROOT
@@ -68,7 +69,7 @@ def test_the_events_tell_what_a_custom_fault_did(scenario: str) -> None:
     result = run({"duration": "5s", "protocol": {"name": "raft", "nodes": 3}, "faults": [fault]})
 
     assert [(event.at_ns // S, event.what) for event in events(Facts(result)) if event.at_ns % S == 0] == [
-        (1, 'n1, n2 and n3 were hit by the fault "one at a time" for 3.0 s'),
+        (1, 'n1, n2 and n3 were targeted by the fault "one at a time" for 3.0 s'),
         (1, "n1 crashed, down for 2.0 s"),
         (3, "n2 was paused for 1.0 s"),
         (4, "n3 crashed"),
@@ -151,3 +152,25 @@ def test_the_scenario_of_the_page_is_built_run_and_saved(
     assert names["result"].verdict.status == "pass"
     assert names["sweep"].runs["seed"].tolist() == [0, 1, 2]
     assert run("crash.yaml", seed=7).digest == names["result"].digest
+
+
+def test_a_later_step_of_a_custom_fault_is_the_cause_of_its_outage(scenario: str) -> None:
+    """The pause is too short for an election, and comes two seconds after the fault has begun."""
+    Path(scenario).with_name("late_faults.py").write_text(
+        "from leadersim.faults import Fault, Targets\n\n"
+        "class LatePause(Fault):\n"
+        "    nodes: Targets\n\n"
+        "    def begin(self, on):\n"
+        "        yield on.env.timeout(2 * 10**9)\n"
+        "        on.nodes[0].pause()\n"
+        "        yield on.env.timeout(5 * 10**7)\n"
+        "        on.nodes[0].resume()\n"
+    )
+    fault = {"at": "1s", "name": "late_faults:LatePause", "nodes": "leader"}
+    result = run({"duration": "4s", "protocol": "raft", "faults": [fault]}, trace="full")
+    facts = Facts(result)
+    (event,) = (each for each in events(facts) if each.at_ns == 3 * S)
+    chain = causal_chain(facts.run, facts.outages[0])
+
+    assert ("paused" in event.what, len(event.effects)) == (True, 1)
+    assert [each.at_ns for each in chain if each.key == "chain-paused"] == [3 * S]

@@ -223,6 +223,16 @@ def test_an_outage_does_not_stand_in_for_a_harm_that_the_run_lacks() -> None:
     assert subject_of(facts, "downtime") in facts.outages
 
 
+def test_of_several_split_brains_the_longest_is_explained() -> None:
+    """After the pause, the old leader steps down at the first message. The isolation hides its successor."""
+    faults = "[{at: 2s, pause: leader, for: 1s}, {at: 5s, isolate: leader, for: 2s}]"
+    facts = Facts(run(loads(f"duration: 9s\nprotocol: bully\nfaults: {faults}")))
+
+    first, *_, last = facts.split_brain
+    assert first.from_ns < 5 * SECOND < last.from_ns
+    assert subject_of(facts, "split_brain_time") == last
+
+
 def test_a_chain_is_refused_without_a_full_trace() -> None:
     result = run("leader-crash")
 
@@ -265,7 +275,7 @@ def test_the_deleted_key_of_a_waiter_is_shown(monkeypatch: pytest.MonkeyPatch) -
 
 def test_a_late_transfer_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
     def restores_the_lease(self: Any) -> None:
-        self._server.transferee, self._reads._lease_revoked = None, False
+        self._server.transferee, self._server.reads._lease_revoked = None, False
 
     monkeypatch.setattr(Transfer, "_abort", restores_the_lease)
 
