@@ -24,7 +24,8 @@ def _log(value: float) -> float:
 class Random:
     """A node's random stream, `Host.random`. A seed gives the same draws on every machine and Python version.
 
-    The methods mean what they mean in `random.Random`. A subclass provides `random` and `randrange`.
+    It has the common methods of `random.Random`, with the same meaning. A subclass provides `random` and
+    `randrange`.
 
     Example:
         >>> from leadersim.testing import RecordingHost

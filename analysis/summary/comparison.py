@@ -279,7 +279,9 @@ class Comparison(Displayed):
             Paragraph(f"{counted(len(names), 'configuration')}, each with {first.seeds}", minor=True)
         )
         goals = {"sweep": [], "compare": [self._goal], "tune": [self._goal, _LEADERS_LOST]}[self.purpose]
-        figures = comparison_table(names, goals, self._marks())
+        marks = self._marks()
+        configurations = [(name, each, _verdict(each, marks.get(each, ""))) for each, name in names.items()]
+        figures = comparison_table(configurations, goals)
         blocks = self._systems() if scenarios == 1 else []
         if verbose:
             blocks = [_section(name, summary._answer(verbose)) for summary, name in names.items()]
@@ -432,6 +434,10 @@ class Comparison(Displayed):
 def _serious(summary: Summary) -> dict[str, str]:
     """Return the titles of a configuration's serious findings, by code."""
     return {finding.code: finding.title for finding in summary.findings if finding.is_serious}
+
+
+def _verdict(summary: Summary, mark: str) -> str:
+    return ", ".join(filter(None, (LABELS[summary.status], mark)))
 
 
 def _section(name: str, answer: Answer) -> Section:

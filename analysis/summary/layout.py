@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from statistics import fmean
 from textwrap import wrap
-from typing import TYPE_CHECKING
 
-from analysis.answers import LABELS, Block, Column, Paragraph, Table
+from analysis.answers import Block, Column, Paragraph, Table
 from analysis.formatting import format_seconds
 from analysis.measures.distribution import Distribution
 from analysis.summary.figures import FIGURES, Compared, harm_columns, has_partial_outages
 from analysis.summary.goal import Goal
 from analysis.summary.runs import Runs
 from sim.trace.expectation import PERCENTILES
-
-if TYPE_CHECKING:
-    from analysis.summary.summary import Summary
 
 _TITLE_WIDTH = 12
 
@@ -70,17 +66,14 @@ def _legend(runs: Runs, counts: Sequence[int]) -> Iterator[str]:
         yield f"From {PERCENTILES['p99'][1]} runs on, the table also shows p99."
 
 
-def comparison_table(
-    names: Mapping[Summary, str], goals: Sequence[Goal], marks: Mapping[Summary, str]
-) -> list[Block]:
+def comparison_table(configurations: Sequence[tuple[str, Runs, str]], goals: Sequence[Goal]) -> list[Block]:
     """Return a row for each configuration, and the legend.
 
     Args:
-        names: The configurations.
+        configurations: The name of each, its runs, and its verdict in words.
         goals: Figures that must be shown, because the ranking uses them.
-        marks: The result of the ranking for each configuration that has one, such as "best".
     """
-    summaries = list(names)
+    summaries = [runs for _, runs, _ in configurations]
     shown = [column for figure in FIGURES for column in figure.compared(summaries)]
     for goal in goals:
         if all(column.goal != goal for column in shown):
@@ -90,13 +83,12 @@ def comparison_table(
     cells = {column.title: column.cell for column in (*shown, *harm_columns(summaries))}
     columns = [Column(), *(Column(title, "number") for title in cells), Column("verdict")]
     rows = [
-        [name, *(cell(summary) for cell in cells.values()), _verdict(summary, marks.get(summary, ""))]
-        for summary, name in names.items()
+        [name, *(cell(runs) for cell in cells.values()), verdict] for name, runs, verdict in configurations
     ]
     return [Table(columns, rows), Paragraph(" ".join(_comparison_legend(summaries)), minor=True)]
 
 
-def _comparison_legend(summaries: Sequence[Summary]) -> Iterator[str]:
+def _comparison_legend(summaries: Sequence[Runs]) -> Iterator[str]:
     periods = [period for summary in summaries for period in summary.values("period_s").values()]
     if periods:
         period = format_seconds(max(periods))
@@ -116,7 +108,3 @@ def _on_safety(summaries: Sequence[Runs]) -> Iterator[str]:
         yield "Split brain by itself does not count as downtime."
     if not any(summary.checks_writes for summary in summaries):
         yield "Stale and lost writes were not checked, since no workload writes."
-
-
-def _verdict(summary: Summary, mark: str) -> str:
-    return ", ".join(filter(None, (LABELS[summary.status], mark)))

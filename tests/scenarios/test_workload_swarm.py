@@ -48,7 +48,7 @@ def faults(draw: Stream) -> list[dict[str, Any]]:
         {"rate": "8/min", "crash": draw.choice((*who, "r1", "a server")), "restart_after": "500ms"},
         {"rate": "10/min", "clock": {"of": "a contender", "step": draw.choice(("-3s", "5s"))}},
     ]
-    return [{"from": "1s", **kind} for kind in draw.sample(kinds, draw.randrange(1, 4))]
+    return [{"from": "1s", **kind} for kind in draw.subset(kinds, draw.randrange(1, 4))]
 
 
 def swarm(seed: int, fenced: bool) -> dict[str, Any]:

@@ -1,8 +1,4 @@
-"""What the Raft libraries do differently from the paper, and which settings select their behaviour.
-
-Each module has one library's subclasses of the classes in `protocols.raft.timers`, and its extensions. The
-functions here choose among them, so that the server does not have to know any of them.
-"""
+"""Choose among the variants by the settings, so that the server does not have to know any of them."""
 
 from __future__ import annotations
 
