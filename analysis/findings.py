@@ -138,7 +138,7 @@ def _recovery(metrics: Metrics) -> Iterator[Finding]:
         if any(not outage.recovered and outage.reason is OutageReason.NO_QUORUM for outage in facts.outages):
             yield Finding("quorum-lost")
     if (was_late or is_down) and (reason := facts.timeline.blocked_reason or _not_promoted(facts)):
-        yield Finding("failover-impossible", {"obstacle": reason})
+        yield Finding("failover-impossible", {"reason": reason})
 
 
 def _not_promoted(facts: Facts) -> str:
@@ -194,7 +194,7 @@ def unmet(outcome: ConditionOutcome) -> Finding:
     if condition.metric in NEEDS_WORKLOAD and outcome.measured is not None:
         return Finding("needs-workload", fields)
     if outcome.reason:
-        return Finding("history-undecided", {"obstacle": outcome.reason})
+        return Finding("history-undecided", {"reason": outcome.reason})
     if outcome.at_least is None and needed > 1:
         return Finding("too-few-runs", fields | {"needed": needed})
     if outcome.at_least is None and condition.metric in TIMES:

@@ -98,7 +98,7 @@ step-impossible:
   about: >-
     A step file names a message that was not sent, a timer that is not set, or something else that cannot happen at
     that point. Either a fix prevents the step, and the file should list its number under `prevented`, or the protocol
-    has changed in another way, and the steps must follow. A name that the protocol does not know is never excused.
+    has changed in another way, and the steps must follow. `prevented` does not cover an unknown name.
 simulation-failed:
   severity: error
   title: exceptions
@@ -210,7 +210,7 @@ too-few-runs:
 history-undecided:
   severity: inconclusive
   title: unchecked linearizability
-  one: "Linearizability cannot be checked: {obstacle}."
+  one: "Linearizability cannot be checked: {reason}."
   about: >-
     The scenario has an expectation on linearizability, but the history of the clients' operations was not
     recorded, or is too hard to check.
@@ -521,8 +521,8 @@ leader-never-served:
 failover-impossible:
   severity: note
   title: an impossible failover
-  one: "{obstacle}"
-  many: "In {runs:,} of {total:,} runs: {obstacle}"
+  one: "{reason}"
+  many: "In {runs:,} of {total:,} runs: {reason}"
   about: >-
     Too few sentinels were left to agree on a failover, or no remaining node was allowed or fit to take over.
 quorum-lost:

@@ -17,7 +17,7 @@ from sim.trace.expectation import VIOLATION_PREFIX
 UNTESTED = ("no-fault-struck", "first-leader-late", "ended-too-early", "nothing-written")
 """The warnings that the runs may not have tested what they were meant to."""
 _RULING_OUT = (*UNTESTED, "unsafe-settings", "stale-writes-pending")
-_SUBJECTS = ("name", "expected", "fault", "obstacle")
+_SUBJECTS = ("name", "expected", "fault", "reason")
 """The fields that tell apart findings which share a code, but are each about something else."""
 _SUMMED = {"fenced-split-brain": "rejected", "uncaught-exception": "count", "program-exited": "count"}
 """The fields that are totals over all runs. Any other field is that of the run with the finding's seed."""

@@ -269,7 +269,7 @@ def test_a_run_that_cannot_be_checked_is_inconclusive(scenario: Any, trace: Any,
     result = leadersim.run(scenario, trace=trace)
 
     assert (result.verdict.status, result.metrics[METRIC]) == ("inconclusive", None)
-    assert finding_of(result.summary, "history-undecided").fields["obstacle"].startswith(reason)
+    assert finding_of(result.summary, "history-undecided").fields["reason"].startswith(reason)
 
 
 def test_the_metric_is_not_zero_merely_because_the_scenario_did_not_ask_for_the_check() -> None:

@@ -37,7 +37,7 @@ FIGURES = ("election_time", "failover_time", "split_brain_time", "downtime", "ou
 
 HALTS: list[Entry] = [{action: "leader"} for action in ("crash", "power_off", "stop", "pause", "freeze")]
 SILENCES: list[Entry] = [{"degrade": {"loss": "99%"}}, {"degrade": {"latency": "60s"}}]
-HINDRANCES: list[Entry] = [
+DEGRADATIONS: list[Entry] = [
     *SILENCES,
     {"degrade": {"latency": "400ms"}},
     {"degrade": {"latency": "3s", "from": "leader"}},
@@ -86,8 +86,8 @@ def halted(number: int) -> Written:
 def hindered(number: int) -> Written:
     """Return a scenario with frequent requests and something slow or lossy, and often a second fault."""
     draw = drawn("hindered", number)
-    faults = [timed(draw, dealt(HINDRANCES, number, "hindrance"), 1, draw.pick(0.5, 2, 3.9))]
-    second = timed(draw, draw.pick(*HALTS, *HINDRANCES), draw.pick(0.6, 1.5, 3), 1)
+    faults = [timed(draw, dealt(DEGRADATIONS, number, "hindrance"), 1, draw.pick(0.5, 2, 3.9))]
+    second = timed(draw, draw.pick(*HALTS, *DEGRADATIONS), draw.pick(0.6, 1.5, 3), 1)
     rate = f"{REQUESTS / (5 * draw.period_s):.2f}/s"
     workload = {"name": draw.pick("database-primary", "rate-limiter"), "rate": rate, "arrival": "steady"}
     both = draw.scenario([*faults, second], workload)

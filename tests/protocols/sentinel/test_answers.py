@@ -46,7 +46,7 @@ def test_the_reason_for_no_failover_is_named(
     killed: list[str], settings: dict[str, Any], reason: str
 ) -> None:
     found = summary({"crash": killed}, **settings)
-    assert reason in finding_of(found, "failover-impossible").fields["obstacle"]
+    assert reason in finding_of(found, "failover-impossible").fields["reason"]
     assert "recovery-overdue" not in codes(found)
 
 

@@ -233,15 +233,15 @@ def test_the_log_names_the_member_that_defeats_failsafe_mode_and_does_not_repeat
 def test_a_finding_names_the_tag_of_the_only_standby() -> None:
     config = {"etcd3": {}, "tags": {"nofailover": True}}
     result = run(short({"at": "8s", "power_off": "leader"}, duration="10s", nodes=2, config=config))
-    obstacle = finding_of(result.summary, "failover-impossible").fields["obstacle"]
+    reason = finding_of(result.summary, "failover-impossible").fields["reason"]
 
-    assert obstacle.endswith("No replica that may be promoted is running (nofailover: n2).")
+    assert reason.endswith("No replica that may be promoted is running (nofailover: n2).")
 
 
 @pytest.mark.slow
 def test_a_finding_quotes_why_no_standby_was_promoted() -> None:
     lags = {"at": "6s", "cut": {"from": "leader", "to": "followers"}, "for": "11s"}
     result = run(short(lags, {"at": "16s", "power_off": "leader"}, duration="20s", maximum_lag_on_failover=1))
-    obstacle = finding_of(result.summary, "failover-impossible").fields["obstacle"]
+    reason = finding_of(result.summary, "failover-impossible").fields["reason"]
 
-    assert obstacle.endswith('exceeds maximum replication lag".')
+    assert reason.endswith('exceeds maximum replication lag".')
