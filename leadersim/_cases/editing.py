@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from sim.schema.yaml_document import Path
+
 Case = dict[str, Any]
 """A scenario as a mapping, with the keys of a file and a `seed`."""
-Path = tuple[str | int, ...]
-"""The keys and indices that lead to a nested value."""
 
 
 def walk(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
@@ -33,17 +33,11 @@ def put(case: Any, path: Path, value: Any) -> Any:
 
 
 def without(case: Case, path: Path) -> Case:
-    """Return a copy of `case` without the entry at `path`."""
-    inner: Any = case
-    key: Any
-    for key in path[:-1]:
-        inner = inner[key]
-    remaining: Any
-    if isinstance(inner, Mapping):
-        remaining = {key: value for key, value in inner.items() if key != path[-1]}
-    else:
-        remaining = [value for at, value in enumerate(inner) if at != path[-1]]
-    changed: Case = put(case, path[:-1], remaining)
+    """Return a copy of `case` without the key at the end of `path`."""
+    parent: Any = case
+    for step in path[:-1]:
+        parent = parent[step]
+    changed: Case = put(case, path[:-1], {key: value for key, value in parent.items() if key != path[-1]})
     return changed
 
 

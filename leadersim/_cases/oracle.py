@@ -45,7 +45,7 @@ DEADLINE_FACTOR = 16
 """How much the deadline is extended to confirm a liveness violation. Correct Raft has needed 11 times."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Trial:
     """A test case with the limits of its run.
 
@@ -57,7 +57,7 @@ class Trial:
     """
 
     case: dict[str, Any]
-    steps: int
+    steps: int = max(STEPS)
     source: Path | None = None
     ignore: tuple[str, ...] = ()
 

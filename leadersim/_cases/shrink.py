@@ -46,6 +46,7 @@ MORE_SEEDS = (60, 240)
 """Further rounds, used only while the case has more than `FEW_FAULTS` faults or `FEW_NODES` nodes."""
 FEW_FAULTS, FEW_NODES = 2, 3
 SHORT_NS = 100_000_000
+"""A case that fails within this time is not tried with half its duration."""
 BLOCKS = (
     "clocks",
     "disk",
@@ -58,13 +59,18 @@ BLOCKS = (
     "preconditions",
     "initial",
 )
+"""The keys of a scenario that are removed as a whole."""
 ENDINGS = ("crash", "isolate", "settle")
+"""The keys of `liveness:` that are removed one at a time."""
 PLAIN: Mapping[str, Any] = {"clients": 1, "keys": 1}
+"""The simplest values of these keys."""
 DRAWN = ("latency", "for", "restart_after")
+"""The keys whose distribution is replaced by a constant."""
 NEEDLESS = (
     *("times", "nth", "delay", "jitter", "until", "stream"),
     *("direction", "mode", "silent_after", "to", "fifo"),
 )
+"""The options of a fault that are removed one at a time."""
 
 
 def shrink(case: Case, fails: Fails, budget_s: float) -> Case:

@@ -14,9 +14,10 @@ from functools import partial
 from inspect import isgeneratorfunction
 from typing import Any
 
-from leadersim._cases.editing import Case, Path, put, walk, without, without_faults
+from leadersim._cases.editing import Case, put, walk, without, without_faults
 from sim.faults import Fault, fault_type
 from sim.schema.quantities import duration, written_duration
+from sim.schema.yaml_document import Path
 
 SPEEDUP = 20
 

@@ -16,7 +16,6 @@ from leadersim._cases import shrink
 from leadersim._cases.complexity import complexity
 from leadersim._cases.oracle import (
     DEADLINE_FACTOR,
-    Trial,
     check_case,
     check_replay,
     judge,
@@ -225,7 +224,7 @@ class FuzzCampaign:
         def keep(case: dict[str, Any], evidence: str) -> None:
             self.scenario = self._not_shrunk(found, case, evidence)
 
-        check_replay(Trial(found.case, found.steps, ignore=found.ignore), found.finding)
+        check_replay(found, found.finding)
         name = case_name(registry.get(self.target.protocol), is_shrunk=True)
         if found.case["name"] == name:  # shrinking it again would extend its recovery deadline each time
             self.scenario = annotate(found.case, found.finding.property, found.finding.evidence, found.ignore)

@@ -26,9 +26,9 @@ from typing import Any
 from leadersim._cases.oracle import STEPS
 from leadersim._fuzzing.probe import EventProfile, ProbeResult, can_be_fenced, probe, profile_events
 from leadersim._fuzzing.random_faults import (
-    DRIFT_MAX_PPM,
     Entry,
     FaultContext,
+    largest_drift_ppm,
     log_uniform,
     random_faults,
     us,
@@ -123,15 +123,12 @@ class CaseGenerator:
         is_opening = number % CASES_PER_SEED < len(OPENING_CASES)
         return self._random_case(rng, number, is_opening, is_opening or rng.chance(QUIESCENT_FRACTION))
 
-    def _random_case(
-        self, rng: Stream, number: int, is_opening: bool = False, quiescent: bool = False
-    ) -> Entry:
+    def _random_case(self, rng: Stream, number: int, is_opening: bool, quiescent: bool) -> Entry:
         """Return a test case with faults at random times, or one of the `OPENING_CASES`."""
         recovers = quiescent or rng.chance(0.35)
         config = self._sample_config(rng, quiescent, recovers, self.sampler.default if is_opening else None)
         steps = max(STEPS) if recovers else STEPS[number % len(STEPS)]
         failover, span, within, steady = config.phase_durations(rng, steps, quiescent, recovers)
-        context = self._context(config, failover, span)
         if is_opening:
             count = 0
         elif quiescent:
@@ -146,13 +143,13 @@ class CaseGenerator:
         case = self._header(
             number, within if is_opening else span, within * (3 if ending else 1), steady=steady
         )
-        case |= self._cluster(rng, config, context, min(config.timeouts), within, quiescent)
+        case |= self._cluster(rng, config, min(config.timeouts), within, quiescent)
         self._end(case, ending)
         if is_opening:
             case["clocks"] = {}
             if OPENING_CASES[number % CASES_PER_SEED] and config.tolerates.down_at_once is None:
                 case["liveness"]["crash"] = OPENING_CASES[number % CASES_PER_SEED]
-        return case | {"faults": random_faults(rng, context, count)}
+        return case | {"faults": random_faults(rng, self._context(config, failover, span), count)}
 
     def _targeted(self, rng: Stream, number: int, group: CaseGroup) -> Entry:
         """Return the scenario of a group, plus faults triggered by events in its profile."""
@@ -185,7 +182,7 @@ class CaseGenerator:
         # If liveness is checked, the slow network must be a fault, so that healing ends it.
         config = normal if recovers else slow
         time_scale = failover * (log_uniform(rng, 0.2, 1) if self._log else 1)
-        cluster = self._cluster(rng, config, self._context(config, failover, 0), time_scale, within, False)
+        cluster = self._cluster(rng, config, time_scale, within, False)
         cluster["faults"] = churn(rng, context) + ([bad_network(rng, context)] if recovers else [])
         if rng.chance(0.3):  # without clients all logs stay equal, so any server can be elected
             cluster.pop("workload", None)
@@ -263,13 +260,7 @@ class CaseGenerator:
         )
 
     def _cluster(
-        self,
-        rng: Stream,
-        config: SampledConfig,
-        context: FaultContext,
-        time_scale: float,
-        within: float,
-        quiescent: bool,
+        self, rng: Stream, config: SampledConfig, time_scale: float, within: float, quiescent: bool
     ) -> Entry:
         """Return the protocol, hardware and workload. Client rates and timeouts follow `time_scale`."""
         fsync = 0 if quiescent or rng.chance(0.3) else config.latency_ns * log_uniform(rng, 0.1, 10)
@@ -282,8 +273,8 @@ class CaseGenerator:
         cluster = {
             "protocol": {"name": self.name, **self.sampler.to_settings(config.parameters)},
             **supervisor,
-            "network": self._network(rng, context, quiescent, bool(within)),
-            "clocks": self._clocks(rng, context, config.parameters),
+            "network": self._network(rng, config, quiescent, bool(within)),
+            "clocks": self._clocks(rng, config),
             "disk": _disk(rng, fsync) if fsync else {},
             "tie_break": rng.choice(("fifo", "seeded")),
         }
@@ -324,23 +315,23 @@ class CaseGenerator:
         role = self.spec.roles[-1]
         return tuple(f"{role.prefix}{number + 1}" for number in range(tolerates.down_at_once))
 
-    def _network(self, rng: Stream, context: FaultContext, quiescent: bool, recovers: bool) -> Entry:
-        latency = context.latency_ns
+    def _network(self, rng: Stream, config: SampledConfig, quiescent: bool, recovers: bool) -> Entry:
+        latency = config.latency_ns
         spread = {"uniform": [us(latency * 0.2), us(latency * 1.8)]}
         if quiescent:
             return {"latency": rng.choice((spread, us(latency)))}
         # Permanent heavy loss would keep a cluster with short timeouts from ever recovering.
         loss = rng.choice(("0%", "1%") if recovers else ("0%", "0%", "1%", "5%", "10%"))
-        if context.tolerates.delay_ns is not None:
+        if config.tolerates.delay_ns is not None:
             return {"latency": spread, "loss": loss}
         network: Entry = {
-            "latency": rng.choice((spread, us(latency), {"exponential": {"mean": us(latency)}}))
+            "latency": rng.choice((spread, us(latency), {"exponential": {"mean": us(latency)}})),
+            "loss": loss,
+            # On FIFO links one delayed message delays all later ones, and client retries sustain the backlog.
+            "fifo": rng.chance(0.15) and not recovers,
         }
-        network["loss"] = loss
-        # On FIFO links one delayed message delays all later ones, and client retries sustain the backlog.
-        network["fifo"] = rng.chance(0.15) and not recovers
         if rng.chance(0.5):  # late duplicates and reordered messages
-            long_delay = rng.choice(context.timeouts) * log_uniform(rng, 0.1, 2)
+            long_delay = rng.choice(config.timeouts) * log_uniform(rng, 0.1, 2)
             by = us(4 * latency if recovers or rng.chance(0.4) else long_delay)
             network["duplicate"] = rng.choice(("0%", "5%", "30%"))
             network["reorder"] = {
@@ -349,19 +340,15 @@ class CaseGenerator:
             }
         return network
 
-    def _clocks(self, rng: Stream, context: FaultContext, parameters: Any) -> Entry:
+    def _clocks(self, rng: Stream, config: SampledConfig) -> Entry:
         """Return clock drift and offsets within the fault model, often at its limits."""
-        tolerates = context.tolerates
-        ppm = (
-            DEFAULT_DRIFT_PPM
-            if tolerates.clock_rate_ppm is None
-            else min(DRIFT_MAX_PPM, tolerates.clock_rate_ppm)
-        )
-        error = max(context.timeouts) if tolerates.clock_error_ns is None else tolerates.clock_error_ns
+        tolerates = config.tolerates
+        ppm = largest_drift_ppm(tolerates, DEFAULT_DRIFT_PPM)
+        error = max(config.timeouts) if tolerates.clock_error_ns is None else tolerates.clock_error_ns
         between: Any = {"uniform": [f"-{ppm}ppm", f"{ppm}ppm"]}
         signs = rng.choice((("", "-"), ("-", "")))
         contender = self.spec.roles[0]
-        half = range(1, 1 + max(1, contender.count(parameters) // 2))
+        half = range(1, 1 + max(1, contender.count(config.parameters) // 2))
         extreme = {"all": f"{signs[0]}{ppm}ppm"}
         extreme |= {f"{contender.prefix}{number}": f"{signs[1]}{ppm}ppm" for number in half}
         if rng.chance(0.15):  # with perfect clocks, equal timeouts fire simultaneously

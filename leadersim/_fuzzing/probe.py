@@ -53,8 +53,7 @@ def probe(
 
     With `silent`, the leader's host goes down too, so its peers see no connection reset.
     """
-    header = {"schema": 2, "name": "probe", "description": "The leader dies.", "duration": us(duration_ns)}
-    case = {**header, "protocol": protocol, "network": {"latency": us(latency_ns)}}
+    case = {"duration": us(duration_ns), "protocol": protocol, "network": {"latency": us(latency_ns)}}
     cluster = build(Topology(from_dict(case)), 0, "off")
     try:
         with watched(cluster.kernel.progress):
@@ -103,9 +102,6 @@ def _admin_commands(cluster: Cluster) -> tuple[str, ...]:
 def can_be_fenced(protocol: str, duration_ns: int) -> bool:
     """Return whether the first leader of a protocol has a token that a fenced store can check."""
     case = {
-        "schema": 2,
-        "name": "probe",
-        "description": "A leader writes to a fenced store.",
         "seed": 0,
         "duration": us(duration_ns),
         "protocol": {"name": protocol},

@@ -34,6 +34,11 @@ def us(ns: float) -> str:
     return written_duration(max(ns, US), "us", US)
 
 
+def largest_drift_ppm(tolerates: Assumptions, if_unbounded: int) -> int:
+    """Return the largest error of a clock's rate to generate within a fault model."""
+    return if_unbounded if tolerates.clock_rate_ppm is None else min(DRIFT_MAX_PPM, tolerates.clock_rate_ppm)
+
+
 @dataclass(frozen=True, slots=True)
 class FaultContext:
     """What fault generation needs to know about a test case."""
@@ -171,8 +176,7 @@ def _step(rng: Stream, context: FaultContext, target: str) -> Entry:
 
 
 def _rate(rng: Stream, context: FaultContext, target: str) -> Entry:
-    limit_ppm = context.tolerates.clock_rate_ppm
-    rate = DRIFT_MAX_PPM if limit_ppm is None else min(DRIFT_MAX_PPM, limit_ppm)
+    rate = largest_drift_ppm(context.tolerates, DRIFT_MAX_PPM)
     return {
         "clock": {"of": target, "rate": rng.choice(("", "-")) + f"{rate}ppm"},
         "for": context.duration(rng),

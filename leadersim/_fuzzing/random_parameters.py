@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from dataclasses import Field, fields, replace
+from functools import cache
 from typing import Any
 
 from leadersim._fuzzing.random_faults import US, log_uniform, us
@@ -48,8 +49,8 @@ class ParameterSampler:
             self._fields = [field for field in self._fields if self._is_node_count(field)]
         self.sizes = [field.name for field in self._fields if self._is_node_count(field)]
         """Settings that change the number of nodes."""
-        self._most_guarantees: dict[Any, Any] = {}
-        self._conditional: dict[Any, list[Any]] = {}
+        self._with_most_guarantees = cache(self._find_most_guarantees)
+        self._with_more_conditions = cache(self._find_more_conditions)
 
     def _is_node_count(self, field: Field[Any]) -> bool:
         def counts(number: int) -> list[int]:
@@ -65,8 +66,8 @@ class ParameterSampler:
         current = self.default
         if self.spec.presets and rng.chance(0.3):
             current = replace(current, **self._allowed(rng.choice(self.spec.presets).values()))
-        current = self.with_most_guarantees(current)
-        base, conditional = current, self.with_more_conditions(current)
+        current = self._with_most_guarantees(current)
+        base, conditional = current, self._with_more_conditions(current)
         if conditional and rng.chance(0.3):
             current = rng.choice(conditional)
         chosen = {
@@ -85,7 +86,7 @@ class ParameterSampler:
                 # Avoid settings that give up a guarantee: they leave less to check.
                 lost = self._lost_guarantees(current)
                 if self._lost_guarantees(new) > lost and rng.chance(0.4):
-                    new = self.with_most_guarantees(new)
+                    new = self._with_most_guarantees(new)
                 if self._lost_guarantees(new) <= lost or rng.chance(0.15):
                     current = new
             waiting = refused
@@ -136,38 +137,28 @@ class ParameterSampler:
         """Return the number of guarantees that the protocol gives up with these settings."""
         return sum(condition is None for condition in self.spec.conditions(parameters).values())
 
-    def with_most_guarantees(self, current: Any) -> Any:
+    def _find_most_guarantees(self, current: Any) -> Any:
         """Return the settings, with one changed if the protocol then guarantees more."""
-        if current not in self._most_guarantees:
-            changes = [*self._switched(current), *self._stretched(current)]
-            valid = [current, *(new for new in changes if self.is_valid(new))]
-            self._most_guarantees[current] = min(valid, key=self._lost_guarantees)
-        return self._most_guarantees[current]
+        changes = [*self._switched(current), *self._stretched(current)]
+        return min([current, *filter(self.is_valid, changes)], key=self._lost_guarantees)
 
-    def with_more_conditions(self, current: Any) -> list[Any]:
+    def _find_more_conditions(self, current: Any) -> list[Any]:
         """Return variants with one choice changed that have more conditional guarantees.
 
         An example is lease reads. A flag that the choice requires is set too. These variants are favoured
         because guarantees that depend on timing are the easiest to get wrong.
         """
-        if current not in self._conditional:
-            choice_fields = [field for field in self._fields if field.metadata["unit"] == "text"]
-            candidates = [
-                replace(current, **{field.name: choice})
-                for field in choice_fields
-                for choice in field.metadata.get("choices", ())
-            ]
-            valid = [
-                new
-                for variant in candidates
-                for new in (variant, *self._switched(variant))
-                if self.is_valid(new)
-            ]
-            baseline = self._conditions(current)
-            self._conditional[current] = [
-                new for new in dict.fromkeys(valid) if self._conditions(new) > baseline
-            ]
-        return self._conditional[current]
+        candidates = [
+            replace(current, **{field.name: choice})
+            for field in self._fields
+            if field.metadata["unit"] == "text"
+            for choice in field.metadata.get("choices", ())
+        ]
+        valid = [
+            new for variant in candidates for new in (variant, *self._switched(variant)) if self.is_valid(new)
+        ]
+        baseline = self._conditions(current)
+        return [new for new in dict.fromkeys(valid) if self._conditions(new) > baseline]
 
     def _conditions(self, parameters: Any) -> int:
         return sum(

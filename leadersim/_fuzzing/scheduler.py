@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from bisect import bisect
 from collections import Counter, defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import accumulate, product
@@ -37,6 +37,14 @@ RECOVERY_TIMEOUTS = 12
 """After this many timers without a leader, the scheduler assumes that the partition leaves no quorum."""
 TIMERS_MAX = 30
 """The most timers that one move fires."""
+
+
+def take_possible(steps: Iterable[Step], execution: Execution) -> None:
+    """Take those of the steps that are possible, until the first violation."""
+    for step in steps:
+        if execution.violation is None:
+            with suppress(Impossible):
+                execution.take(step)
 
 
 class StepScheduler:
@@ -182,9 +190,7 @@ class StepScheduler:
         return [(move, target) for move, target, _ in needed + optional], list(accumulate(weights))
 
     def _take(self, step: Step) -> None:
-        if self._execution.violation is None:
-            with suppress(Impossible):
-                self._execution.take(step)
+        take_possible([step], self._execution)
 
     def _do(self, action: Action, node: NodeId) -> None:
         self._take(Step(action, node))

@@ -18,12 +18,10 @@ from functools import lru_cache
 from itertools import count, islice
 from math import inf
 from pathlib import Path
-from typing import Any
 from uuid import UUID, uuid4  # noqa: TID251  tells apart equal searches on the same workers
 
 from analysis.formatting import counted, format_duration
 from leadersim._cases.oracle import (
-    STEPS,
     CaseFinding,
     Trial,
     confirmed,
@@ -60,8 +58,8 @@ def first_case(seed: int) -> int:
     return seed * CASES_PER_SEED % (1 << 63)
 
 
-@dataclass(frozen=True, slots=True)
-class Counterexample:
+@dataclass(frozen=True, kw_only=True)
+class Counterexample(Trial):
     """A test case that violates a guarantee, before shrinking.
 
     Attributes:
@@ -74,11 +72,7 @@ class Counterexample:
     """
 
     number: int
-    case: dict[str, Any]
     finding: CaseFinding
-    steps: int = max(STEPS)
-    source: Path | None = None
-    ignore: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -236,7 +230,7 @@ def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
 def _explore(target: FuzzTarget, cases: StepCases, number: int) -> CaseOutcome:
     ran = explore(cases.setup(number), number)
     if ran.finding is None or ran.finding.property in target.ignore:
-        return CaseOutcome(Trial({"steps": []}, 0), elections=ran.elections)
+        return CaseOutcome(Trial({"steps": []}), elections=ran.elections)
     return CaseOutcome(Trial(cases.written(ran.execution), 0), ran.finding, ran.elections)
 
 
@@ -329,11 +323,9 @@ class FuzzSearch:
         target, rng = self.target, Seed(self.first).stream("families")
         for trial in self.corpus.own():
             yield Family(target, self.first, trial)
-        shipped, generated = self.corpus.shipped(rng.copy()), count(self.first, GROUP_SIZE)
-        executions, groups = (
-            count(self.first, GROUP_SIZE),
-            groups_per_scenario_group(registry.get(target.protocol)),
-        )
+        shipped = self.corpus.shipped(rng.copy())
+        generated, executions = count(self.first, GROUP_SIZE), count(self.first, GROUP_SIZE)
+        groups = groups_per_scenario_group(registry.get(target.protocol))
         for index in count():
             if index >= BATCH and rng.chance(SHIPPED) and (scenario := next(shipped, None)):
                 yield Family(target, self.first, scenario)
@@ -360,10 +352,7 @@ class FuzzSearch:
         stats.cases += 1
         stats.elections += outcome.elections
         if outcome.finding is not None:
-            number = self.first + stats.cases - 1
-            return Counterexample(
-                number, trial.case, outcome.finding, trial.steps, trial.source, trial.ignore
-            )
+            return Counterexample(**vars(trial), number=self.first + stats.cases - 1, finding=outcome.finding)
         if outcome.skip_reason and trial.source:
             self.corpus.skip(trial.source, outcome.skip_reason)
         return None

@@ -8,7 +8,7 @@ from typing import Any
 
 from leadersim._cases.oracle import CaseFinding
 from leadersim._fuzzing.generate import GROUP_SIZE
-from leadersim._fuzzing.random_faults import DRIFT_MAX_PPM
+from leadersim._fuzzing.random_faults import largest_drift_ppm
 from leadersim._fuzzing.random_parameters import ParameterSampler, timeouts_of
 from leadersim._fuzzing.scheduler import StepScheduler
 from leadersim._steps.verdict import judged
@@ -68,8 +68,8 @@ class StepCases:
             self._parameters(number // GROUP_SIZE) if near is None else self.sampler.for_steps(near, rng)
         )
         drift = {}
-        if ppm := strictest_assumptions(spec, parameters).clock_rate_ppm:
-            group, ppb = group_of(spec, parameters), min(ppm, DRIFT_MAX_PPM) * PPB_PER_PPM
+        if ppm := largest_drift_ppm(strictest_assumptions(spec, parameters), if_unbounded=0):
+            group, ppb = group_of(spec, parameters), ppm * PPB_PER_PPM
             drift = {node: rng.choice((-ppb, ppb)) for node in (*group.contenders, *group.servers)}
         return Setup(spec, parameters, number, drift, self._ignore)
 

@@ -10,7 +10,6 @@ The work is counted in events, so the result does not depend on the speed of the
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import asdict, dataclass, fields, replace
 from functools import partial
 from itertools import combinations, count, groupby, islice
@@ -19,6 +18,7 @@ from typing import NamedTuple
 
 from leadersim._cases.complexity import complexity
 from leadersim._cases.oracle import CaseFinding
+from leadersim._fuzzing.scheduler import take_possible
 from leadersim._fuzzing.step_cases import StepCases, explore
 from leadersim._steps.verdict import judged
 from protocols.api import ChangeMembers, NodeId
@@ -190,13 +190,13 @@ class _StepShrinker:
                 self.execution.steps, lambda step: step.action in ("timer", "wait")
             ):
                 steps, began_ns = list(group), timed.now_ns
-                _take_all(steps, timed)
+                take_possible(steps, timed)
                 if passes_time and len(steps) > 1:
                     steps = [Step("wait", "", timed.now_ns - began_ns - STEP_NS)]
                 merged.extend(steps)
 
         judged(timed, measure)
-        self._adopts(self.execution.setup, partial(_take_all, merged))
+        self._adopts(self.execution.setup, partial(take_possible, merged))
 
     def _simplify_setup(self) -> None:
         sampler = self._sampler
@@ -229,7 +229,7 @@ class _StepShrinker:
         return not changed.drifts_too_much and self._keeps(items, changed)
 
     def _keeps(self, items: Sequence[_Item], setup: Setup | None = None) -> bool:
-        """Adopt a candidate that violates the same property and is no more complex. Return whether it is."""
+        """Adopt a candidate if it violates the same property and is no more complex. Return True if so."""
         setup = setup or self.execution.setup
         if items == self._items and setup == self.execution.setup:
             return True
@@ -278,13 +278,6 @@ def _replay(execution: Execution, items: Iterable[_Item]) -> None:
         taken_as[position] = len(execution.steps)
         if execution.violation is not None:
             return
-
-
-def _take_all(steps: Iterable[Step], execution: Execution) -> None:
-    for step in steps:
-        if execution.violation is None:
-            with suppress(Impossible):
-                execution.take(step)
 
 
 def _without(items: Iterable[_Item], positions: set[int]) -> list[_Item]:

@@ -460,7 +460,7 @@ def test_put_and_without_return_changed_copies() -> None:
 
     assert paths["faults", 1, "for"] == "2s"
     assert put(LARGE, ("faults", 1, "for"), "1s")["faults"][1]["for"] == "1s"
-    assert len(without(LARGE, ("faults", 0))["faults"]) == 2
+    assert "for" not in without(LARGE, ("faults", 1, "for"))["faults"][1]
     assert LARGE["faults"][1]["for"] == "2s"
 
 
@@ -551,7 +551,7 @@ def test_an_unconfirmed_shrink_that_does_not_fail_is_dropped(monkeypatch: pytest
 
     monkeypatch.setattr(fuzzer, "judge", judged)
 
-    assert fuzzer.minimize(search.Counterexample(1, case, slow))["faults"] == [fault]
+    assert fuzzer.minimize(search.Counterexample(case, number=1, finding=slow))["faults"] == [fault]
 
 
 def test_the_cheap_check_ignores_a_case_that_fails_without_faults() -> None:

@@ -58,7 +58,7 @@ def test_a_busy_loop_is_made_small(monkeypatch: pytest.MonkeyPatch) -> None:
     found = check_case(world)
     assert found is not None
 
-    small = minimize(Counterexample(1, world, found), budget_s=1)
+    small = minimize(Counterexample(world, number=1, finding=found), budget_s=1)
 
     assert (small["faults"], small["protocol"]["nodes"]) == ([], 1)
 
