@@ -37,9 +37,6 @@ class Mitigation:
 
 
 HALF, TWICE = 0.5, 2
-Change = float | str | bool
-"""A factor for a number, or the new value that a parameter declares as its `mitigation`."""
-
 _UNKNOWN = "not known"
 _GIVES_UP_SOONER = "a shorter loss of contact makes a healthy leader give up"
 _REPLACED_LATER = "a dead or paused leader is replaced later, and longer faults can still cause this"
@@ -82,38 +79,35 @@ def _repairs(protocol: Component) -> Iterator[Mitigation]:
 
 def _changes(protocol: Component) -> Iterator[Mitigation]:
     """Yield the changes of single parameters that have an effect and are allowed."""
-    for field, change, cost in _candidates(protocol.parameters):
-        if field in effective_fields(protocol.parameters):
-            value = getattr(protocol.parameters, field.name)
-            new = _changed(field, value, change)
-            if new != value and _is_allowed(protocol, field, new):
-                # A program may replace a value that it does not accept, as Patroni does.
-                adjusted = getattr(replace(protocol.parameters, **{field.name: new}), "adjustment", "")
-                yield Mitigation(_setting(field, new), f"{cost}; {adjusted}" if adjusted else cost)
+    parameters = protocol.parameters
+    for field, new, cost in _candidates(parameters):
+        if new != getattr(parameters, field.name) and _is_allowed(protocol, field, new):
+            # A program may replace a value that it does not accept, as Patroni does.
+            adjusted = getattr(replace(parameters, **{field.name: new}), "adjustment", "")
+            yield Mitigation(_setting(field, new), f"{cost}; {adjusted}" if adjusted else cost)
 
 
-def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Change, str]]:
-    """Yield each parameter to change, with the change and its cost."""
+def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Any, str]]:
+    """Yield each parameter that has an effect, with a value to try and the cost of that."""
+    effective = effective_fields(parameters)
     for kind, factor, cost in STEPS:
-        for field in fields_of_kind(parameters, kind):
-            declared = field.metadata["mitigation"]
-            if declared:
+        for field in (each for each in effective if each.metadata["kind"] == kind):
+            if declared := field.metadata["mitigation"]:
                 yield field, declared[0], declared[1]
             else:
-                yield field, factor, cost
+                yield field, _scaled(parameters, field, factor), cost
     if not any(field.metadata["kind"] for field in fields(parameters)):
         # Only the units are known. A name such as `ttl` is no evidence of what a change costs.
-        for field in fields(parameters):
+        for field in effective:
             if field.metadata["unit"].startswith("duration"):
-                yield from ((field, factor, _UNKNOWN) for factor in (HALF, TWICE))
+                yield from ((field, _scaled(parameters, field, factor), _UNKNOWN) for factor in (HALF, TWICE))
 
 
-def _changed(field: Field[Any], value: Any, change: Change) -> Any:
-    if field.metadata["mitigation"]:
-        return change
+def _scaled(parameters: Any, field: Field[Any], factor: float) -> Any:
+    value = getattr(parameters, field.name)
     if field.metadata["unit"] == "duration_range":
-        return tuple(int(end * change) for end in value)
-    return value * change if field.metadata["unit"] == "ratio" else int(value * change)
+        return tuple(int(end * factor) for end in value)
+    return value * factor if field.metadata["unit"] == "ratio" else int(value * factor)
 
 
 def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:

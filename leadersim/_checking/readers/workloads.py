@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
 
@@ -12,18 +13,14 @@ class Objects:
     """The Kubernetes objects of one deployment."""
 
     def __init__(self, documents: list[ConfigDocument]) -> None:
-        self._by_kind: dict[str, list[ConfigNode]] = {}
+        self.by_kind: defaultdict[str, list[ConfigNode]] = defaultdict(list)
         for document in documents:
             for node in (document.root, *document.root["items"].items):
-                self._by_kind.setdefault(node["kind"].text, []).append(node)
-
-    def of_kind(self, kind: str) -> list[ConfigNode]:
-        """Return all objects of a kind."""
-        return self._by_kind.get(kind, [])
+                self.by_kind[node["kind"].text].append(node)
 
     def get(self, kind: str, name: str, user: ConfigNode) -> ConfigNode:
         """Return the object that `user` refers to, or an empty node if it is not clear which that is."""
-        found = _nearest([node for node in self.of_kind(kind) if node["metadata"]["name"].text == name], user)
+        found = _nearest([node for node in self.by_kind[kind] if node["metadata"]["name"].text == name], user)
         return found[0] if len(found) == 1 else ConfigNode()
 
 
@@ -57,7 +54,7 @@ class KubernetesWorkload:
     @property
     def autoscaler(self) -> ConfigNode:
         """The specification of its HorizontalPodAutoscaler, if it has one."""
-        for node in _nearest(self.objects.of_kind("HorizontalPodAutoscaler"), self.owner):
+        for node in _nearest(self.objects.by_kind["HorizontalPodAutoscaler"], self.owner):
             target = node["spec"]["scaleTargetRef"]
             if (target["kind"].text, target["name"].text) == (self.kind, self.owner["metadata"]["name"].text):
                 return node["spec"]
@@ -93,7 +90,7 @@ class KubernetesWorkload:
         account = (self.pod["serviceAccountName"] or self.pod["serviceAccount"]).text or "default"
         for kind in ("Role", "ClusterRole"):
             yield self.objects.get(kind, account, self.owner)  # its binding may be in another file
-            for binding in self.objects.of_kind(f"{kind}Binding"):
+            for binding in self.objects.by_kind[f"{kind}Binding"]:
                 subjects = (each for each in binding["subjects"].items if each["name"].text == account)
                 if any(_may_share_namespace(subject, self.owner["metadata"]) for subject in subjects):
                     role = binding["roleRef"]

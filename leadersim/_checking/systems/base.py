@@ -172,7 +172,7 @@ class System(ABC):
     @property
     def can_fail_over(self) -> bool:
         """Whether there are enough members to replace a leader that has died."""
-        return True
+        return self.spare > 0
 
     @abstractmethod
     def prerequisites(self) -> str:

@@ -134,11 +134,6 @@ class ConsensusSystem(CoordinationSystem):
         """The faults of the leader, its network and its disk."""
         return self.faults_named(*OF_LEADER, "peer_latency", "disk_stall")
 
-    @property
-    def can_fail_over(self) -> bool:
-        """Whether a majority outlives the leader."""
-        return self.spare > 0
-
     def prerequisites(self) -> str:
         """Return how many members a majority needs."""
         if not self.can_fail_over:
@@ -159,6 +154,8 @@ class ConsensusSystem(CoordinationSystem):
 
 class LeaseSystem(CoordinationSystem):
     """Candidates that compete for a lease or a lock in a coordinator."""
+
+    can_fail_over = True  # without a standby, the leader is restarted
 
     @property
     def margin_ns(self) -> int | None:

@@ -50,11 +50,6 @@ class Patroni(DatabaseSystem):
     )
 
     @property
-    def can_fail_over(self) -> bool:
-        """Whether there is a replica."""
-        return self.members > 1
-
-    @property
     def coordinator(self) -> str:  # type: ignore[override]
         """The DCS that is simulated."""
         return "ZooKeeper" if self.variant == "zookeeper" else "etcd"
