@@ -14,7 +14,7 @@ from leadersim._checking.election import ConfiguredElection, FileFinding, Locati
 from leadersim._checking.measurements import LimitKey, Measurement, measure
 from leadersim._checking.requirements import Requirement, figures_of, recommend
 from leadersim._checking.runner import ExperimentRunner
-from leadersim._checking.systems.base import TIMES, Alternative, Case, FigureName, System
+from leadersim._checking.systems.base import TIMES, Alternative, FaultCase, FigureName, System
 from leadersim._checking.systems.coordination import LeaseSystem
 from protocols.api import SECOND
 from sim.errors import UserError
@@ -188,7 +188,7 @@ def assess(
                 _compare(runner, each, _counterpart(each, linted, earlier))
 
 
-def _plan(system: System, detail: Detail) -> tuple[list[FigureName], list[Case], list[LimitKey]]:
+def _plan(system: System, detail: Detail) -> tuple[list[FigureName], list[FaultCase], list[LimitKey]]:
     """Return the figures, the further cases and the further limits that a screen shows."""
     if detail == "findings":
         return [], [], []

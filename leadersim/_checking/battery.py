@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from analysis.measures.distribution import Observed
 from analysis.measures.metrics import Metrics
-from leadersim._checking.systems.base import Case, LimitKind, System
+from leadersim._checking.systems.base import FaultCase, LimitKind, System
 from leadersim._loading import from_dict
 from sim.errors import UserError
 from sim.run import simulate, simulate_branches
@@ -54,7 +54,7 @@ class Limit(NamedTuple):
     """The size of a fault at which its outcome changes.
 
     No run crossed the limit at `size`. The run with `number` crossed it at `beyond`, which is one step away.
-    Sizes are those of a `Case`. `number` is None if the search ended at `size` without finding the limit.
+    Sizes are those of cases. `number` is None if the search ended at `size` without finding the limit.
     For the kind "always", `size` is 0 if even the largest fault was survived.
     """
 
@@ -69,11 +69,11 @@ def _loaded(text: str) -> Scenario:
     return from_dict(json.loads(text))
 
 
-def _scenario(system: System, case: Case, number: int) -> Scenario:
+def _scenario(system: System, case: FaultCase, number: int) -> Scenario:
     return _loaded(json.dumps(system.scenario(case, number) | system.early_end(case)))
 
 
-def trial(system: System, case: Case, number: int) -> Metrics:
+def trial(system: System, case: FaultCase, number: int) -> Metrics:
     """Simulate one run of a case."""
     return Metrics(simulate(_scenario(system, case, number), system.seed(number), "off"))
 
@@ -112,7 +112,7 @@ class Trials:
     """Some runs of a case."""
 
     system: System
-    case: Case
+    case: FaultCase
     numbers: range
 
     def run(self) -> list[TrialResult]:
@@ -181,7 +181,7 @@ class LimitSearch:
         def crosses(level: int, seed: int) -> bool:
             # A run whose fault met no leader proves nothing, so another seed takes its place.
             for other in range(used.get(seed, seed), SEEDS_MAX, SEEDS_MAX // 20):
-                if is_valid(metrics := trial(self.system, Case(self.fault, sizes[level]), other)):
+                if is_valid(metrics := trial(self.system, FaultCase(self.fault, sizes[level]), other)):
                     used[seed] = other
                     return self._is_crossed(metrics)
             raise UserError(f"{self.system.title} has no stable leader for {self.fault}; raise the timeouts")

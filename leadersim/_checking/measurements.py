@@ -10,7 +10,7 @@ from typing import NamedTuple
 from analysis.measures.distribution import Distribution, Observed
 from leadersim._checking.battery import Limit, LimitSearch, TrialResult, Trials
 from leadersim._checking.runner import ExperimentRunner
-from leadersim._checking.systems.base import HARMS, LIMITS, TIMES, Case, FigureName, LimitKind, System
+from leadersim._checking.systems.base import HARMS, LIMITS, TIMES, FaultCase, FigureName, LimitKind, System
 from leadersim._checking.systems.coordination import LeaseSystem
 from protocols.api import MS, SECOND
 
@@ -39,7 +39,7 @@ class MeasuredFigure(NamedTuple):
 class CaseSample:
     """The valid runs of one case."""
 
-    case: Case
+    case: FaultCase
     outcomes: Sequence[TrialResult]
 
     def field(self, measure: str) -> str:
@@ -82,7 +82,7 @@ class Measurement:
 
     system: System
     figures: Mapping[FigureName, MeasuredFigure] = field(default_factory=dict)
-    samples: Mapping[Case, CaseSample] = field(default_factory=dict)
+    samples: Mapping[FaultCase, CaseSample] = field(default_factory=dict)
     limits: Mapping[LimitKey, Limit] = field(default_factory=dict)
     is_stable: bool = True
 
@@ -91,7 +91,7 @@ def measure(
     runner: ExperimentRunner,
     system: System,
     figures: Mapping[FigureName, Sequence[int]],
-    cases: Iterable[Case] = (),
+    cases: Iterable[FaultCase] = (),
     limits: Iterable[LimitKey] = (),
     like: System | None = None,
 ) -> Measurement:
@@ -124,23 +124,25 @@ def measure(
 
 
 def _sources(
-    system: System, fixed: Sequence[Case], figure: FigureName, sizes_ns: Sequence[int]
-) -> list[Case]:
+    system: System, fixed: Sequence[FaultCase], figure: FigureName, sizes_ns: Sequence[int]
+) -> list[FaultCase]:
     """Return the cases that a figure comes from."""
     group, fault = figure
     if group == "failover_time":
         return system.cases()[:1]
     if group == "graceful_stop":
-        return [Case(group)]
+        return [FaultCase(group)]
     if group == "survives":  # only the system's own sizes are sure to lie on both sides of its limit
         fixed = system.cases()
     cases = [case for case in fixed if fault in (case.fault, "any")]
     if cases and group in LIMITS:
-        cases += [Case(fault, size_ns) for size_ns in sizes_ns]
+        cases += [FaultCase(fault, size_ns) for size_ns in sizes_ns]
     return cases
 
 
-def _samples(runner: ExperimentRunner, system: System, cases: Iterable[Case]) -> dict[Case, CaseSample]:
+def _samples(
+    runner: ExperimentRunner, system: System, cases: Iterable[FaultCase]
+) -> dict[FaultCase, CaseSample]:
     """Run cases. Up to a tenth of the runs of each are replaced if they are not valid."""
     batches = {}
     for case in cases:
@@ -159,11 +161,11 @@ def _samples(runner: ExperimentRunner, system: System, cases: Iterable[Case]) ->
 def _search(system: System, failovers: CaseSample, fault: str, kind: LimitKind, reach_ns: int) -> LimitSearch:
     times = failovers.distribution("failover").by_seed
     extremes = sorted(times, key=times.__getitem__, reverse=kind == "always")[:_EXTREMES]
-    seeds = dict.fromkeys([*extremes, *range(system.runs(Case(fault)))])
+    seeds = dict.fromkeys([*extremes, *range(system.runs(FaultCase(fault)))])
     return LimitSearch(system, fault, kind, tuple(seeds), max(reach_ns, 3 * system.timeout_ns))
 
 
-def _largest_survived(fault: str, samples: Mapping[Case, CaseSample]) -> Limit:
+def _largest_survived(fault: str, samples: Mapping[FaultCase, CaseSample]) -> Limit:
     """Return the limit among the fixed sizes of a fault."""
     size = 0
     for case in sorted(case for case in samples if case.fault == fault):
@@ -186,11 +188,11 @@ def _figure(
         assert isinstance(system, LeaseSystem)
         return _guaranteed(system, subject)
     size, beyond, number = limits[subject, "survives"]
-    text = Case(subject, size).size_text
+    text = FaultCase(subject, size).size_text
     if number is None:
         text = f"at least {text}"
     elif not size:
-        text = f"under {Case(subject, beyond).size_text}"
+        text = f"under {FaultCase(subject, beyond).size_text}"
     return MeasuredFigure(size / SECOND, number is None, text)
 
 
@@ -202,4 +204,4 @@ def _guaranteed(system: LeaseSystem, fault: str) -> MeasuredFigure:
     if system.margin_ns is not None and fault not in DELAYS:
         return MeasuredFigure(BOUND_MAX_NS / SECOND, True, "unlimited")
     margin_ns = (system.margin_ns or 0) // (100 * MS) * 100 * MS
-    return MeasuredFigure(margin_ns / SECOND, False, Case(fault, margin_ns).size_text)
+    return MeasuredFigure(margin_ns / SECOND, False, FaultCase(fault, margin_ns).size_text)

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from leadersim._checking.measurements import CaseSample, Measurement
-from leadersim._checking.systems.base import HARMS, Case, System
+from leadersim._checking.systems.base import HARMS, FaultCase, System
 from leadersim._checking.systems.database import DatabaseSystem
 from protocols.api import SECOND
 from sim.scenario.model import VERSION
@@ -24,7 +24,7 @@ def scenarios(measured: Measurement) -> Iterator[dict[str, Any]]:
     for sample in measured.samples.values():
         yield from _worst_runs(system, sample)
     for (fault, kind), (_, beyond, number) in measured.limits.items():
-        case, (suffix, meaning, condition) = Case(fault, beyond), _OUTCOMES[kind]
+        case, (suffix, meaning, condition) = FaultCase(fault, beyond), _OUTCOMES[kind]
         if case in measured.samples or (number is None and kind != "survives"):
             continue
         if number is None:
@@ -51,7 +51,7 @@ def _worst_runs(system: System, sample: CaseSample) -> Iterator[dict[str, Any]]:
         yield _scenario(system, case, number, f"{name}-{shown[0]}" if index else name, listed)
 
 
-def _scenario(system: System, case: Case, number: int, name: str, outcome: str) -> dict[str, Any]:
+def _scenario(system: System, case: FaultCase, number: int, name: str, outcome: str) -> dict[str, Any]:
     return {
         "schema": VERSION,
         "name": name.replace("_", "-").replace(".", "-"),

@@ -11,7 +11,7 @@ from analysis.formatting import counted, listed
 from leadersim._checking.assessment import Assessment
 from leadersim._checking.deployment import Deployment
 from leadersim._checking.measurements import MeasuredFigure, Measurement
-from leadersim._checking.systems.base import HARMS, LIMITS, Case, FigureName, LimitKind
+from leadersim._checking.systems.base import HARMS, LIMITS, FaultCase, FigureName, LimitKind
 from leadersim._checking.systems.coordination import ConsensusSystem, LeaseSystem
 from leadersim._checking.systems.database import WITHOUT_LAG, WRITES_PER_SECOND, DatabaseSystem
 
@@ -100,7 +100,7 @@ def _failover(deployment: Deployment, measured: Measurement) -> Iterator[str]:
         yield f"When the only replica is killed, it leads again after {median.text} ({tail}){proviso}."
     else:
         yield f"When the {leader} dies, failover takes {median.text} ({tail}){proviso}."
-    if own := measured.samples.get(Case("server_dead")):
+    if own := measured.samples.get(FaultCase("server_dead")):
         p50, p99 = own.figure("failover", "p50").text, own.figure("failover", "p99").text
         yield f"The failover among {system.coordinator}'s own servers takes {p50} (p99 {p99})."
 
@@ -116,7 +116,7 @@ def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement)
         yield f"The {leader} survives {listed(limits)}{_proviso(deployment, *names)}."
     for name in names:
         _, beyond, number = measured.limits[name.subject, "survives"]
-        case = Case(name.subject, beyond)
+        case = FaultCase(name.subject, beyond)
         if not figures[name].value:
             yield f"Even {case.size_text} of {system.noun(case.fault)} can cost the {leader} its role."
         elif number is not None and (sample := measured.samples.get(case)):
@@ -188,7 +188,7 @@ def _split_brain(deployment: Deployment, system: LeaseSystem, measured: Measurem
     if stale.number is not None:
         proviso = _proviso(deployment, FigureName("survives", "pause"))
         yield (
-            f"A pause of {Case('pause', stale.beyond).size_text} left a stale leader in some runs"
+            f"A pause of {FaultCase('pause', stale.beyond).size_text} left a stale leader in some runs"
             f"{proviso}. Only a fencing token makes that harmless."
         )
 
@@ -246,10 +246,11 @@ def _limits(measured: Measurement) -> Section:
     system = measured.system
     faults, kinds = dict.fromkeys(fault for fault, _ in measured.limits), system.limit_kinds("pause")
     rows = (
-        [system.label(Case(fault)), *(_limit(measured, fault, kind) for kind in kinds)] for fault in faults
+        [system.label(FaultCase(fault)), *(_limit(measured, fault, kind) for kind in kinds)]
+        for fault in faults
     )
     legend = (
-        f"Each limit held in {system.runs(Case('pause'))} runs, so up to 3 % may not. "
+        f"Each limit held in {system.runs(FaultCase('pause'))} runs, so up to 3 % may not. "
         "A leader that survives keeps its role, but may not serve during the fault."
     )
     return _table("Limits", (_COLUMNS[kind] for kind in kinds), rows, legend)
@@ -263,7 +264,7 @@ def _limit(measured: Measurement, fault: str, kind: LimitKind) -> str:
     size, beyond, number = measured.limits[fault, kind]
     if kind == "stale":
         size = 0 if number is None else beyond
-    return f"from {Case(fault, size).size_text}" if size else "not seen"
+    return f"from {FaultCase(fault, size).size_text}" if size else "not seen"
 
 
 def _harms(measured: Measurement) -> Section:

@@ -125,20 +125,20 @@ def diagnose(
         UserError: The scenario cannot be run.
     """
     end_s = work_s() + budget_s
-    trials = _Trials(case, signature, budget_s * 2 / 3, budget_s / 12, pool or Pool())
-    faults = _faults(trials, case, end_s)
+    reruns = _Reruns(case, signature, budget_s * 2 / 3, budget_s / 12, pool or Pool())
+    faults = _faults(reruns, case, end_s)
     # If a necessary fault broke an assumption of the protocol, that fault is explanation enough.
     unexplained = signature.is_bug or not any(ablation.necessary for ablation in faults)
-    fault_classes, others, untested = _fault_classes(trials, case, end_s) if unexplained else ({}, (), ())
+    fault_classes, others, untested = _fault_classes(reruns, case, end_s) if unexplained else ({}, (), ())
     # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
     effective, tried, untried = _mitigations(
-        trials, case, tolerated, likely, max(budget_s / 3, end_s - work_s())
+        reruns, case, tolerated, likely, max(budget_s / 3, end_s - work_s())
     )
     return Diagnosis(
         signature,
-        len(trials.seeds),
-        len(trials.failing),
-        trials.significant,
+        len(reruns.seeds),
+        len(reruns.failing),
+        reruns.significant,
         faults,
         fault_classes,
         others,
@@ -146,11 +146,11 @@ def diagnose(
         effective,
         tried,
         untried,
-        trials.shift_ns,
+        reruns.shift_ns,
     )
 
 
-class _Trials:
+class _Reruns:
     """A set of seeds, and the subset that fails. Every variant is run with all of them.
 
     The failing seeds alone are not enough: any change shifts later random draws, which moves a rare failure
@@ -248,7 +248,7 @@ def _is_advisable(signature: FailureSignature, tolerated: Collection[str], case:
     return disqualification(run(case, seed=case["seed"]).summary.findings, tolerated) is None
 
 
-def _faults(trials: _Trials, case: Case, end_s: float) -> tuple[Ablation, ...]:
+def _faults(reruns: _Reruns, case: Case, end_s: float) -> tuple[Ablation, ...]:
     """Ablate each fault, and then groups of those that are not necessary by themselves.
 
     Faults can substitute for each other, so removing one at a time cannot show that they are irrelevant.
@@ -256,9 +256,9 @@ def _faults(trials: _Trials, case: Case, end_s: float) -> tuple[Ablation, ...]:
 
     @cache
     def ablate(faults: frozenset[int]) -> Ablation:
-        left = trials.count_failures(without_injected(case, faults))
-        unchanged = 2 * left > len(trials.failing) and not trials.are_fewer(left)
-        return Ablation(tuple(sorted(faults)), left, trials.are_gone(left), unchanged)
+        left = reruns.count_failures(without_injected(case, faults))
+        unchanged = 2 * left > len(reruns.failing) and not reruns.are_fewer(left)
+        return Ablation(tuple(sorted(faults)), left, reruns.are_gone(left), unchanged)
 
     @cache
     def prevents(faults: frozenset[int]) -> bool | None:
@@ -267,7 +267,7 @@ def _faults(trials: _Trials, case: Case, end_s: float) -> tuple[Ablation, ...]:
             return ablate(faults).necessary
         if work_s() > end_s:
             return None
-        return trials.are_gone(trials.count_failures(without_injected(case, faults), trials.too_many))
+        return reruns.are_gone(reruns.count_failures(without_injected(case, faults), reruns.too_many))
 
     singles = [ablate(frozenset({index})) for index in range(len(injected_faults(case)))]
     rest = frozenset(single.faults[0] for single in singles if not single.necessary)
@@ -304,7 +304,7 @@ def _faults(trials: _Trials, case: Case, end_s: float) -> tuple[Ablation, ...]:
 
 
 def _fault_classes(
-    trials: _Trials, case: Case, end_s: float
+    reruns: _Reruns, case: Case, end_s: float
 ) -> tuple[dict[FaultClass, int], tuple[str, ...], tuple[str, ...]]:
     """Return up to two fault classes without which no run fails, the others tested, and those untested."""
     needed: dict[FaultClass, int] = {}
@@ -312,11 +312,11 @@ def _fault_classes(
     for fault_class in FAULT_CLASSES:
         if (variant := fault_class.remove(case)) == case:
             continue
-        if len(needed) == 2 or not trials.significant or work_s() >= end_s:
+        if len(needed) == 2 or not reruns.significant or work_s() >= end_s:
             untested.append(fault_class.name)
             continue
         try:
-            runs = trials.runs_without_failure(variant, trials.signature.is_absent, inf)
+            runs = reruns.runs_without_failure(variant, reruns.signature.is_absent, inf)
         except UserError:  # the variant is not a valid scenario
             continue
         if runs:
@@ -327,7 +327,7 @@ def _fault_classes(
 
 
 def _mitigations(
-    trials: _Trials, case: Case, tolerated: Collection[str], likely: Sequence[Mitigation], budget_s: float
+    reruns: _Reruns, case: Case, tolerated: Collection[str], likely: Sequence[Mitigation], budget_s: float
 ) -> tuple[dict[Mitigation, int], int, int]:
     """Return up to two of the cheapest settings with which no run fails, and the counts tried and untried."""
     end_s, scenario, tried = work_s() + budget_s, from_dict(case), 0
@@ -336,10 +336,10 @@ def _mitigations(
     for mitigation in candidates:
         # Fencing cannot make a fault miss its target, so a missed fault does not count against it.
         allowed = {*tolerated, "fault-missed"} if mitigation in fence(scenario) else tolerated
-        is_advisable = partial(_is_advisable, trials.signature, allowed)
+        is_advisable = partial(_is_advisable, reruns.signature, allowed)
         own_end_s = inf if mitigation in likely else end_s
         try:
-            runs = trials.runs_without_failure(changed(case, mitigation.setting), is_advisable, own_end_s)
+            runs = reruns.runs_without_failure(changed(case, mitigation.setting), is_advisable, own_end_s)
         except Exception:  # the setting is refused, or the protocol raises with it
             runs = 0
         if runs is None:

@@ -26,8 +26,8 @@ from typing import Any
 from leadersim._cases.oracle import STEPS
 from leadersim._fuzzing.probe import EventProfile, ProbeResult, can_be_fenced, probe, profile_events
 from leadersim._fuzzing.random_faults import (
-    Entry,
     FaultContext,
+    Fragment,
     largest_drift_ppm,
     log_uniform,
     random_faults,
@@ -96,10 +96,10 @@ class SampledConfig:
 class CaseGroup:
     """What `GROUP_SIZE` consecutive targeted cases share."""
 
-    cluster: Entry  # the scenario keys for protocol, hardware, workload and background faults
+    cluster: Fragment  # the scenario keys for protocol, hardware, workload and background faults
     context: FaultContext
     within_ns: float  # the recovery deadline; 0 if liveness is not checked
-    endings: list[Entry]  # options of the liveness check: which nodes stay unavailable after healing
+    endings: list[Fragment]  # options of the liveness check: which nodes stay unavailable after healing
     profile: EventProfile
 
 
@@ -123,7 +123,7 @@ class CaseGenerator:
         is_opening = number % CASES_PER_SEED < len(OPENING_CASES)
         return self._random_case(rng, number, is_opening, is_opening or rng.chance(QUIESCENT_FRACTION))
 
-    def _random_case(self, rng: Stream, number: int, is_opening: bool, quiescent: bool) -> Entry:
+    def _random_case(self, rng: Stream, number: int, is_opening: bool, quiescent: bool) -> Fragment:
         """Return a test case with faults at random times, or one of the `OPENING_CASES`."""
         recovers = quiescent or rng.chance(0.35)
         config = self._sample_config(rng, quiescent, recovers, self.sampler.default if is_opening else None)
@@ -151,7 +151,7 @@ class CaseGenerator:
                 case["liveness"]["crash"] = OPENING_CASES[number % CASES_PER_SEED]
         return case | {"faults": random_faults(rng, self._context(config, failover, span), count)}
 
-    def _targeted(self, rng: Stream, number: int, group: CaseGroup) -> Entry:
+    def _targeted(self, rng: Stream, number: int, group: CaseGroup) -> Fragment:
         """Return the scenario of a group, plus faults triggered by events in its profile."""
         failover, within = group.context.failover_ns, group.within_ns
         span = failover * (log_uniform(rng, 3, 15) if within else FAILOVERS_PER_CASE)
@@ -216,23 +216,23 @@ class CaseGenerator:
         protocol = {"name": self.name, **self.sampler.to_settings(parameters)}
         return probe(protocol, latency, 50 * sum(timeouts_of(self.spec, parameters)), rng.chance(0.6))
 
-    def _endings(self, tolerates: Assumptions, parameters: Any) -> list[Entry]:
+    def _endings(self, tolerates: Assumptions, parameters: Any) -> list[Fragment]:
         """Return the possible options of the liveness check: which nodes stay dead or isolated."""
-        endings: list[Entry] = [{}, {}]
+        endings: list[Fragment] = [{}, {}]
         if tolerates.down_at_once is None:
             endings += [{"crash": "minority"}, {"crash": "leader"}]
         if "step_down" in self.spec.guarantees_for(parameters):
             endings.append({"isolate": "leader"})
         return endings
 
-    def _end(self, case: Entry, ending: Entry) -> None:
+    def _end(self, case: Fragment, ending: Fragment) -> None:
         """Add one of the `_endings` to a test case, in place."""
         if ending:
             case["liveness"] |= ending
             if not self._log:  # a fenced store may insist on a term that only the dead nodes know
                 case.pop("workload", None)
 
-    def _header(self, number: int, span: float, within: float = 0, **phases: float) -> Entry:
+    def _header(self, number: int, span: float, within: float = 0, **phases: float) -> Fragment:
         """Return the scenario's name, seed, duration and liveness phases. All durations are in ns."""
         phases = {"heal_at": span, "within": within, **phases}
         liveness = {key: us(phase_ns) for key, phase_ns in phases.items() if phase_ns}
@@ -261,7 +261,7 @@ class CaseGenerator:
 
     def _cluster(
         self, rng: Stream, config: SampledConfig, time_scale: float, within: float, quiescent: bool
-    ) -> Entry:
+    ) -> Fragment:
         """Return the protocol, hardware and workload. Client rates and timeouts follow `time_scale`."""
         fsync = 0 if quiescent or rng.chance(0.3) else config.latency_ns * log_uniform(rng, 0.1, 10)
         if within:  # no election succeeds if saving a vote takes longer than the election timeout
@@ -315,7 +315,7 @@ class CaseGenerator:
         role = self.spec.roles[-1]
         return tuple(f"{role.prefix}{number + 1}" for number in range(tolerates.down_at_once))
 
-    def _network(self, rng: Stream, config: SampledConfig, quiescent: bool, recovers: bool) -> Entry:
+    def _network(self, rng: Stream, config: SampledConfig, quiescent: bool, recovers: bool) -> Fragment:
         latency = config.latency_ns
         spread = {"uniform": [us(latency * 0.2), us(latency * 1.8)]}
         if quiescent:
@@ -324,7 +324,7 @@ class CaseGenerator:
         loss = rng.choice(("0%", "1%") if recovers else ("0%", "0%", "1%", "5%", "10%"))
         if config.tolerates.delay_ns is not None:
             return {"latency": spread, "loss": loss}
-        network: Entry = {
+        network: Fragment = {
             "latency": rng.choice((spread, us(latency), {"exponential": {"mean": us(latency)}})),
             "loss": loss,
             # On FIFO links one delayed message delays all later ones, and client retries sustain the backlog.
@@ -340,7 +340,7 @@ class CaseGenerator:
             }
         return network
 
-    def _clocks(self, rng: Stream, config: SampledConfig) -> Entry:
+    def _clocks(self, rng: Stream, config: SampledConfig) -> Fragment:
         """Return clock drift and offsets within the fault model, often at its limits."""
         tolerates = config.tolerates
         ppm = largest_drift_ppm(tolerates, DEFAULT_DRIFT_PPM)
@@ -358,7 +358,7 @@ class CaseGenerator:
 
     def _workload(
         self, rng: Stream, time_scale: float, latency: float, fsync: float, within: float, quiescent: bool
-    ) -> Entry:
+    ) -> Fragment:
         """Return clients of the replicated log or, if there is no log, of a lock or an external store."""
         # A low rate leaves steps for more elections. A high rate makes the logs of two leaders diverge.
         gap_ns = time_scale * (log_uniform(rng, 0.05, 1) if rng.chance(0.6) else log_uniform(rng, 1, 40))
@@ -398,7 +398,7 @@ def case_name(spec: ProtocolSpec, is_shrunk: bool = False) -> str:
     return name if is_shrunk else f"{name}-not-shrunk"
 
 
-def _disk(rng: Stream, fsync_ns: float) -> Entry:
+def _disk(rng: Stream, fsync_ns: float) -> Fragment:
     fsync = duration(us(fsync_ns))
     # The ratio of p99 to median is fixed, because the distribution's table is cached for each ratio.
     slow = {"lognormal": {"median": us(fsync), "p99": us(4 * fsync)}}

@@ -13,7 +13,8 @@ from sim.faults import FAULTS, Fault
 from sim.rng.streams import Stream
 from sim.schema.quantities import written_duration
 
-Entry = dict[str, Any]
+Fragment = dict[str, Any]
+"""Some keys of a scenario file, such as an entry of `faults:` or a part of one."""
 
 US = 1000
 SHORTEST_NS = 2000
@@ -60,17 +61,17 @@ class FaultContext:
         return us(rng.choice(self.timeouts) * log_uniform(rng, 0.05, 3))
 
 
-def random_faults(rng: Stream, context: FaultContext, count: int) -> list[Entry]:
+def random_faults(rng: Stream, context: FaultContext, count: int) -> list[Fragment]:
     """Return `count` faults with random kinds, targets and timing."""
     return [_timing(rng, context) | any_fault(rng, context, rng.choice(TARGETS)) for _ in range(count)]
 
 
-def any_fault(rng: Stream, context: FaultContext, target: str) -> Entry:
+def any_fault(rng: Stream, context: FaultContext, target: str) -> Fragment:
     """Return a fault of a random kind that the protocol tolerates, without its timing."""
     return rng.choice(_kinds(context))(rng, context, target)
 
 
-def _timing(rng: Stream, context: FaultContext) -> Entry:
+def _timing(rng: Stream, context: FaultContext) -> Fragment:
     if rng.chance(0.7):
         gap_ns = rng.choice((context.failover_ns, rng.choice(context.timeouts))) * log_uniform(rng, 0.7, 5)
         rate = min(60_000, max(1, round(60e9 / max(gap_ns, context.span_ns / MAX_OCCURRENCES))))
@@ -88,72 +89,72 @@ TARGETS = (
 
 # Kinds --------------------------------------------------------------------------------------------
 
-Kind = Callable[[Stream, FaultContext, str], Entry]
+Kind = Callable[[Stream, FaultContext, str], Fragment]
 
 
-def _crash(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _crash(rng: Stream, context: FaultContext, target: str) -> Fragment:
     """Crash the target, sometimes so briefly that its peers do not notice."""
     duration = us(context.latency_ns) if rng.chance(0.4) else context.duration(rng)
     action = "power_off" if rng.chance(0.2) else "crash"
     return {action: list(context.victims) or target, "restart_after": duration}
 
 
-def _crash_all(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _crash_all(rng: Stream, context: FaultContext, target: str) -> Fragment:
     return {"crash": rng.choice(("all", "servers", "contenders")), "restart_after": context.duration(rng)}
 
 
-def _stop(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _stop(rng: Stream, context: FaultContext, target: str) -> Fragment:
     return {"stop": target, "restart_after": context.duration(rng)}
 
 
-def _pause(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _pause(rng: Stream, context: FaultContext, target: str) -> Fragment:
     limit_ns = context.tolerates.pause_ns
     action = "freeze" if context.uses_tcp and rng.chance(0.5) else "pause"  # without TCP they are the same
     return {action: target, "for": context.duration(rng) if limit_ns is None else us(0.95 * limit_ns)}
 
 
-def _reset(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _reset(rng: Stream, context: FaultContext, target: str) -> Fragment:
     return {"reset_connections": target}
 
 
-def _mode(rng: Stream, context: FaultContext) -> Entry:
+def _mode(rng: Stream, context: FaultContext) -> Fragment:
     held = context.tolerates.delay_ns is None and rng.chance(0.4)
     return {"mode": "hold"} if held else {}
 
 
-def _isolate(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _isolate(rng: Stream, context: FaultContext, target: str) -> Fragment:
     direction = rng.choice(("both", "both", "in", "out"))
     return {"isolate": target, "for": context.duration(rng), "direction": direction, **_mode(rng, context)}
 
 
-def _partition(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _partition(rng: Stream, context: FaultContext, target: str) -> Fragment:
     # With one server on the other side, the rest stay connected to both sides.
     other_side = "others" if rng.chance(0.6) else "a server"
     return {"partition": [[target], [other_side]], "for": context.duration(rng), **_mode(rng, context)}
 
 
-def _cut(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _cut(rng: Stream, context: FaultContext, target: str) -> Fragment:
     start, end = rng.choice(((target, "a server"), ("a server", target), (target, "all"), ("all", target)))
     return {"cut": {"from": start, "to": end}, "for": context.duration(rng), **_mode(rng, context)}
 
 
-def _shape(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _shape(rng: Stream, context: FaultContext, target: str) -> Fragment:
     """Partition the servers partially, so that some can still reach a majority."""
-    shape: Entry = rng.choice(({"ring": True}, {"bridge": "leader"}, {"bridge": "a follower"}))
+    shape: Fragment = rng.choice(({"ring": True}, {"bridge": "leader"}, {"bridge": "a follower"}))
     return {**shape, "for": context.duration(rng)}
 
 
-def _flap(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _flap(rng: Stream, context: FaultContext, target: str) -> Fragment:
     phases = {"up": context.duration(rng), "down": context.duration(rng)}
     return {"flap": {"between": [target, "a server"], **phases}, "for": context.duration(rng)}
 
 
-def _lossy(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _lossy(rng: Stream, context: FaultContext, target: str) -> Fragment:
     return {"degrade": {rng.choice(("from", "to")): target, "loss": "50%"}, "for": context.duration(rng)}
 
 
-def _late(rng: Stream, context: FaultContext, target: str) -> Entry:
-    kinds: tuple[Entry, ...] = (
+def _late(rng: Stream, context: FaultContext, target: str) -> Fragment:
+    kinds: tuple[Fragment, ...] = (
         {"latency": context.duration(rng)},
         {"duplicate": "80%"},
         {"reorder": {"probability": "50%", "by": context.duration(rng)}},
@@ -164,18 +165,18 @@ def _late(rng: Stream, context: FaultContext, target: str) -> Entry:
     }
 
 
-def _disk(rng: Stream, context: FaultContext, target: str) -> Entry:
-    kinds: tuple[Entry, ...] = (
+def _disk(rng: Stream, context: FaultContext, target: str) -> Fragment:
+    kinds: tuple[Fragment, ...] = (
         {"fsync": context.duration(rng)}, {"fsync": context.duration(rng)}, {"stall": True}, {"torn": True},
     )  # fmt: skip
     return {"disk": {"of": target, **rng.choice(kinds)}, "for": context.duration(rng)}
 
 
-def _step(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _step(rng: Stream, context: FaultContext, target: str) -> Fragment:
     return {"clock": {"of": target, "step": rng.choice(("", "-")) + context.duration(rng)}}
 
 
-def _rate(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _rate(rng: Stream, context: FaultContext, target: str) -> Fragment:
     rate = largest_drift_ppm(context.tolerates, DRIFT_MAX_PPM)
     return {
         "clock": {"of": target, "rate": rng.choice(("", "-")) + f"{rate}ppm"},
@@ -183,18 +184,18 @@ def _rate(rng: Stream, context: FaultContext, target: str) -> Entry:
     }
 
 
-def _slow(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _slow(rng: Stream, context: FaultContext, target: str) -> Fragment:
     return {"slow": target, "factor": f"{round(log_uniform(rng, 2, 200))}x", "for": context.duration(rng)}
 
 
-def _transfer(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _transfer(rng: Stream, context: FaultContext, target: str) -> Fragment:
     command = rng.choice([name for name in context.admin_commands if name.startswith("transfer ")])
-    successor: Entry = {"to": "a follower"} if command == "transfer leader" and rng.chance(0.3) else {}
+    successor: Fragment = {"to": "a follower"} if command == "transfer leader" and rng.chance(0.3) else {}
     return {"transfer": command.removeprefix("transfer "), **successor}
 
 
-def _members(rng: Stream, context: FaultContext, target: str) -> Entry:
-    changes: tuple[Entry, ...] = (
+def _members(rng: Stream, context: FaultContext, target: str) -> Fragment:
+    changes: tuple[Fragment, ...] = (
         {"voters": "a server"},
         {"voters": "majority"},
         {"learners": "a server"},
@@ -205,11 +206,11 @@ def _members(rng: Stream, context: FaultContext, target: str) -> Entry:
     return {"members": rng.choice(changes)}
 
 
-def _campaign(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _campaign(rng: Stream, context: FaultContext, target: str) -> Fragment:
     return {"campaign": rng.choice(("a contender", "a follower"))}
 
 
-def _registered(fault: type[Fault], rng: Stream, context: FaultContext, target: str) -> Entry:
+def _registered(fault: type[Fault], rng: Stream, context: FaultContext, target: str) -> Fragment:
     """Return an entry that the fault class generates itself."""
     victims = list(context.victims) if fault.category == "crash" else []
     return fault.random_entry(rng, victims or target, context.duration(rng))

@@ -35,7 +35,7 @@ FURTHER_CASES = 150
 
 
 @dataclass(slots=True)
-class _Budget:
+class _EventBudget:
     left: int = EVENTS
 
     def spend(self, execution: Execution, finding: CaseFinding | None) -> None:
@@ -47,7 +47,7 @@ def shrink_steps(
     execution: Execution, finding: CaseFinding, cases: StepCases, keep: Callable[[Execution], None]
 ) -> None:
     """Shrink an execution. `keep` receives the best one, even if the shrinking is interrupted."""
-    budget, numbers = _Budget(), count()
+    budget, numbers = _EventBudget(), count()
     best = _StepShrinker(execution, finding, cases, budget)
     try:
         best.delete()
@@ -90,7 +90,9 @@ class _Item(NamedTuple):
 class _StepShrinker:
     """Shrinks one execution. `execution` and `complexity` are those of the simplest list found so far."""
 
-    def __init__(self, execution: Execution, finding: CaseFinding, cases: StepCases, budget: _Budget) -> None:
+    def __init__(
+        self, execution: Execution, finding: CaseFinding, cases: StepCases, budget: _EventBudget
+    ) -> None:
         self.execution = execution
         self.complexity = complexity(cases.written(execution))
         self._property = finding.property

@@ -20,8 +20,8 @@ from copy import deepcopy
 from leadersim._fuzzing.probe import EventProfile
 from leadersim._fuzzing.random_faults import (
     TARGETS,
-    Entry,
     FaultContext,
+    Fragment,
     admin_commands,
     any_fault,
     log_uniform,
@@ -30,7 +30,7 @@ from leadersim._fuzzing.random_faults import (
 from sim.rng.streams import Stream
 
 
-def churn(rng: Stream, context: FaultContext) -> list[Entry]:
+def churn(rng: Stream, context: FaultContext) -> list[Fragment]:
     """Return recurring faults that change leaders and members about as fast as the protocol can follow."""
     leader = rng.choice(("leader", "leader", "service leader", "minority with the leader"))
     faults = [_every(rng, context, 3, 8) | outage(rng, context, leader)] if rng.chance(0.75) else []
@@ -62,7 +62,7 @@ def churn(rng: Stream, context: FaultContext) -> list[Entry]:
     return faults
 
 
-def _split(rng: Stream, context: FaultContext) -> Entry:
+def _split(rng: Stream, context: FaultContext) -> Fragment:
     """Return a partition that isolates no node: quorums then depend on exactly which servers are counted."""
     if context.has_service:
         sides = [[rng.choice(("leader", "a contender"))], [rng.choice(("a server", "minority", "majority"))]]
@@ -71,37 +71,37 @@ def _split(rng: Stream, context: FaultContext) -> Entry:
     return {"partition": sides, "for": _around(context.failover_ns * log_uniform(rng, 1, 4))}
 
 
-def lost_replies(rng: Stream, context: FaultContext) -> Entry:
+def lost_replies(rng: Stream, context: FaultContext) -> Fragment:
     """Return a fault that makes clients retry commands that have already been executed."""
     cut = {"from": "servers", "to": "a client"}
     lasts = _around(context.failover_ns * log_uniform(rng, 0.5, 3))
     return _every(rng, context, 1.5, 5) | {"cut": cut, "for": lasts}
 
 
-def bad_network(rng: Stream, context: FaultContext) -> Entry:
+def bad_network(rng: Stream, context: FaultContext) -> Fragment:
     """Return a fault that gives all links the latency of `context`, and sometimes packet loss."""
     links = {"latency": _around(context.latency_ns), "loss": rng.choice(("0%", "0%", "10%", "25%"))}
     return {"at": "0s", "degrade": links, "for": us(context.span_ns)}
 
 
-def _every(rng: Stream, context: FaultContext, at_least: float, at_most: float) -> Entry:
+def _every(rng: Stream, context: FaultContext, at_least: float, at_most: float) -> Fragment:
     """Return a periodic timing. The bounds of its period are in failover times."""
     period = us(context.failover_ns * log_uniform(rng, at_least, at_most))
     return {"every": period, "first": us(context.failover_ns), "jitter": period}
 
 
-def _around(duration_ns: float) -> Entry:
+def _around(duration_ns: float) -> Fragment:
     """Return a uniform distribution of durations with about this mean."""
     return {"uniform": [us(0.3 * duration_ns), us(1.7 * duration_ns + 1000)]}
 
 
-def outage(rng: Stream, context: FaultContext, target: str) -> Entry:
+def outage(rng: Stream, context: FaultContext, target: str) -> Fragment:
     """Return a fault that makes the target unavailable for about one to three failover times."""
     duration = _around(context.failover_ns * log_uniform(rng, 0.8, 3))
-    lasting: Entry = {"for": duration}
+    lasting: Fragment = {"for": duration}
     if context.tolerates.delay_ns is None and rng.chance(0.4):
         lasting["mode"] = "hold"
-    kinds: list[Entry] = [
+    kinds: list[Fragment] = [
         {"partition": [[target], ["others"]], **lasting},
         {"partition": [[target], ["others"]], **lasting},
         {"cut": {"from": "all", "to": target}, **lasting},
@@ -117,7 +117,7 @@ def outage(rng: Stream, context: FaultContext, target: str) -> Entry:
     return rng.choice(kinds)
 
 
-def _overtaken(rng: Stream, context: FaultContext, target: str) -> Entry:
+def _overtaken(rng: Stream, context: FaultContext, target: str) -> Fragment:
     """Return a fault that delays what the target sends for a while, until after its later messages.
 
     Delaying one class of messages cannot do that to a TCP client, because its connection keeps their order.
@@ -127,9 +127,9 @@ def _overtaken(rng: Stream, context: FaultContext, target: str) -> Entry:
     return {"degrade": {"from": target, "latency": latency, "fifo": False}, "for": us(lasts_ns)}
 
 
-def targeted_faults(rng: Stream, context: FaultContext, profile: EventProfile) -> list[Entry]:
+def targeted_faults(rng: Stream, context: FaultContext, profile: EventProfile) -> list[Fragment]:
     """Return faults for a few events and messages of the profile, rare ones as often as common ones."""
-    faults: list[Entry] = []
+    faults: list[Fragment] = []
     for _ in range(rng.choice((1, 1, 2)) if profile.events else 0):
         timing = trigger(rng, context, profile)
         for _ in range(rng.choice((1, 1, 2, 3))):
@@ -143,11 +143,11 @@ def targeted_faults(rng: Stream, context: FaultContext, profile: EventProfile) -
     ]
 
 
-def trigger(rng: Stream, context: FaultContext, profile: EventProfile) -> Entry:
+def trigger(rng: Stream, context: FaultContext, profile: EventProfile) -> Fragment:
     """Return an event trigger. It skips most occurrences of a frequent event, to allow progress."""
     (event, name), count = rng.choice(list(profile.events.items()))
     nth = count * context.failover_ns * log_uniform(rng, 1, 8) / profile.duration_ns
-    when: Entry = {"event": event}
+    when: Fragment = {"event": event}
     if name:
         when["record" if event == "saving" else "message"] = name
     when["nth"] = min(count, max(rng.choice((1, 2, 3)), round(nth)))
@@ -157,22 +157,22 @@ def trigger(rng: Stream, context: FaultContext, profile: EventProfile) -> Entry:
     return {"when": when, "times": round(log_uniform(rng, 2, 30)), **jitter}
 
 
-def triggered_fault(rng: Stream, context: FaultContext, target: str) -> Entry:
+def triggered_fault(rng: Stream, context: FaultContext, target: str) -> Fragment:
     """Return a fault to inject at an event, without its timing."""
     if rng.chance(0.3):
         return instant_restart(context, target)
     return outage(rng, context, target) if rng.chance(0.3) else any_fault(rng, context, target)
 
 
-def instant_restart(context: FaultContext, target: str) -> Entry:
+def instant_restart(context: FaultContext, target: str) -> Fragment:
     """Return a restart too short for peers to notice. The node keeps only what it has saved."""
     return {"crash": list(context.victims) or target, "restart_after": us(context.latency_ns * 0.3)}
 
 
-def _message_fault(rng: Stream, context: FaultContext, message: str, is_rare: bool) -> Entry:
+def _message_fault(rng: Stream, context: FaultContext, message: str, is_rare: bool) -> Fragment:
     """Return a fault that drops, delays or duplicates the messages of one class."""
     by = {"uniform": ["0s", us(context.failover_ns * log_uniform(rng, 0.2, 4))]}
-    kinds: list[Entry] = [{"loss": rng.choice(("20%", "50%"))}, {"loss": "100%" if is_rare else "50%"}]
+    kinds: list[Fragment] = [{"loss": rng.choice(("20%", "50%"))}, {"loss": "100%" if is_rare else "50%"}]
     if context.tolerates.delay_ns is None:
         kinds.append({"reorder": {"probability": rng.choice(("10%", "50%")), "by": by}, "fifo": False})
         kinds.append({"latency": _around(context.failover_ns * log_uniform(rng, 0.1, 0.7))})

@@ -64,7 +64,7 @@ class FaultRow(NamedTuple):
         return dict(self.entry)
 
 
-class Case(NamedTuple):
+class FaultCase(NamedTuple):
     """The name of a fault, and its size if it has one: nanoseconds, or percent for a clock."""
 
     fault: str
@@ -217,22 +217,22 @@ class System(ABC):
         """The faults that apply to it, by their names in requirements and files."""
 
     @abstractmethod
-    def cases(self) -> list[Case]:
+    def cases(self) -> list[FaultCase]:
         """Return the faults of fixed size. The first is the failure that `failover_time` is about."""
 
     @abstractmethod
-    def runs(self, case: Case) -> int:
+    def runs(self, case: FaultCase) -> int:
         """Return the number of runs of a case."""
 
     @abstractmethod
-    def scenario(self, case: Case, number: int) -> dict[str, Any]:
+    def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:
         """Return one run of a case, without its seed."""
 
     def seed(self, number: int) -> int:
         """Return the seed of one run of a case."""
         return number
 
-    def early_end(self, case: Case) -> dict[str, Any]:
+    def early_end(self, case: FaultCase) -> dict[str, Any]:
         """Return the keys that end a scenario as soon as its outcome is known. A replay goes on."""
         return {}
 
@@ -254,7 +254,7 @@ class System(ABC):
         written = {key: forms[units[key]](value) for key, value in self.settings}
         return {"name": self.protocol, **preset, "nodes": self.members, **written}
 
-    def label(self, case: Case) -> str:
+    def label(self, case: FaultCase) -> str:
         """Return a case as the row of a table."""
         label = self.faults[case.fault].label
         return label.format(leader=self.leader_noun, server=self.coordinator, size=case.size_text)
@@ -265,7 +265,7 @@ class System(ABC):
 
     # Figures ------------------------------------------------------------------------------------------
 
-    def statistics(self, case: Case) -> list[str]:
+    def statistics(self, case: FaultCase) -> list[str]:
         """Return the percentiles that the runs of a case support."""
         return [name for name in STATISTICS if self.runs(case) >= PERCENTILES[name][1]]
 
@@ -277,7 +277,7 @@ class System(ABC):
         """Return the figures that requirements and comparisons can name, such as `survives.pause`."""
         return [
             *(FigureName("failover_time", name) for name in self.statistics(self.cases()[0])),
-            *(FigureName("graceful_stop", name) for name in self.statistics(Case("graceful_stop"))),
+            *(FigureName("graceful_stop", name) for name in self.statistics(FaultCase("graceful_stop"))),
             *(
                 FigureName("survives", fault)
                 for fault in self.faults

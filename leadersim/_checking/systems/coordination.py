@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from leadersim._checking.systems.base import Case, FaultRow, FigureName, LimitKind, System
+from leadersim._checking.systems.base import FaultCase, FaultRow, FigureName, LimitKind, System
 from protocols.api import SECOND
 from sim.schema.quantities import written_duration
 from sim.trace.expectation import PERCENTILES
@@ -71,11 +71,11 @@ class CoordinationSystem(System):
         """Return some of `FAULTS`. Without a standby, the death of a machine leads to no failover."""
         return {name: FAULTS[name] for name in names if self.has_standby or name != "machine_dead"}
 
-    def cases(self) -> list[Case]:
+    def cases(self) -> list[FaultCase]:
         """Return the ways to lose the leader."""
-        return [Case(name) for name, fault in self.faults.items() if not fault.noun]
+        return [FaultCase(name) for name, fault in self.faults.items() if not fault.noun]
 
-    def runs(self, case: Case) -> int:
+    def runs(self, case: FaultCase) -> int:
         """Return enough runs for a p99, or for a limit."""
         return LIMIT_RUNS if FAULTS[case.fault].noun else FAILOVER_RUNS
 
@@ -83,7 +83,7 @@ class CoordinationSystem(System):
         """Return the largest size that a leader survives and the smallest that always deposes it."""
         return ("survives", "always") if FAULTS[fault].noun else ()
 
-    def scenario(self, case: Case, number: int) -> dict[str, Any]:
+    def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:
         """Return a scenario that lasts until well after the fault."""
         is_drift = case.fault == "clock_drift"
         hold_ns = (4 if is_drift else 2) * self.timeout_ns
@@ -109,7 +109,7 @@ class CoordinationSystem(System):
         duration = written_duration(last_ns + max(case.size, hold_ns) + 3 * self.timeout_ns)
         return {"duration": duration, **values, "faults": faults}
 
-    def early_end(self, case: Case) -> dict[str, Any]:
+    def early_end(self, case: FaultCase) -> dict[str, Any]:
         """Stop when the leader is replaced or, if a limit is sought, when it has lost or survived."""
         fault = FAULTS[case.fault]
         # Without `lasting`, the run would end at the instant of the recovery, which then would not count.
@@ -146,7 +146,7 @@ class ConsensusSystem(CoordinationSystem):
             "including the failed leader."
         )
 
-    def scenario(self, case: Case, number: int) -> dict[str, Any]:
+    def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:
         """Return a scenario that skips the wait for the first election."""
         values = super().scenario(case, number)
         return values | {"faults": [*values["faults"], {"at": "0s", "campaign": "n1"}]}

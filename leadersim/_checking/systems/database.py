@@ -10,7 +10,7 @@ from abc import abstractmethod
 from dataclasses import dataclass
 from typing import Any
 
-from leadersim._checking.systems.base import Case, FaultRow, FigureName, System
+from leadersim._checking.systems.base import FaultCase, FaultRow, FigureName, System
 from protocols.api import MS, SECOND
 from sim.schema.quantities import written_duration
 from sim.workloads.replicated_database import MISSED_CHECKS
@@ -29,7 +29,7 @@ FAULTS = {
         "partition",
     ),
 }
-LAGGING = Case("replication_lag", SECOND)
+LAGGING = FaultCase("replication_lag", SECOND)
 WITHOUT_LAG = ("idle_machine_dead", "machine_dead", "shared_machine_dead")
 """The faults without a figure for lost writes. They lose none only because the simulated replicas keep up."""
 NO_REPLICA = "There is no failover, because there is no replica to promote."
@@ -91,7 +91,7 @@ class DatabaseSystem(System):
         }
         return super().environment() | {"workload": workload, "client_timeout": patience}
 
-    def scenario(self, case: Case, number: int) -> dict[str, Any]:
+    def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:
         """Return a scenario whose fault strikes at the instant with this number."""
         first_ns, last_ns = (at_ns + 50 * self.rtt_ns for at_ns in self.window_ns)
         at_ns = round(first_ns + (last_ns - first_ns) * (2 * number + 1) // (2 * self.runs(case)), -6)

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from analysis.formatting import counted
-from leadersim._checking.systems.base import Alternative, Case, FaultRow, FigureName, Values
+from leadersim._checking.systems.base import Alternative, FaultCase, FaultRow, FigureName, Values
 from leadersim._checking.systems.database import FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
 from protocols.api import SECOND
 from sim.errors import UserError, install_command
@@ -54,7 +54,7 @@ class Patroni(DatabaseSystem):
         """The DCS that is simulated."""
         return "ZooKeeper" if self.variant == "zookeeper" else "etcd"
 
-    def runs(self, case: Case) -> int:
+    def runs(self, case: FaultCase) -> int:
         """Return fewer runs for a short loop, because its phase matters less and its runs take longer."""
         count = 5 if self.period_ns > 5 * SECOND else 3
         return 2 * count if case.fault == "machine_dead" else count
@@ -103,20 +103,20 @@ class Patroni(DatabaseSystem):
         retry_timeout_ns = (timeout_ns - loop_wait_ns) // 2 // SECOND * SECOND
         return {"ttl": timeout_ns, "loop_wait": loop_wait_ns, "retry_timeout": retry_timeout_ns}
 
-    def _outages(self) -> list[Case]:
+    def _outages(self) -> list[FaultCase]:
         """Return outages of the DCS that the retries always, sometimes and never outlast."""
         ttl_ns, loop_wait_ns, retry_ns = self._timers_ns
         sizes_ns = retry_ns - SECOND, retry_ns + loop_wait_ns // 2, ttl_ns + loop_wait_ns
-        return [Case("coordinator_outage", size_ns) for size_ns in sizes_ns]
+        return [FaultCase("coordinator_outage", size_ns) for size_ns in sizes_ns]
 
-    def cases(self) -> list[Case]:
+    def cases(self) -> list[FaultCase]:
         """Return the failures of each part of the primary, of the replicas and of the DCS."""
         failures = "shared_machine_dead", "process_killed", "graceful_stop"
         return [
-            *(Case("machine_dead"), LAGGING, *map(Case, failures)),
-            Case("replicas_down", self.long_ns),
+            *(FaultCase("machine_dead"), LAGGING, *map(FaultCase, failures)),
+            FaultCase("replicas_down", self.long_ns),
             *self._outages(),
-            *(Case(name, self.long_ns) for name in ("partition", "patroni_paused", "machine_frozen")),
+            *(FaultCase(name, self.long_ns) for name in ("partition", "patroni_paused", "machine_frozen")),
         ]
 
     def safeguards(self) -> list[Alternative]:

@@ -6,15 +6,15 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
-from leadersim._checking.systems.base import HARMS, Alternative, Case, FaultRow, FigureName, Values
+from leadersim._checking.systems.base import HARMS, Alternative, FaultCase, FaultRow, FigureName, Values
 from leadersim._checking.systems.database import FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
 from protocols.api import MS, SECOND
 from protocols.sentinel.parameters import PERSISTENCE
 
 _APPEND_ONLY = PERSISTENCE.index("aof-everysec")
-_IDLE = Case("idle_machine_dead")
+_IDLE = FaultCase("idle_machine_dead")
 """The failover time does not depend on the clients, and they would double the cost of its many runs."""
-_RESTART = Case("process_killed", SECOND)
+_RESTART = FaultCase("process_killed", SECOND)
 ALL_FAULTS = FAULTS | {
     _IDLE.fault: FaultRow("machine dead, no clients", {"power_off": "leader"}),
     "process_killed": FaultRow("master killed, back after {size}", {"crash": "leader"}, "restart_after"),
@@ -64,7 +64,7 @@ class RedisSentinel(DatabaseSystem):
         """The interval between PINGs."""
         return min(SECOND, self.timeout_ns)
 
-    def runs(self, case: Case) -> int:
+    def runs(self, case: FaultCase) -> int:
         """Return enough runs for a p99 of the failover time, if that is affordable."""
         if case != _IDLE:
             return 5
@@ -74,18 +74,24 @@ class RedisSentinel(DatabaseSystem):
         """Change only the failure detector."""
         return {"down_after_milliseconds": timeout_ns // MS * MS}
 
-    def cases(self) -> list[Case]:
+    def cases(self) -> list[FaultCase]:
         """Return pauses on either side of the timeout, and one partition that the master survives."""
         short_ns, beyond_ns = round(self.timeout_ns // 2, -6), self.timeout_ns + 3 * SECOND
         return [
             _IDLE,
-            *(Case("machine_dead"), LAGGING, Case("shared_machine_dead"), _RESTART, Case("graceful_stop")),
-            Case("replicas_down", 30 * SECOND),
-            *(Case("pause", size_ns) for size_ns in (short_ns, self.timeout_ns, beyond_ns)),
-            *(Case("partition", size_ns) for size_ns in (short_ns, self.long_ns)),
+            *(
+                FaultCase("machine_dead"),
+                LAGGING,
+                FaultCase("shared_machine_dead"),
+                _RESTART,
+                FaultCase("graceful_stop"),
+            ),
+            FaultCase("replicas_down", 30 * SECOND),
+            *(FaultCase("pause", size_ns) for size_ns in (short_ns, self.timeout_ns, beyond_ns)),
+            *(FaultCase("partition", size_ns) for size_ns in (short_ns, self.long_ns)),
         ]
 
-    def scenario(self, case: Case, number: int) -> dict[str, Any]:
+    def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:
         """Leave the clients out where only the failover is timed."""
         values = super().scenario(case, number)
         if case == _IDLE:

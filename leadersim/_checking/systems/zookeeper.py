@@ -7,7 +7,7 @@ from typing import Any, ClassVar
 
 from analysis.formatting import counted
 from leadersim._checking.election import FileSetting
-from leadersim._checking.systems.base import Case, FaultRow, FigureName, Values
+from leadersim._checking.systems.base import FaultCase, FaultRow, FigureName, Values
 from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_ENSEMBLE, OF_LEADER, LeaseSystem
 from protocols.api import SECOND
 from protocols.zookeeper.parameters import CURATOR
@@ -87,7 +87,7 @@ class ZooKeeper(LeaseSystem):
         clients = {"preset": CURATOR.name, "nodes": CLIENTS, "close_on_stop": True}
         return super().block() | clients | {"servers": self.members}
 
-    def scenario(self, case: Case, number: int) -> dict[str, Any]:
+    def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:
         """Start the processes at different times, so that pings and ticks are not in phase."""
         values = super().scenario(case, number)
         if case.fault in _OF_SERVERS:

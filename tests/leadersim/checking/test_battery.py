@@ -11,7 +11,7 @@ import leadersim
 from leadersim._checking import battery, replays
 from leadersim._checking.measurements import measure
 from leadersim._checking.runner import ExperimentRunner
-from leadersim._checking.systems.base import Case, FigureName, LimitKind, System
+from leadersim._checking.systems.base import FaultCase, FigureName, LimitKind, System
 from leadersim._checking.systems.coordination import LIMIT_RUNS, LeaseSystem
 from leadersim._checking.systems.hashicorp import VaultOnConsul
 from leadersim._checking.systems.registry import SYSTEMS
@@ -63,8 +63,8 @@ def found(configuration: System, fault: str, kind: LimitKind, seeds: int = LIMIT
 )
 def test_a_failover_figure_is_the_metric_of_its_replay(name: str, fault: str, metric: str) -> None:
     """The battery ends its runs early, and the replay does not."""
-    outcomes = battery.Trials(DEFAULTS[name], Case(fault), range(2)).run()
-    replay = DEFAULTS[name].scenario(Case(fault), 0)
+    outcomes = battery.Trials(DEFAULTS[name], FaultCase(fault), range(2)).run()
+    replay = DEFAULTS[name].scenario(FaultCase(fault), 0)
 
     assert [each.failover for each in outcomes] == [
         (leadersim.run(replay, seed=seed).metrics[metric], False) for seed in (0, 1)
@@ -193,11 +193,11 @@ def test_nine_limits_in_ten_hold_on_fresh_seeds_and_all_replay(name: str) -> Non
         if witness is None or not size:
             continue
         metric = "stale_leader_time" if kind == "stale" else "leadership_lost"
-        trials = {s: battery.trial(configuration, Case(fault, size), s) for s in range(20_000, 21_000)}
+        trials = {s: battery.trial(configuration, FaultCase(fault, size), s) for s in range(20_000, 21_000)}
         seen = {seed: bool(trial[metric]) for seed, trial in trials.items() if battery.is_valid(trial)}
         shares[fault, kind] = [*seen.values()].count(kind == "always") / len(seen)
         # Ending a run early must not change its outcome.
-        whole = leadersim.from_dict(configuration.scenario(Case(fault, size), 0))
+        whole = leadersim.from_dict(configuration.scenario(FaultCase(fault, size), 0))
         for seed in [*seen][:20]:
             assert bool(leadersim.run(whole, seed=seed, trace="off").metrics[metric]) == seen[seed]
 

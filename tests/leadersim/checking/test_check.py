@@ -16,7 +16,7 @@ from leadersim._checking.deployment import deployment_of
 from leadersim._checking.election import Options
 from leadersim._checking.readers import read
 from leadersim._checking.systems import coordination
-from leadersim._checking.systems.base import Case
+from leadersim._checking.systems.base import FaultCase
 from leadersim._cli import status
 from leadersim._play.playground import Playground
 from leadersim.errors import UserError
@@ -316,7 +316,7 @@ def test_options_and_metrics_reach_the_simulation() -> None:
     def scenario(options: Options, *names: str) -> leadersim.Scenario:
         files = read([CONFIGS / name for name in names], options)
         system = deployment_of(files.elections[0], files.metrics).system
-        return leadersim.from_dict(system.scenario(Case("pause", SECOND), 0))
+        return leadersim.from_dict(system.scenario(FaultCase("pause", SECOND), 0))
 
     options = Options(5, rtt=100 * MS, fsync=40 * MS, session_timeout=12 * SECOND)
     given = scenario(options, "zoo.cfg", "zoo.cfg.dynamic.200000004")
@@ -333,7 +333,7 @@ def test_fsyncs_beyond_the_last_bucket_are_simulated_as_its_bound(tmp_path: Path
     files = read([CONFIGS / "etcd.conf.yml", tmp_path / "metrics.txt"])
     system = deployment_of(files.elections[0], files.metrics).system
 
-    fsync = leadersim.from_dict(system.scenario(Case("pause", SECOND), 0)).written["disk"]["fsync"]
+    fsync = leadersim.from_dict(system.scenario(FaultCase("pause", SECOND), 0)).written["disk"]["fsync"]
 
     assert fsync["histogram"]["buckets"] == {"1ms": 90, "8s": 90, "+Inf": 100}
 
