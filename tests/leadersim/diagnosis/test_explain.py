@@ -24,7 +24,6 @@ from protocols.classic.bully import Bully
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
 from tests.mutants.leases import RenewTimeCompared
-from tests.support.explaining import hasty  # noqa: F401
 
 INCIDENT = """
 schema: 2
@@ -68,7 +67,7 @@ def test_the_pause_was_necessary_and_the_cut_was_not(
 
 @pytest.mark.usefixtures("hasty")
 def test_leaving_a_fault_out_ends_no_other_one(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """A partition from the start keeps all from leading; a pause after it in the list has no part in that."""
+    """A partition from the start prevents any leader. The pause that is listed after it is not needed."""
     faults = "faults=[{at: 0s, isolate: servers}, {at: 5s, pause: n1, for: 1s}]"
     expect = "expect={detail.leaderships: '>= 1'}"
 
@@ -285,7 +284,7 @@ def test_a_setting_that_ends_in_an_exception_is_no_mitigation(
 def test_a_run_that_went_well_has_nothing_to_explain(
     incident: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Exit code 3: nothing was tested."""
+    """The exit code is 3, because nothing was tested."""
     assert status(["explain", incident, "--set", "faults=[]"]) == 3
     assert "NOTHING TO EXPLAIN" in capsys.readouterr().out
 

@@ -71,7 +71,7 @@ def test_only_that_fault_class_is_removed(fault_class: FaultClass) -> None:
 
 
 @pytest.mark.parametrize("fault_class", FAULT_CLASSES, ids=lambda fault_class: fault_class.name)
-def test_a_case_without_it_stays_as_it_is(fault_class: FaultClass) -> None:
+def test_a_case_without_a_class_of_fault_stays_as_it_is(fault_class: FaultClass) -> None:
     """An unchanged case needs no runs. A permanent crash does not count as a restart."""
     plain = {"protocol": {"name": "raft"}, "clocks": {}, "faults": ({"at": "1s", "crash": "leader"},)}
 

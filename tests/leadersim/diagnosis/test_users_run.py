@@ -12,7 +12,6 @@ import leadersim
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim._diagnosis.story import story_of
 from sim.trace.expectation import Condition
-from tests.support.explaining import hasty  # noqa: F401
 from tests.support.paths import ROOT
 from tests.support.screens import command, visible
 

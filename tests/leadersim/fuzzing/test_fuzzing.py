@@ -17,7 +17,7 @@ from leadersim._cases.oracle import CaseFinding, check_case, judge, step_budget,
 from leadersim._cases.shrink import shrink
 from leadersim._cli import status
 from leadersim._fuzzing import fuzzer, search
-from leadersim._fuzzing.generate import CaseGenerator
+from leadersim._fuzzing.generate import GROUP_SIZE, CaseGenerator
 from leadersim._fuzzing.probe import probe
 from leadersim._fuzzing.random_parameters import timeouts_of
 from leadersim._loading import from_dict
@@ -159,13 +159,13 @@ def test_a_cluster_that_misses_one_server_is_found_at_once(monkeypatch: pytest.M
 
 @pytest.mark.parametrize("protocol", ["raft", "kubernetes", "etcd-election", "zookeeper-election", "bully"])
 def test_cases_are_valid_and_follow_from_their_number(protocol: str) -> None:
-    """A case has plain values. A worker that starts in the middle of a group draws the same case."""
-    cases = CaseGenerator(protocol)
-    for number in range(12):
-        case = json.loads(json.dumps(cases.case(number)))
-        assert from_dict(case).protocol.broken_rules == ()
-    assert case == CaseGenerator(protocol).case(11)
-    assert cases.case(1) != cases.case(2)
+    """Cases have plain values, and do not depend on those that a worker has drawn before."""
+    cases = json.loads(json.dumps(list(map(CaseGenerator(protocol).case, range(12)))))
+
+    assert not any(from_dict(case).protocol.broken_rules for case in cases)
+    for number in (4, 11):  # a random case, and a targeted one in the middle of its group
+        assert cases[number] == CaseGenerator(protocol).case(number)
+    assert cases[1] != cases[2]
 
 
 @pytest.fixture(scope="module")
@@ -204,7 +204,7 @@ def test_faults_target_only_messages_that_the_settings_produce(raft_cases: list[
 
 
 def test_minutes_without_an_alarm_add_up_and_stop_at_one(tmp_path: Path) -> None:
-    """The protocol that is not finished fails in every case."""
+    """Every test case of the protocol "lock-not-finished" raises an alarm."""
     table = tmp_path / "alarms.md"
     table.write_text("| bully | 2.0 | 70 | 0 |\n| lock-not-finished | 0.0 | 7 | 0 |\n")
 
@@ -237,8 +237,8 @@ def test_a_timed_search_for_alarms_keeps_finished_turns_when_interrupted(
 
 def test_settings_that_are_kept_do_not_change() -> None:
     """Kept settings stay at their defaults, and an unknown name in `keep` is refused."""
-    sampler = CaseGenerator("raft", keep=("nodes", "reads")).sampler
-    drawn = [sampler.to_settings(sampler.draw(Seed(number).stream("test"))) for number in range(40)]
+    cases = CaseGenerator("raft", keep=("nodes", "reads"))
+    drawn = [cases.case(number)["protocol"] for number in range(3, 60, GROUP_SIZE)]
 
     assert not any({"nodes", "reads"} & protocol.keys() for protocol in drawn)
     assert any("pre_vote" in protocol for protocol in drawn)
@@ -414,7 +414,7 @@ def test_settings_that_need_more_nodes_go_with_the_nodes() -> None:
 
 
 def test_a_minority_that_crashes_gets_smaller_with_the_cluster() -> None:
-    """Where two of three are down, the protocol guarantees nothing."""
+    """Two crashed nodes of three would be outside the fault model, so only one crash stays."""
 
     def fails(case: dict[str, Any]) -> int | None:
         down = sum(len(fault["crash"]) for fault in case["faults"])
@@ -555,7 +555,7 @@ def test_an_unconfirmed_shrink_that_does_not_fail_is_dropped(monkeypatch: pytest
 
 
 def test_the_cheap_check_ignores_a_case_that_fails_without_faults() -> None:
-    """No election fits into a millisecond, with faults or without. Such a guess would be dropped whole."""
+    """No election fits into a millisecond, so the case misses its deadline even without faults."""
     case = scenario([], seed=1, liveness={"heal_at": "1ms", "within": "1ms"})
 
     assert check_case(case) is not None

@@ -61,8 +61,8 @@ def test_the_number_of_workers_does_not_change_the_result() -> None:
     cases = (search.BATCH + 1) * GROUP_SIZE
     one, two = (leadersim.fuzz("bully", cases=cases, seed=2, jobs=jobs).stats for jobs in (1, 2))
 
-    assert (one.cases, one.elections) == (cases, two.elections)
-    assert two.cases == cases
+    assert one.cases == two.cases == cases
+    assert one.elections == two.elections > 0
 
 
 class _Exits(Raft):
