@@ -9,7 +9,6 @@ from typing import Any
 
 import pytest
 
-from analysis.answers import say
 from analysis.measures.metrics import METRICS
 from leadersim import Result, find
 from leadersim import _replay_command as replay_command
@@ -274,4 +273,4 @@ def test_only_expectations_that_were_checked_are_said_to_be_met(
     (tmp_path / "a.yaml").write_text("{duration: 2s, protocol: raft, expect: {leader_changes: 0}}")
     screen = command("run", tmp_path / "a.yaml", *options.split())
 
-    assert (screen.code, say("expectations-met").lower() in screen.text) == (0, is_said)
+    assert (screen.code, "expectations are met" in screen.text) == (0, is_said)

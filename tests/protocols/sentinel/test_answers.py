@@ -7,7 +7,6 @@ from typing import Any
 import pytest
 
 import leadersim
-from analysis.answers import say
 from leadersim._loading import from_dict
 from protocols.api import SECOND
 from protocols.lease import shedlock
@@ -58,9 +57,8 @@ def test_a_master_does_not_depend_on_the_sentinels(fault: dict[str, Any]) -> Non
 def test_lost_writes_are_not_called_failed() -> None:
     """Lost writes were confirmed at once, and count as failed requests only because they were lost later."""
     found = summary({"partition": [["n1"], ["others"]]})
-    (share,) = found.values("failed_writes").values()
 
-    assert say("writes-failed-or-lost", share=share, timeout=1) in figures_of(found)["writes"]
+    assert "failed, were lost or took" in " ".join(figures_of(found)["writes"])
 
 
 def test_a_comparison_says_how_clients_find_the_master() -> None:

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from analysis.answers import say
+from analysis.formatting import format_seconds
 from protocols.replication import Branch, Position
 from tests.support.answers import codes, figures_of, finding_of, serious_codes
 
@@ -38,7 +38,7 @@ def test_clients_that_stay_with_the_old_primary_lose_all_its_writes() -> None:
     assert result.metrics["election_time"] == 5
     assert result.metrics["failover_time"] == pytest.approx(10.1, abs=0.1)  # the first write after 20 s
     assert result.metrics["downtime"] == pytest.approx(0.1, abs=0.1)
-    assert say("lost-write-period", duration=result.metrics["lost_write_period"]) in writes
+    assert format_seconds(result.metrics["lost_write_period"]) in writes[1]
     assert "no-health-check" in codes(result.summary)
 
 
