@@ -7,8 +7,10 @@ adds those that only all runs together can show.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from operator import attrgetter
 
 from analysis.answers.finding import CODE_OF_ANOMALY, Finding, violation_code
+from analysis.grouping import group_by
 from analysis.measures.expectations import ConditionOutcome
 from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import TIMES
@@ -50,10 +52,8 @@ def findings_of(
 
 def _violations(metrics: Metrics) -> Iterator[Finding]:
     """Yield a finding for each violated property. Violations within the protocol's assumptions come first."""
-    first: dict[str, Violated] = {}
-    for violation in sorted(metrics.facts.of(Violated), key=lambda each: bool(each.broken_assumption)):
-        first.setdefault(violation.property, violation)
-    for name, violation in first.items():
+    ordered = sorted(metrics.facts.of(Violated), key=lambda each: bool(each.broken_assumption))
+    for name, (violation, *_) in group_by(ordered, attrgetter("property")).items():
         code, metric = violation_code(violation), VIOLATION_PREFIX + name
         if code == "simulation-failed":
             yield Finding(code, {"message": violation.evidence}, metric=metric)
@@ -71,9 +71,7 @@ def _violations(metrics: Metrics) -> Iterator[Finding]:
 
 def _exceptions(facts: Facts) -> Iterator[Finding]:
     """Yield a finding for each distinct exception that a hosted program did not catch."""
-    distinct: dict[tuple[str, str], list[ProcessRaised]] = {}
-    for record in facts.of(ProcessRaised):
-        distinct.setdefault((record.exception, record.traceback), []).append(record)
+    distinct = group_by(facts.of(ProcessRaised), attrgetter("exception", "traceback"))
     for (exception, traceback), records in distinct.items():
         first = records[0]
         message = ": ".join(filter(None, (exception, first.message.partition("\n")[0])))

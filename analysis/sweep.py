@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, get_args
 
 from analysis import sweep_files
 from analysis.answers import Answer, Conclusion, Displayed, Finding
+from analysis.grouping import group_by
 from analysis.measures.columns import KEY, TABLES, series, shown, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.result import Result, read_run, with_seed
@@ -273,11 +274,8 @@ def gather(results: Sequence[Result]) -> Sweep:
     name and protocol are told apart by a setting called `variant`.
     """
     variants = Variants()
-    groups: dict[str, list[Result]] = {}
-    for result in results:
-        groups.setdefault(variants.of_run(result), []).append(result)
     by_summary = {}
-    for number, runs in groups.items():
+    for number, runs in group_by(results, variants.of_run).items():
         runs.sort(key=lambda run: run.seed)
         first, varied = runs[0], {Variants.SETTING: number} if variants.are_needed else {}
         replay = partial(with_seed, first.replay)

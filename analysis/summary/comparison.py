@@ -29,6 +29,7 @@ from analysis.formatting import (
     listed,
     setting_name,
 )
+from analysis.grouping import group_by
 from analysis.measures.metrics import headlines
 from analysis.summary import side_by_side
 from analysis.summary.goal import Goal
@@ -108,11 +109,10 @@ class Comparison(Displayed):
 
     @cached_property
     def _groups(self) -> list[list[Summary]]:
-        groups: dict[tuple[str, ...], list[Summary]] = {}
-        for summary in self.summaries:
-            key = (summary.scenario, *summary.varied.values()) if self.purpose == "compare" else ()
-            groups.setdefault(key, []).append(summary)
-        return list(groups.values())
+        """The configurations that are ranked against each other."""
+        if self.purpose != "compare":
+            return [self.summaries]
+        return list(group_by(self.summaries, lambda each: (each.scenario, *each.varied.values())).values())
 
     def is_ranked(self, summary: Summary) -> bool:
         """Return whether a configuration has no `disqualification`, and its goal was measured.

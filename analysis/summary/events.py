@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from math import inf, isclose
+from operator import attrgetter
 
 from analysis.answers import Block, Column, Paragraph, Table
 from analysis.answers.finding import violation_code
@@ -16,13 +17,14 @@ from analysis.formatting import (
     format_seconds,
     listed,
 )
+from analysis.grouping import group_by
 from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.outages import Outage
 from analysis.measures.state_history import FaultSpan
 from analysis.measures.timeline import Interruption, OutageReason
 from protocols.api import SECOND
-from sim.trace.records import AnomalyDetected, Exited, Led, Logged, Violated, WriteJudged
+from sim.trace.records import AnomalyDetected, Exited, Led, Logged, Violated
 
 _NEGLIGIBLE = 0.2
 """Times that differ by less than this fraction are not both shown."""
@@ -222,12 +224,9 @@ def _harms(facts: Facts) -> Iterator[Event]:
 
 def _stale_writes(facts: Facts) -> Iterator[Event]:
     """Yield an event for each leadership with stale writes, with the line of code that made the first."""
-    by_leader: dict[tuple[str, int], list[WriteJudged]] = {}
-    for write in facts.stale_writes:
-        by_leader.setdefault((write.node, write.term), []).append(write)
     located = [record for record in facts.of(AnomalyDetected) if record.made_at]
     places = {(record.node, record.term): record.made_at for record in reversed(located)}
-    for (node, term), writes in by_leader.items():
+    for (node, term), writes in group_by(facts.stale_writes, attrgetter("node", "term")).items():
         effects = [f"the store accepted {counted(len(writes), 'write')}"]
         if place := places.get((node, term)):
             effects.append(f"made at {place}")

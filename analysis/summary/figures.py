@@ -10,11 +10,13 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
+from operator import attrgetter
 from statistics import fmean, median
 from typing import NamedTuple
 
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import counted, format_percent, format_seconds, format_share
+from analysis.grouping import group_by
 from analysis.measures.columns import Row, times_of
 from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.metrics import METRICS, labelled
@@ -211,9 +213,9 @@ _Line = tuple[str, Distribution | str]
 
 def _by_cause(distributions: Sequence[Distribution]) -> Iterator[_Line]:
     """Yield each label once, with a row for each cause below it."""
-    for label in dict.fromkeys(row.label for row in distributions):
+    for label, rows in group_by(distributions, attrgetter("label")).items():
         yield label, ""
-        yield from ((f"  {row.cause}", row) for row in distributions if row.label == label)
+        yield from ((f"  {row.cause}", row) for row in rows)
 
 
 def _election_lines(runs: Runs) -> Iterator[_Line]:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 from dataclasses import replace
+from operator import itemgetter
 from statistics import fmean
 from typing import Any
 
 from analysis.answers import Finding, Severity
 from analysis.formatting import format_seconds, format_value
+from analysis.grouping import group_by
 from analysis.measures.columns import Row
 from analysis.summary.rows import findings_in
 from analysis.summary.runs import Runs
@@ -114,18 +116,11 @@ def of_all_runs(runs: Runs) -> Iterator[Finding]:
     if not runs.runs:
         yield Finding("no-runs")
     if runs.values("period_s"):  # at least one run has finished
-        faults = _grouped(runs.rows("faults"), "fault")
+        faults = group_by(runs.rows("faults"), itemgetter("fault")).values()
         random = [rows for rows in faults if any(row["random"] for row in rows)]
         yield from _untested_faults(runs, random, len(random) == len(faults))
         yield from _unsuitable_duration(runs, 0 < len(random) == len(faults))
         yield from _on_the_workload(runs, bool(faults))
-
-
-def _grouped(rows: Iterable[Row], column: str) -> list[list[Row]]:
-    groups: dict[Any, list[Row]] = {}
-    for row in rows:
-        groups.setdefault(row[column], []).append(row)
-    return list(groups.values())
 
 
 def _untested_faults(runs: Runs, random: Sequence[Sequence[Row]], are_all_random: bool) -> Iterator[Finding]:
@@ -193,7 +188,7 @@ def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
 def on_assumptions(runs: Runs, protocol: str, was_unsafe: bool) -> Iterator[Finding]:
     """Yield, for each limit that the protocol assumes, how close the worst run came to it."""
     rows = (row for row in runs.rows("assumptions") if row["assumed"] is not None and row["measured"])
-    for group in _grouped(rows, "bound"):
+    for group in group_by(rows, itemgetter("bound")).values():
         worst = max(group, key=lambda row: row["measured"])
         fields = {
             "protocol": protocol,

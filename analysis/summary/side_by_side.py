@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from analysis.answers import Finding, by_severity
+from analysis.grouping import group_by
 from analysis.summary.summary import Summary
 
 Names = Mapping[Summary, str]
@@ -22,13 +23,9 @@ def merged(names: Names) -> list[Finding]:
 
     No code is lost. A finding whose figures differ is repeated, or else shown for the first configuration.
     """
-    by_code: dict[tuple[str | None, ...], list[tuple[Summary, Finding]]] = {}
-    for summary in names:
-        for finding in summary.findings:
-            key = finding.code, *(finding.fields.get(name) for name in _SUBJECTS)
-            by_code.setdefault(key, []).append((summary, finding))
-    found = [finding for alike in by_code.values() for finding in _merged(alike, names)]
-    return by_severity(found)
+    owned = [(summary, finding) for summary in names for finding in summary.findings]
+    by_subject = group_by(owned, lambda pair: (pair[1].code, *map(pair[1].fields.get, _SUBJECTS)))
+    return by_severity(finding for alike in by_subject.values() for finding in _merged(alike, names))
 
 
 def _merged(alike: Sequence[tuple[Summary, Finding]], names: Names) -> Iterator[Finding]:

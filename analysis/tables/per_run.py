@@ -9,6 +9,7 @@ from typing import Any
 
 import pandas as pd
 
+from analysis.grouping import group_by
 from analysis.measures.columns import KEY, TABLES, frame, series, shown, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.result import Result, read_run
@@ -425,10 +426,9 @@ def sweeps(source: Source) -> list[Sweep]:
     if results and len(results) == len(loaded):
         return [gather(results)]
     variants = Variants()
-    parts: dict[str, list[Any]] = {}
-    for item in loaded:
-        number = variants.of_run(item) if isinstance(item, Result) else variants.new([])
-        parts.setdefault(number, []).append(item)
+    parts: dict[str, list[Any]] = group_by(
+        loaded, lambda item: variants.of_run(item) if isinstance(item, Result) else variants.new([])
+    )
     return [gather(part) if isinstance(part[0], Result) else part[0] for part in parts.values()]
 
 

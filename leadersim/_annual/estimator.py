@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from analysis.confidence import unskewed
+from analysis.grouping import group_by
 from leadersim._annual.arrivals import Floats
 from leadersim._annual.strata import Kind
 from sim.rng.streams import BLOCK, Seed, first_words
@@ -103,9 +104,7 @@ def without_hits(samples: Sequence[StratumSample], name: str) -> list[list[Strat
     a cause had a hit, its bands form one group. Otherwise each band without a hit is its own group, starting
     with the one just below the shortest band that had a hit.
     """
-    families: dict[tuple[str, str], list[StratumSample]] = {}
-    for sample in samples:
-        families.setdefault(sample.kind.family, []).append(sample)
+    families = group_by(samples, lambda sample: (sample.kind.cause, sample.kind.who))
     groups = []
     for family in families.values():  # ordered by fault duration
         hit = [any(sample.values[name]) for sample in family]

@@ -70,11 +70,6 @@ class Kind:
     who: str = ""
     is_quiet: bool = False
 
-    @property
-    def family(self) -> tuple[str, str]:
-        """The key shared by strata that differ only in their band of durations."""
-        return self.cause, self.who
-
 
 @dataclass(frozen=True)
 class Incidents:

@@ -6,11 +6,13 @@ import json
 from bisect import bisect_right
 from collections.abc import Callable, Container, Iterator, Sequence
 from functools import cache
+from operator import attrgetter
 from pathlib import Path
 from typing import Any
 
 from analysis.answers.lanes.data import NOBODY, STALE, drawing
 from analysis.answers.lanes.messages import HIDDEN, messages
+from analysis.grouping import group_by
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import nodes_of, started
 from sim.trace.records import Message, Record, Violated
@@ -60,13 +62,10 @@ def _violation_excerpts(run: Run, covered_us: Container[int]) -> Iterator[list[A
     A violation is skipped if its time is in `covered_us`. The window is set by a number of messages and not
     by a duration, because the time scales of the protocols range from milliseconds to minutes.
     """
-    first: dict[str, Violated] = {}
-    for record in run.records:
-        if type(record) is Violated:
-            first.setdefault(record.property, record)
+    violations = (record for record in run.records if type(record) is Violated)
     lanes = nodes_of(run.records)
     arrivals_us = sorted(r.at_ns // 1000 for r in run.details if type(r) is Message and r.type not in HIDDEN)
-    for name, violation in first.items():
+    for name, (violation, *_) in group_by(violations, attrgetter("property")).items():
         at_us = violation.at_ns // 1000
         if at_us in covered_us:
             continue

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import MISSING, Field, asdict
 from difflib import get_close_matches
 from inspect import cleandoc
+from operator import itemgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, get_args, get_origin
 
@@ -18,6 +19,7 @@ import click
 
 from analysis.answers import Answer, Block, Code, Column, Paragraph, Section, Step, Table
 from analysis.answers.catalogue import catalogue
+from analysis.grouping import group_by
 from analysis.measures.metrics import METRICS, anomaly_metric
 from leadersim._cli.output.console import Exit, color_option, json_of, rendered, say
 from protocols.api import SECOND, ParameterKind, has_effect, listed_fields
@@ -115,8 +117,8 @@ def _list(topic: Topic, verbose: bool, as_json: bool) -> None:
 def _listing(topic: Topic, items: Sequence[Item]) -> Iterator[Block]:
     # Where `show NAME` has the rest, a row may be shortened to one line.
     columns = [Column(), Column(kind="brief" if topic.details else "text")]
-    for heading in dict.fromkeys(map(topic.heading, items)):
-        table = Table(columns, [topic.row(item) for item in items if topic.heading(item) == heading])
+    for heading, group in group_by(items, topic.heading).items():
+        table = Table(columns, [topic.row(item) for item in group])
         yield Section(heading, [table]) if heading else table
 
 
@@ -192,8 +194,8 @@ def _search(words: Sequence[str], verbose: bool, as_json: bool) -> None:
 
 
 def _by_topic(matches: Sequence[tuple[str, str, str]], verbose: bool) -> Iterator[Section]:
-    for topic in dict.fromkeys(topic for topic, _, _ in matches):
-        rows = [(name, text) for other, name, text in matches if other == topic]
+    for topic, group in group_by(matches, itemgetter(0)).items():
+        rows = [(name, text) for _, name, text in group]
         if len(rows) > MATCHES_MAX and not verbose:
             rows[MATCHES_MAX:] = [("...", f"and {len(rows) - MATCHES_MAX} more, which -v shows")]
         yield Section(topic, [_table(rows)])

@@ -146,7 +146,7 @@ class Toy(Year):
         for sample, want in zip(self.samples, wanted, strict=True):
             while sample.size < want:
                 fraction = (self.seed * 0.7548776662 + self.incidents.fraction(sample.size)) % 1
-                stream = Seed(self.seed).stream(f"{sample.kind.family} {sample.size}")
+                stream = Seed(self.seed).stream(f"{(sample.kind.cause, sample.kind.who)} {sample.size}")
                 length, lease = 5 + 35 * fraction, 15 + 10 * stream.random()
                 hit = sample.kind.who == "leader" and length > lease
                 rare = sample.kind.who == "a follower" and stream.random() < 0.02
