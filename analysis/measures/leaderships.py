@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from sim.trace.records import Crashed, Followed, Led, Record
 
@@ -34,45 +34,20 @@ def leaderships(records: Sequence[Record]) -> list[Leadership]:
     A crash ends a leadership. A pause does not, because the process may resume in the middle of an action. A
     leadership that starts and ends at the same instant is included, since its term was won.
     """
-    tracker = _LeadershipTracker()
+    # A leader that crashes often steps down first, at the same instant.
+    crashes = {(record.node, record.at_ns) for record in records if type(record) is Crashed}
+    current: dict[str, Led] = {}
+    found = []
     for record in records:
-        kind = type(record)
-        if kind is Led:
-            tracker.begin(record)
-        elif kind is Followed:
-            tracker.end(record.node, record.at_ns, record.reason)
-        elif kind is Crashed:
-            tracker.crash(record)
-    for node in list(tracker.open):
-        tracker.end(node, records[-1].at_ns, "end")
-    return sorted(
-        tracker.closed, key=lambda leadership: (leadership.from_ns, leadership.term, leadership.node)
-    )
-
-
-class _LeadershipTracker:
-    __slots__ = ("closed", "open")
-
-    def __init__(self) -> None:
-        self.open: dict[str, Led] = {}
-        self.closed: list[Leadership] = []
-
-    def begin(self, led: Led) -> None:
-        before = self.open.get(led.node)
-        if before is None or before.term != led.term:
-            self.end(led.node, led.at_ns, "new term")
-            self.open[led.node] = led
-
-    def end(self, node: str, at_ns: int, reason: str) -> None:
-        led = self.open.pop(node, None)
-        if led is not None:
-            self.closed.append(Leadership(node, led.term, led.at_ns, at_ns, reason))
-
-    def crash(self, record: Crashed) -> None:
-        self.end(record.node, record.at_ns, "crash")
-        # A crash often comes right after a Followed at the same instant, which has closed the leadership.
-        for i in range(len(self.closed) - 1, -1, -1):
-            if self.closed[i].to_ns != record.at_ns:
-                break
-            if self.closed[i].node == record.node:
-                self.closed[i] = replace(self.closed[i], ended_by="crash")
+        if type(record) not in (Led, Followed, Crashed):
+            continue
+        led = current.get(record.node)
+        if led and not (type(record) is Led and record.term == led.term):
+            reason = record.reason if type(record) is Followed else "new term"
+            ended_by = "crash" if (record.node, record.at_ns) in crashes else reason
+            found.append(Leadership(led.node, led.term, led.at_ns, record.at_ns, ended_by))
+            del current[record.node]
+        if type(record) is Led:
+            current.setdefault(record.node, record)
+    found += [Leadership(led.node, led.term, led.at_ns, records[-1].at_ns, "end") for led in current.values()]
+    return sorted(found, key=lambda leadership: (leadership.from_ns, leadership.term, leadership.node))

@@ -155,10 +155,14 @@ class _Nodes:
 
 @dataclass(frozen=True, slots=True)
 class FaultSpan:
-    """One occurrence of a fault, from its start to its end or the end of the run."""
+    """One occurrence of a fault, from its start to its end or the end of the run.
+
+    `was_undone` is false if it is instantaneous, or still in effect when the run ends.
+    """
 
     start: FaultStarted
     to_ns: int
+    was_undone: bool = False
 
     @property
     def from_ns(self) -> int:
@@ -200,7 +204,8 @@ def fault_spans(records: Sequence[Record]) -> list[FaultSpan]:
             else:
                 active.setdefault((record.fault, record.targets), []).append(record)
         elif type(record) is FaultEnded and active.get((record.fault, record.targets)):
-            occurrences.append(FaultSpan(active[record.fault, record.targets].pop(0), record.at_ns))
+            start = active[record.fault, record.targets].pop(0)
+            occurrences.append(FaultSpan(start, record.at_ns, was_undone=True))
     occurrences += [FaultSpan(start, records[-1].at_ns) for starts in active.values() for start in starts]
     return sorted(occurrences, key=lambda span: (span.from_ns, span.start.fault))
 

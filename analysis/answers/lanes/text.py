@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
-from itertools import groupby
+from dataclasses import dataclass
+from itertools import groupby, pairwise
 
 from analysis.answers.finding import violation_code
 from analysis.answers.lanes import NOBODY, LaneSegment, parts, roles
 from analysis.formatting import format_duration, format_time_of_day, round_steps
-from analysis.measures.state_history import end_ns, nodes_of, started
-from sim.trace.records import FaultEnded, FaultStarted, LinksCut, Record, Violated
+from analysis.grouping import group_by
+from analysis.measures.state_history import FaultSpan, end_ns, fault_spans, nodes_of, started
+from sim.trace.records import FaultStarted, LinksCut, Record, Violated
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,41 +116,17 @@ KEYS_MAX = 12
 LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 
-@dataclass(frozen=True, slots=True)
-class FaultMark:
-    """One occurrence of a fault. `until_ns` is None if it never ended."""
-
-    fault: int
-    at_ns: int
-    until_ns: int | None
-    text: str
-
-    @property
-    def letter(self) -> str:
-        """The letter of the fault, which all its occurrences share."""
-        return LETTERS[self.fault] if self.fault < len(LETTERS) else "*"
+def _letter(span: FaultSpan) -> str:
+    """Return the letter of a fault, which all its occurrences share."""
+    return LETTERS[span.start.fault] if span.start.fault < len(LETTERS) else "*"
 
 
-def spans(records: Sequence[Record]) -> list[FaultMark]:
-    """Return every occurrence of a fault, ordered by start time."""
-    occurrences: list[FaultMark] = []
-    active: dict[tuple[int, tuple[str, ...]], list[int]] = {}
-    for number, record in enumerate(records):
-        if isinstance(record, FaultStarted):
-            active.setdefault((record.fault, record.targets), []).append(len(occurrences))
-            following = records[number + 1] if number + 1 < len(records) else None
-            cut = (
-                following.links if isinstance(following, LinksCut) and following.at_ns == record.at_ns else ()
-            )
-            what = f"{record.action} {sides(record.targets, cut)}".rstrip()
-            description = (
-                f" ({record.description})" if record.description and record.description != what else ""
-            )
-            occurrences.append(FaultMark(record.fault, record.at_ns, None, what + description))
-        elif isinstance(record, FaultEnded) and active.get((record.fault, record.targets)):
-            first = active[record.fault, record.targets].pop(0)
-            occurrences[first] = replace(occurrences[first], until_ns=record.at_ns)
-    return occurrences
+def _action(fault: FaultStarted, records: Sequence[Record]) -> str:
+    """Return what a fault did to which nodes, such as `partition n2 | n1 n3`, and its description."""
+    following = next((after for record, after in pairwise(records) if record is fault), None)
+    cut = following.links if isinstance(following, LinksCut) and following.at_ns == fault.at_ns else ()
+    action = f"{fault.action} {sides(fault.targets, cut)}".rstrip()
+    return action if fault.description in ("", action) else f"{action} ({fault.description})"
 
 
 def sides(nodes: Sequence[str], cut: Sequence[tuple[str, str]]) -> str:
@@ -166,41 +143,39 @@ def sides(nodes: Sequence[str], cut: Sequence[tuple[str, str]]) -> str:
     return " | ".join(map(" ".join, groups))
 
 
-def fault_rows(occurrences: Sequence[FaultMark], scale: Scale, filler: str) -> list[str]:
+def fault_rows(occurrences: Sequence[FaultSpan], scale: Scale, filler: str) -> list[str]:
     """Return rows that mark the start of each fault with its letter, and its duration with `filler`.
 
     Overlapping faults go to further rows. Beyond `ROWS_MAX` rows, they overwrite each other in the last one.
     """
     rows: list[list[str]] = []
     for span in occurrences:
-        first = scale.column(span.at_ns)
-        last = first if span.until_ns is None else scale.column(max(span.at_ns, span.until_ns - 1))
+        first = scale.column(span.from_ns)
+        last = scale.column(max(span.from_ns, span.to_ns - 1)) if span.was_undone else first
         row = next((row for row in rows if set(row[first : last + 1]) == {" "}), None)
         if row is None:
             if len(rows) < ROWS_MAX:
                 rows.append([" "] * scale.columns)
             row = rows[-1]
-        row[first : last + 1] = [span.letter, *filler * (last - first)]
+        row[first : last + 1] = [_letter(span), *filler * (last - first)]
     return ["".join(row) for row in rows]
 
 
-def fault_keys(occurrences: Sequence[FaultMark]) -> list[str]:
+def fault_keys(occurrences: Sequence[FaultSpan], records: Sequence[Record]) -> list[str]:
     """Return the legend: a line per fault of the scenario, with its letter, time, duration and action."""
-    by_fault: dict[int, list[FaultMark]] = {}
-    for span in occurrences:
-        by_fault.setdefault(span.fault, []).append(span)
-    keys = [_key(by_fault[fault]) for fault in sorted(by_fault)]
+    by_fault = group_by(occurrences, lambda span: span.start.fault)
+    keys = [_key(by_fault[fault], records) for fault in sorted(by_fault)]
     hidden = len(keys) - KEYS_MAX
     return keys if hidden <= 0 else [*keys[:KEYS_MAX], f"and {hidden} more faults"]
 
 
-def _key(occurrences: list[FaultMark]) -> str:
+def _key(occurrences: Sequence[FaultSpan], records: Sequence[Record]) -> str:
     first = occurrences[0]
-    lasted = ""
-    if first.until_ns is not None:
-        lasted = f" for {format_duration(first.until_ns - first.at_ns, compact=True)}"
+    when = f"at {format_duration(first.from_ns, compact=True)}"
+    if first.was_undone:
+        when += f" for {format_duration(first.to_ns - first.from_ns, compact=True)}"
     times = f"{len(occurrences)} times, first " if len(occurrences) > 1 else ""
-    return f"{first.letter}  {times}at {format_duration(first.at_ns, compact=True)}{lasted}: {first.text}"
+    return f"{_letter(first)}  {times}{when}: {_action(first.start, records)}"
 
 
 # Time -----------------------------------------------------------------------------------------------
@@ -246,7 +221,7 @@ def picture(records: Sequence[Record], width: int, unicode: bool, with_faults: b
     names = [*nodes_of(records), "faults"] if with_faults else nodes_of(records)
     margin = max(map(len, names)) + 2
     scale = Scale.of(records, min(COLUMNS_MAX, max(COLUMNS_MIN, width - margin - 1)))
-    faults = spans(records) if with_faults else []
+    faults = fault_spans(records) if with_faults else []
     for number, row in enumerate(fault_rows(faults, scale, "─" if unicode else "-")):
         yield [(("" if number else "faults").ljust(margin), ""), (row, "yellow")]
     yield [(" " * margin + time_axis(scale), "dim")]
@@ -266,7 +241,7 @@ def picture(records: Sequence[Record], width: int, unicode: bool, with_faults: b
     yield from _legend(keys, width)
     if len(named := roles(records)) > 1:
         yield from _legend(named, width)
-    for key in fault_keys(faults):
+    for key in fault_keys(faults, records):
         yield [(key, "")]
 
 

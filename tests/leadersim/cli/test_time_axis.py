@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from analysis.answers.lanes.text import Scale, fault_keys, fault_rows, sides, spans, time_axis
+from analysis.answers.lanes.text import Scale, fault_keys, fault_rows, sides, time_axis
+from analysis.measures.state_history import fault_spans
 from sim.trace.records import FaultEnded, FaultStarted, Record
 from tests.support.cli_fakes import S
 
@@ -25,7 +26,12 @@ def ended(at_s: int, fault: int = 0, *targets: str, action: str = "crash") -> Fa
 
 def rows(*records: Record) -> list[str]:
     """Return the rows of faults in 10 columns, a second each."""
-    return [row.rstrip() for row in fault_rows(spans(records), TEN, "-")]
+    return [row.rstrip() for row in fault_rows(fault_spans(records), TEN, "-")]
+
+
+def legend(*records: Record) -> list[str]:
+    """Return the legend of the faults."""
+    return fault_keys(fault_spans(records), records)
 
 
 def test_fault_is_drawn_as_long_as_it_lasts() -> None:
@@ -45,16 +51,16 @@ def test_no_fault_has_no_row() -> None:
 
 def test_end_belongs_to_the_fault_with_the_same_targets() -> None:
     """A periodic fault strikes n1 and n2; that of n2 ends first."""
-    found = spans([began(1, 0, "n1"), began(2, 0, "n2"), ended(3, 0, "n2"), ended(9, 0, "n1")])
+    found = fault_spans([began(1, 0, "n1"), began(2, 0, "n2"), ended(3, 0, "n2"), ended(9, 0, "n1")])
 
-    assert [(span.at_ns // S, (span.until_ns or 0) // S) for span in found] == [(1, 9), (2, 3)]
+    assert [(span.from_ns // S, span.to_ns // S) for span in found] == [(1, 9), (2, 3)]
 
 
 def test_first_strike_ends_first() -> None:
     """A fault that strikes the same node again before it was undone."""
-    found = spans([began(1), began(2), ended(3), ended(9)])
+    found = fault_spans([began(1), began(2), ended(3), ended(9)])
 
-    assert [(span.at_ns // S, (span.until_ns or 0) // S) for span in found] == [(1, 3), (2, 9)]
+    assert [(span.from_ns // S, span.to_ns // S) for span in found] == [(1, 3), (2, 9)]
 
 
 def test_key_says_when_for_how_long_and_what() -> None:
@@ -65,17 +71,17 @@ def test_key_says_when_for_how_long_and_what() -> None:
         began(4, 0, "n1", "n3"),
     ]
 
-    assert fault_keys(spans(records)) == ["a  at 4s: crash n1 n3", "b  at 1s for 2s: pause n2 (GC)"]
+    assert legend(*records) == ["a  at 4s: crash n1 n3", "b  at 1s for 2s: pause n2 (GC)"]
 
 
 def test_key_of_a_repeated_fault_counts_it() -> None:
     """A line per strike would fill the screen."""
-    assert fault_keys(spans([began(1), began(3), began(5)])) == ["a  3 times, first at 1s: crash n1"]
+    assert legend(began(1), began(3), began(5)) == ["a  3 times, first at 1s: crash n1"]
 
 
 def test_keys_of_many_faults_are_cut() -> None:
     """Twelve lines, and how many more there are."""
-    keys = fault_keys(spans([began(1, number) for number in range(15)]))
+    keys = legend(*(began(1, number) for number in range(15)))
 
     assert (len(keys), keys[-1]) == (13, "and 3 more faults")
 
