@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, get_args
 from analysis import sweep_files
 from analysis.answers import Answer, Conclusion, Displayed, Finding
 from analysis.grouping import group_by
-from analysis.measures.columns import KEY, TABLES, series, shown, with_columns
+from analysis.measures.columns import KEY, series, shown, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.result import Result, read_run, with_seed
 from analysis.summary.comparison import Comparison, Purpose
@@ -191,7 +191,7 @@ class Sweep(Displayed):
         }
         for path in dict.fromkeys(path for summary in self.summaries for path in summary.varied):
             columns[f"vary.{path}"] = series((owner.varied.get(path) for owner in owners), "text")
-        for column, kind in {"seed": "seed", **TABLES[name]}.items():
+        for column, kind in sweep_files.columns(name).items():
             columns[column] = series([row.get(column) for row in rows], kind)
         return pd.DataFrame(columns)
 
@@ -322,9 +322,7 @@ def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
         path = folder / sweep_files.DESCRIPTION
         raise TraceError(f"{path}: not the description of a sweep: {error!r}") from error
     for owner, part in zip(owners, parts, strict=True):
-        rows = {
-            name: sweep_files.read(folder, name, part, {"seed": "seed"} | TABLES[name]) for name in tables
-        }
+        rows = {name: sweep_files.read(folder, name, part) for name in tables}
         owner.add({"runs": [], **rows})
     return Sweep(
         list(dict.fromkeys(owners)) or summaries[:1], purpose, goal, planned, scenarios, notices=notices

@@ -1,17 +1,19 @@
 """The file format of a sweep directory.
 
-`sweep.json` describes the sweep. Each table is a subdirectory of Parquet files, one per *part*: a range of
-consecutive runs of one configuration. `leadersim._sweeps.store` writes them and `analysis.sweep` reads them.
+`sweep.json` describes the sweep. Each table is a subdirectory of Parquet files, its *parts*. Each has the
+rows of one `Span` of runs. `leadersim._sweeps.store` writes them and `analysis.sweep` reads them.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
+from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
+from analysis.measures.columns import TABLES, Columns
 from sim.errors import TraceError, one_line
 from sim.files import entries, open_file, read_file
 
@@ -27,29 +29,39 @@ ROWS_MAX = 10_000_000
 _NAME = re.compile(r"(\d+)-(\d+)-(\d+)\.parquet", re.ASCII)
 
 
-class Part(NamedTuple):
-    """The runs of one configuration at the positions [start, stop)."""
+@dataclass(frozen=True, slots=True, order=True)
+class Span:
+    """The runs of one configuration at the positions [start, stop) of the list of seeds.
+
+    `failures` counts the workers that have died while they ran it.
+    """
 
     configuration: int
     start: int
     stop: int
+    failures: int = 0
 
     @property
-    def name(self) -> str:
-        """The file name, made of the configuration and the positions of the first and last run."""
+    def length(self) -> int:
+        """The number of runs."""
+        return self.stop - self.start
+
+    @property
+    def file_name(self) -> str:
+        """The name of its parts, made of the configuration and the positions of the first and last run."""
         return f"{self.configuration:04d}-{self.start:09d}-{self.stop - 1:09d}.parquet"
 
 
-def parts(folder: Path) -> list[Part]:
+def parts(folder: Path) -> list[Span]:
     """Return the finished parts, ordered by configuration and first run, and then longest first."""
     matches = (_NAME.fullmatch(path.name) for path in entries(folder / "runs"))
-    finished = (Part(int(m[1]), int(m[2]), int(m[3]) + 1) for m in matches if m)
+    finished = (Span(int(m[1]), int(m[2]), int(m[3]) + 1) for m in matches if m)
     return sorted(finished, key=lambda part: (part.configuration, part.start, -part.stop))
 
 
-def disjoint(ordered: Iterable[Part]) -> list[Part]:
+def disjoint(ordered: Iterable[Span]) -> list[Span]:
     """Drop every part that overlaps an earlier one. The input must be in the order of `parts`."""
-    kept: list[Part] = []
+    kept: list[Span] = []
     for part in ordered:
         if not kept or part.configuration > kept[-1].configuration or part.start >= kept[-1].stop:
             kept.append(part)
@@ -88,15 +100,20 @@ def arrow_types() -> dict[str, pa.DataType]:
     }
 
 
-def read(folder: Path, table: str, part: Part, kinds: Mapping[str, str]) -> list[dict[str, Any]]:
-    """Return the rows of one part, with the columns `kinds`. Raise TraceError if it is corrupt."""
+def columns(table: str) -> Columns:
+    """Return the columns of a part that follow those of its configuration."""
+    return {"seed": "seed"} | TABLES[table]
+
+
+def read(folder: Path, table: str, part: Span) -> list[dict[str, Any]]:
+    """Return the rows of one part. Raise TraceError if it is corrupt."""
     import pyarrow as pa
     import pyarrow.parquet as pq
 
-    path, types = folder / table / part.name, arrow_types()
+    path, types, kinds = folder / table / part.file_name, arrow_types(), columns(table)
     try:
         with open_file(path) as file, pq.ParquetFile(file) as stored:
-            rows, runs = stored.metadata.num_rows, part.stop - part.start
+            rows, runs = stored.metadata.num_rows, part.length
             if rows > ROWS_MAX or (table == "runs" and rows != runs):
                 raise TraceError(f"{path}: damaged: found {rows} rows of {runs} runs")
             for name, kind in kinds.items():

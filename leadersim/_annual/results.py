@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING, Any
 from analysis.answers import LABELS, Answer, Conclusion, Displayed, Finding, Paragraph, Step, by_severity
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import counted, format_frequency, listed
-from analysis.measures.columns import AT_LEAST
+from analysis.measures.columns import AT_LEAST, Row
+from analysis.sweep_files import Span
 from analysis.verdict import ACCEPTED
 from leadersim._annual.estimator import StratumSample, Yearly, needed, prediction_interval, yearly
 from leadersim._annual.findings import of_estimates, of_incidents, of_missed_faults, verdict
@@ -25,8 +26,6 @@ from leadersim._arguments import Overrides, Source, checked
 from leadersim._loading import load, notices_of
 from leadersim._replay_command import origin, quoted
 from leadersim._runner.notebook_progress import progress
-from leadersim._sweeps.grid import Span
-from leadersim._sweeps.store import Row
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.run import topology_of

@@ -20,11 +20,12 @@ from pathlib import Path
 from typing import Any
 
 from analysis.answers import Finding
+from analysis.measures.columns import Row
+from analysis.sweep_files import Span
 from leadersim._annual.strata import Incidents, measure
 from leadersim._sweeps.dispatch import Dispatch
-from leadersim._sweeps.grid import Span
 from leadersim._sweeps.pools import Pool, pool_for
-from leadersim._sweeps.store import LOCK, Row, check_resumable, gaps
+from leadersim._sweeps.store import LOCK, check_resumable, gaps
 from leadersim._sweeps.user_code import UserCode
 from leadersim._sweeps.worker import CODE, ChunkResult, Work
 from sim.errors import UserError, one_line

@@ -12,7 +12,7 @@ from typing import Any
 
 from analysis.answers import Severity
 from analysis.findings import ANOMALY_CODES
-from analysis.measures.columns import AT_LEAST
+from analysis.measures.columns import AT_LEAST, Row, Rows
 from analysis.measures.metrics import HEADLINE_ANOMALIES, METRICS, Metrics, anomaly_metric
 from analysis.summary.findings import UNTESTED
 from analysis.summary.rows import rows_of
@@ -22,7 +22,6 @@ from analysis.verdict import judge
 from leadersim._annual.arrivals import QUIET, SEVERAL, YEAR_S, Arrivals, Band, Strike, causes_of
 from leadersim._annual.slow_fsyncs import with_slow_fsyncs
 from leadersim._loading import from_dict
-from leadersim._sweeps.store import Row, Rows
 from protocols.api import MS, SECOND
 from sim.errors import UserError
 from sim.rng.distributions import Histogram

@@ -12,7 +12,7 @@ from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, CancelledError, 
 from dataclasses import replace
 from heapq import heappop, heappush
 
-from leadersim._sweeps.grid import Span
+from analysis.sweep_files import Span
 from leadersim._sweeps.pools import PATIENCE_S, Pool
 from leadersim._sweeps.store import crashed
 from leadersim._sweeps.worker import ChunkResult, Work, run_chunk

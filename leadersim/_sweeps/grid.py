@@ -93,21 +93,6 @@ class Configuration:
         return replay.command(self.source, seed, self.flags)
 
 
-@dataclass(frozen=True, slots=True, order=True)
-class Span:
-    """A half-open range of positions in the list of seeds, for the configuration with that index."""
-
-    configuration: int
-    start: int
-    stop: int
-    failures: int = 0
-
-    @property
-    def length(self) -> int:
-        """The number of runs."""
-        return self.stop - self.start
-
-
 def split_vary(argument: str) -> tuple[str, tuple[str, ...]]:
     """Split `path=v1,v2` into the path and its values. Commas inside brackets or quotes do not separate.
 

@@ -10,15 +10,17 @@ from pathlib import Path
 from typing import Any
 
 from analysis.answers import Finding
+from analysis.measures.columns import Rows
 from analysis.summary.comparison import Purpose
 from analysis.summary.summary import SUMMARY_METRICS, Summary
 from analysis.sweep import Sweep
+from analysis.sweep_files import Span
 from leadersim._arguments import Overrides, Seeds, Source, seed_list, settings, sources, varied
 from leadersim._runner.single import run
 from leadersim._sweeps.dispatch import TARGET_S, Dispatch, Finished
-from leadersim._sweeps.grid import Configuration, Refused, Span, configurations, each_of
+from leadersim._sweeps.grid import Configuration, Refused, configurations, each_of
 from leadersim._sweeps.pools import pool_for
-from leadersim._sweeps.store import Rows, SweepStore, gaps
+from leadersim._sweeps.store import SweepStore, gaps
 from leadersim._sweeps.user_code import UserCode, file_digest
 from leadersim._sweeps.worker import ALL_METRICS, CODE, ChunkResult, Work, run_chunk
 from protocols.api import SECOND

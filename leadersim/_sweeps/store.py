@@ -20,14 +20,12 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-import analysis.measures.columns
 from analysis import sweep_files
-from analysis.measures.columns import OUTCOME, Columns
-from analysis.measures.columns import Row as Row
-from analysis.measures.columns import Rows as Rows
+from analysis.measures.columns import OUTCOME, Row, Rows
 from analysis.measures.metrics import METRICS
 from analysis.sweep import STORED
-from leadersim._sweeps.grid import Configuration, Span
+from analysis.sweep_files import Span
+from leadersim._sweeps.grid import Configuration
 from sim.errors import TraceError, UserError
 from sim.files import delete, entries, lock, write_atomically, write_text
 
@@ -39,10 +37,6 @@ if TYPE_CHECKING:
 LOCK = ".lock"
 CRASHED = "crashed"
 """The verdict of a run that a bug in leadersim ended. The column `error` has the traceback."""
-TABLES = STORED
-COLUMNS: dict[str, Columns] = {
-    name: {"seed": "seed", **analysis.measures.columns.TABLES[name]} for name in TABLES
-}
 
 
 def crashed(seed: int, error: str, verdict: str = CRASHED) -> Rows:
@@ -60,7 +54,10 @@ def schema(table: str, paths: Iterable[str]) -> pa.Schema:
     configuration = ("scenario", "protocol", *(f"vary.{path}" for path in paths))
     return pa.schema(
         [pa.field(name, pa.string()) for name in configuration]
-        + [pa.field(name, types[kind], metadata=units.get(name)) for name, kind in COLUMNS[table].items()]
+        + [
+            pa.field(name, types[kind], metadata=units.get(name))
+            for name, kind in sweep_files.columns(table).items()
+        ]
     )
 
 
@@ -103,9 +100,9 @@ class SweepStore:
         description = self.folder / sweep_files.DESCRIPTION
         if os.path.lexists(description):
             check_resumable(self.folder, "a sweep", sweep_files.describe(self.folder), self._identity, resume)
-            finished = {part(span).name for span in self.spans()}
+            finished = {span.file_name for span in self.spans()}
             # Delete parts that are incomplete or overlap others. `runs` goes first: it marks completion.
-            for table in reversed(TABLES):
+            for table in reversed(STORED):
                 for path in entries(self.folder / table, "*.par*"):
                     if path.name not in finished:
                         delete(path)
@@ -119,29 +116,24 @@ class SweepStore:
 
     def spans(self) -> list[Span]:
         """Return the finished chunks in order. Of two that overlap, only one is returned."""
-        return [Span(*saved) for saved in sweep_files.disjoint(sweep_files.parts(self.folder))]
+        return sweep_files.disjoint(sweep_files.parts(self.folder))
 
     def write(self, configuration: Configuration, span: Span, rows: Rows) -> None:
         """Write the parts of a chunk. Raise UserError if that fails."""
         import pyarrow.parquet as pq
 
-        for table in TABLES:
+        for table in STORED:
             contents = arrow(table, configuration, rows.get(table, ()))
             write_atomically(
-                self.folder / table / part(span).name, partial(pq.write_table, contents, compression="zstd")
+                self.folder / table / span.file_name, partial(pq.write_table, contents, compression="zstd")
             )
 
     def read(self, span: Span) -> Rows:
         """Return the rows of a finished chunk from all tables."""
         try:
-            return {name: sweep_files.read(self.folder, name, part(span), COLUMNS[name]) for name in TABLES}
+            return {name: sweep_files.read(self.folder, name, span) for name in STORED}
         except TraceError as error:
-            raise UserError(f"{error}; remove {part(span).name} in runs/") from error
-
-
-def part(span: Span) -> sweep_files.Part:
-    """Return the part that holds a chunk. Its `name` is that of the files."""
-    return sweep_files.Part(span.configuration, span.start, span.stop)
+            raise UserError(f"{error}; remove {span.file_name} in runs/") from error
 
 
 def gaps(finished: Sequence[Span], wanted: Iterable[Span]) -> Iterator[Span]:

@@ -17,13 +17,15 @@ from typing import Any
 import analysis
 import protocols
 import sim
+from analysis.measures.columns import Rows
 from analysis.measures.metrics import METRICS, Metrics
 from analysis.summary import runs
 from analysis.summary.rows import rows_of
+from analysis.sweep import STORED
 from analysis.verdict import judge
 from leadersim._runner.single import simulate
 from leadersim._runner.user_traceback import user_traceback
-from leadersim._sweeps.store import TABLES, Rows, crashed
+from leadersim._sweeps.store import crashed
 from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError
 from sim.scenario import Scenario
 
@@ -126,7 +128,7 @@ def _rows(scenario: Scenario, seed: int, names: Collection[str], tables: bool) -
     measured = Metrics(result)
     verdict = judge(result, scenario.preconditions, scenario.expect, measured, among_many=True)
     metrics = [name for name in names if name != "digest"]
-    return rows_of(measured, verdict, metrics, TABLES[:-1] if tables else runs.TABLES)
+    return rows_of(measured, verdict, metrics, STORED[:-1] if tables else runs.TABLES)
 
 
 # The code version -----------------------------------------------------------------------------------

@@ -13,8 +13,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from analysis.sweep_files import Span
 from leadersim._sweeps.dispatch import Chunker, Dispatch, Finished
-from leadersim._sweeps.grid import Span
 from leadersim._sweeps.pools import Pool
 from leadersim._sweeps.store import CRASHED
 from leadersim._sweeps.worker import ChunkResult, Work

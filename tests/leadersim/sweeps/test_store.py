@@ -12,14 +12,15 @@ import pyarrow.parquet as pq
 import pytest
 
 import leadersim
-from analysis.measures.columns import OUTCOME
+from analysis.measures.columns import OUTCOME, Row
 from analysis.measures.metrics import METRICS
 from analysis.summary.runs import TABLES as SUMMARY_TABLES
+from analysis.sweep import STORED
+from analysis.sweep_files import Span, columns
 from leadersim import run
 from leadersim._loading import from_dict
 from leadersim._sweeps import plan, run_sweep, sweep
-from leadersim._sweeps.grid import Span
-from leadersim._sweeps.store import COLUMNS, TABLES, Row, SweepStore, gaps, part
+from leadersim._sweeps.store import SweepStore, gaps
 from leadersim._sweeps.worker import Work, fingerprint, run_chunk, run_one
 from sim.errors import TraceError, UserError
 
@@ -58,7 +59,7 @@ def test_rows_are_those_of_the_result(table: str) -> None:
     found = rows_of_one()[table]
 
     assert len(expected) > 0
-    assert list(COLUMNS[table]) == ["seed", *expected.columns]
+    assert list(columns(table)) == ["seed", *expected.columns]
     assert len(found) == len(expected)
     for mine, theirs in zip(found, expected.astype(object).to_dict("records"), strict=True):
         assert list(mine) == ["seed", *theirs]
@@ -76,7 +77,7 @@ def test_run_row_has_verdict_digest_and_every_metric() -> None:
     (row,) = rows_of_one()["runs"]
     result = run(from_dict(TOY), seed=3)
 
-    assert row.keys() == COLUMNS["runs"].keys()
+    assert row.keys() == columns("runs").keys()
     assert (row["seed"], row["digest"], row["verdict"]) == (3, result.digest, result.verdict.status)
     assert {name: row[name] for name in METRICS} == {name: result.metrics[name] for name in METRICS}
 
@@ -172,7 +173,7 @@ def test_chunk_counts_as_finished_only_with_its_runs(tmp_path: Path) -> None:
     store = made.store(tmp_path, resume=False)
     list(run_sweep(made, store, jobs=1))
     (span,) = store.spans()
-    (tmp_path / "runs" / part(span).name).unlink()
+    (tmp_path / "runs" / span.file_name).unlink()
 
     assert store.spans() == []
     assert [batch.fresh for batch in run_sweep(made, store, jobs=1)] == [True]
@@ -184,13 +185,13 @@ def test_left_overs_of_a_killed_client_are_removed(tmp_path: Path) -> None:
     made = plan(TOY, seeds=range(1))
     list(run_sweep(made, made.store(tmp_path, resume=False), jobs=1))
     half = tmp_path / "runs" / ".0000-000000001-000000002.parquet.99.part"
-    orphan = tmp_path / "leader_changes" / part(Span(0, 1, 3)).name
+    orphan = tmp_path / "leader_changes" / Span(0, 1, 3).file_name
     for left in (half, orphan):
         left.write_text("left")
     made.store(tmp_path, resume=True)
 
     assert [half.exists(), orphan.exists()] == [False, False]
-    assert [path.name for path in tmp_path.glob("*/*")] == [part(Span(0, 0, 1)).name] * len(TABLES)
+    assert [path.name for path in tmp_path.glob("*/*")] == [Span(0, 0, 1).file_name] * len(STORED)
 
 
 def test_directory_of_a_sweep_is_not_overwritten(tmp_path: Path) -> None:
@@ -219,7 +220,7 @@ def test_empty_tables_have_their_columns(tmp_path: Path) -> None:
     sweep(plain, seeds=range(2), out=tmp_path, jobs=1)
     found = pq.read_table(tmp_path / "split_brain")
 
-    assert (found.num_rows, found.column_names) == (0, ["scenario", "protocol", *COLUMNS["split_brain"]])
+    assert (found.num_rows, found.column_names) == (0, ["scenario", "protocol", *columns("split_brain")])
 
 
 def test_nothing_is_nan() -> None:
@@ -260,7 +261,7 @@ def test_runs_are_never_counted_twice(tmp_path: Path) -> None:
 def test_damaged_parts_are_named(tmp_path: Path) -> None:
     """Cut off, of another type, or without a column: one line that names the file."""
     sweep(TOY, seeds=range(2), out=tmp_path, jobs=1)
-    file = tmp_path / "runs" / part(Span(0, 0, 2)).name
+    file = tmp_path / "runs" / Span(0, 0, 2).file_name
     whole, table = file.read_bytes(), pq.read_table(file)
     names = [name if name != "digest" else "other" for name in table.column_names]
     as_text = table.set_column(table.column_names.index("seed"), "seed", [["0", "1"]])
