@@ -7,7 +7,7 @@ import os
 import re
 from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass, replace
-from functools import cached_property, partial
+from functools import cached_property
 from importlib.metadata import PackageNotFoundError, version
 from math import inf
 from operator import attrgetter
@@ -118,7 +118,7 @@ class Result(Run, Displayed):
     @cached_property
     def verdict(self) -> Verdict:
         """Whether the run passed, failed or was inconclusive, and why."""
-        return judge(self, self.preconditions, self.expect, self.metrics)
+        return judge(self.metrics, self.preconditions, self.expect)
 
     def __bool__(self) -> bool:
         """Return `verdict.ok`, so that an `assert` cannot pass by mistake."""
@@ -133,7 +133,7 @@ class Result(Run, Displayed):
             self.protocol,
             # The verdict of a single run has judged the percentiles already.
             expect=[each for each in self.expect or () if not each.percentile],
-            replay=partial(with_seed, self.replay),
+            replay=self.replay,
             title=start.title,
             description=start.description,
             notices=self.notices,
@@ -346,7 +346,7 @@ class Result(Run, Displayed):
 
         directory = Path(directory)
         saved = {
-            "leadersim": _version(),
+            "leadersim": installed_version(),
             **self.as_dict(),
             "replay": self.replay,
             "level": self.level,
@@ -381,21 +381,17 @@ def year_steps(summary: Summary, scenario: Scenario | None) -> list[Step]:
     ]
 
 
-def with_seed(command: str, seed: int) -> str:
-    """Return a replay command with another seed."""
-    return re.sub(r" --seed \d+", f" --seed {seed}", command, count=1)
-
-
 def _as_year(replay: str) -> str:
     """Turn a `leadersim run` command into the `leadersim year` command for the same scenario."""
     return re.sub(r" --seed \d+", "", replay.replace("leadersim run", "leadersim year", 1), count=1)
 
 
-def _version() -> str:
+def installed_version() -> str:
+    """Return the version of leadersim, or "checkout" if it is not installed."""
     try:
         return version("leadersim")
     except PackageNotFoundError:
-        return "not installed"  # run from a checkout
+        return "checkout"
 
 
 # Reading -----------------------------------------------------------------------------------------

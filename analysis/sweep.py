@@ -6,7 +6,7 @@ import json
 import os
 from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property, partial
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
@@ -15,11 +15,11 @@ from analysis.answers import Answer, Conclusion, Displayed, Finding
 from analysis.grouping import group_by
 from analysis.measures.columns import KEY, series, shown, with_columns
 from analysis.measures.metrics import METRICS
-from analysis.result import Result, read_run, with_seed
+from analysis.result import Result, read_run
 from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES as SUMMARY_TABLES
-from analysis.summary.summary import Summary
+from analysis.summary.summary import Summary, with_seed
 from analysis.verdict import judge
 from sim.errors import TraceError, UserError
 from sim.file_kinds import run_folders
@@ -278,13 +278,12 @@ def gather(results: Sequence[Result]) -> Sweep:
     for number, runs in group_by(results, variants.of_run).items():
         runs.sort(key=lambda run: run.seed)
         first, varied = runs[0], {Variants.SETTING: number} if variants.are_needed else {}
-        replay = partial(with_seed, first.replay)
-        words = {"title": first.summary.title, "description": first.description}
         summary = Summary(
-            first.name, first.protocol, varied, first.expect or (), replay, notices=first.notices, **words
-        )
+            first.name, first.protocol, varied, first.expect or (), first.replay,
+            title=first.metrics.facts.start.title, description=first.description, notices=first.notices,
+        )  # fmt: skip
         for run in runs:
-            verdict = judge(run, run.preconditions, run.expect, run.metrics, among_many=True)
+            verdict = judge(run.metrics, run.preconditions, run.expect, among_many=True)
             summary.add(rows_of(run.metrics, verdict, METRICS, STORED[:-1]))
         by_summary[summary] = runs
     scenarios = {summary: run.scenario.as_dict() for summary, (run, *_) in by_summary.items() if run.scenario}
@@ -334,8 +333,7 @@ def _summary(described: Mapping[str, Any]) -> Summary:
     if any(c.percentile and (c.percentile not in PERCENTILES or c.metric not in METRICS) for c in expect):
         raise ValueError("unknown expectation")
     varied = {path: str(value) for path, value in described["vary"].items()}
-    replay = partial(with_seed, str(described["replay"]))
     words = {key: str(described["values"].get(key) or "") for key in ("title", "description")}
-    scenario, protocol = str(described["scenario"]), str(described["protocol"])
+    scenario, protocol, replay = (str(described[key]) for key in ("scenario", "protocol", "replay"))
     notices = map(Finding.from_dict, described["notices"])
     return Summary(scenario, protocol, varied, expect, replay, notices=notices, **words)

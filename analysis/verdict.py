@@ -17,7 +17,6 @@ from analysis.measures.expectations import ConditionOutcome, outcome_in
 from analysis.measures.metrics import Metrics
 from sim.trace.expectation import VIOLATION_PREFIX, Condition
 from sim.trace.records import LOST_STATE, Violated
-from sim.trace.run_data import Run
 
 Status = Literal["pass", "unsafe_as_expected", "fail", "inconclusive"]
 ACCEPTED = ("pass", "unsafe_as_expected")
@@ -138,13 +137,12 @@ class Verdict:
 
 
 def judge(
-    run: Run,
+    metrics: Metrics,
     preconditions: Sequence[Condition],
     expect: Sequence[Condition] | None,
-    measured: Metrics | None = None,
     among_many: bool = False,
 ) -> Verdict:
-    """Apply the rules described in `Verdict`. Pass the metrics as `measured` to avoid recomputing them.
+    """Apply the rules described in `Verdict` to the metrics of a run.
 
     A right-censored duration can still decide an expectation: "< 1s" is false for a run that ended after 20 s
     without a leader. If `expect` is None, the expectations are unknown and the run cannot pass. If the run is
@@ -153,7 +151,6 @@ def judge(
     Raises:
         KeyError: A condition names an unknown metric.
     """
-    metrics = Metrics(run) if measured is None else measured
     stated = expect or ()
     reached = tuple(outcome_in(metrics, condition) for condition in preconditions)
     expected = tuple(outcome_in(metrics, each) for each in stated if not (among_many and each.percentile))

@@ -250,9 +250,6 @@ class ScenarioItem(pytest.Item):
         self._scenario = scenario
         self._reporter = reporter
         self._seed = seed
-        self._replay = replay_command.command(
-            self.path, seed, replay_command.flags(None, (), scenario.needs_trust)
-        )
 
     def runtest(self) -> None:
         """Run the scenario. The test fails unless the verdict is `ok`."""
@@ -265,7 +262,6 @@ class ScenarioItem(pytest.Item):
             **{name: value for name, value in result.metrics.items() if value is not None},
         }
         self.user_properties += properties.items()
-        result.replay = self._replay
         _record_findings(self, result.summary._answer(), result.verdict.ok)
         if not result.verdict.ok:
             pytest.fail(self._reporter.failure(result), pytrace=False)
@@ -274,7 +270,7 @@ class ScenarioItem(pytest.Item):
         """Return the report of a failed run, or the traceback of an unexpected exception."""
         if isinstance(excinfo.value, pytest.fail.Exception):
             return str(excinfo.value)
-        return f"{_failure(self, excinfo)}\nreplay: {self._replay}"
+        return f"{_failure(self, excinfo)}\nreplay: {replay_command.command(self._scenario, self._seed)}"
 
     def reportinfo(self) -> tuple[Path, int, str]:
         """Return the location and the name of the test."""

@@ -35,9 +35,10 @@ def origin(scenario: Scenario) -> tuple[str, tuple[str, ...]]:
     return BLANK, flags(None, settings, scenario.needs_trust)
 
 
-def command(source: Path | str, seed: int, changes: Iterable[str] = ()) -> str:
-    """Return the `leadersim run` command, quoted for a shell. `changes` is the result of `flags`."""
-    return quoted(["leadersim", "run", shortest(source), "--seed", str(seed), *changes])
+def command(scenario: Scenario, seed: int) -> str:
+    """Return the `leadersim run` command for a scenario and a seed, quoted for a shell."""
+    source, changes = origin(scenario)
+    return quoted(["leadersim", "run", source, "--seed", str(seed), *changes])
 
 
 def quoted(arguments: Iterable[str]) -> str:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy
 from dataclasses import replace
 from functools import cached_property
@@ -74,7 +75,7 @@ class Summary(Runs, Displayed):
         protocol: The name of the protocol.
         varied: The values of the settings that distinguish this configuration from others, as text by path.
         expect: The scenario's expectations. Those on percentiles are checked here, over all runs.
-        replay: A function from a seed to the command that repeats its run.
+        replay: The command that repeats any one of the runs, with its `--seed`. It may be empty.
         title: The title of the scenario. The default is its name.
         description: The description of the scenario.
         notices: The findings that follow from the scenario's settings, whatever happens in its runs.
@@ -92,7 +93,7 @@ class Summary(Runs, Displayed):
         protocol: str,
         varied: Mapping[str, str] | None = None,
         expect: Sequence[Condition] = (),
-        replay: Callable[[int], str] | None = None,
+        replay: str = "",
         *,
         title: str = "",
         description: str = "",
@@ -227,7 +228,7 @@ class Summary(Runs, Displayed):
         Args:
             seed: The seed of the run.
         """
-        return self._replay(seed) if self._replay else ""
+        return with_seed(self._replay, seed)
 
     @property
     def system(self) -> str:
@@ -328,6 +329,11 @@ class Summary(Runs, Displayed):
             return
         if deciding.metric or deciding.code == "expectation-failed":
             yield Step("why", command=explaining(replay))
+
+
+def with_seed(command: str, seed: int) -> str:
+    """Return a replay command with another seed."""
+    return re.sub(r" --seed \d+", f" --seed {seed}", command, count=1)
 
 
 def explaining(replay: str) -> str:

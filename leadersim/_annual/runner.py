@@ -92,7 +92,7 @@ class IncidentRunner:
 
         def work(span: Span) -> Work:
             numbers = [incidents.number(span.configuration, at) for at in range(span.start, span.stop)]
-            return Work(payload, numbers, run=measure)
+            return Work(payload, numbers, measure)
 
         def keep(span: Span, done: ChunkResult) -> None:
             self._seconds_per_run = done.seconds_per_run

@@ -252,7 +252,7 @@ def _judged(metrics: Metrics, figures: Row) -> Row:
     Two kinds of findings do not count: those about the start-up, which the figures leave out, and warnings
     about what the run tested, which only all incidents together can settle.
     """
-    start, verdict = metrics.facts.start, judge(metrics.facts.run, (), (), metrics)
+    start, verdict = metrics.facts.start, judge(metrics, (), ())
     summary = Summary("incident", start.protocol).add(rows_of(metrics, verdict, SUMMARY_METRICS, TABLES))
     absent = {metric_of(name) for name, value in figures.items() if not value}
     serious = (finding for finding in summary.findings if finding.is_serious)

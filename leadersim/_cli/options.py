@@ -15,6 +15,7 @@ from leadersim._cli.output.console import (
     read_names,
     read_seed,
     read_seeds_or_count,
+    say,
 )
 from leadersim._cli.output.documents import is_document
 
@@ -43,9 +44,9 @@ class Request:
     @classmethod
     def of(
         cls,
-        seed: int | None,
-        seeds: range | None,
         trust: bool,
+        seed: int | None = None,
+        seeds: range | None = None,
         safety: bool = False,
         allow_code: bool = True,
         **flags: Any,
@@ -53,9 +54,9 @@ class Request:
         """Build a request from parsed options. Modules and files that the options name become trusted.
 
         Args:
+            trust: The value of --trust.
             seed: The value of --seed, which becomes a range of one seed.
             seeds: The value of --seeds.
-            trust: The value of --trust.
             safety: Check only the protocol's guarantees, not the scenario's expectations and preconditions.
             allow_code: False for --dry-run, which refuses --trust and modules before anything is importable.
             **flags: The other fields.
@@ -66,12 +67,17 @@ class Request:
             raise click.UsageError("--seed and --seeds exclude each other", click.get_current_context())
         if safety:
             flags["overrides"] = (*SAFETY_ONLY, *flags["overrides"])
-        named = words([*flags["protocols"], *flags["overrides"], *flags["vary"]])
+        named = words([*flags["protocols"], *flags["overrides"], *flags.get("vary", ())])
         if not allow_code and (trust or modules(named)):
             raise click.UsageError("--dry-run runs no code, so it takes neither --trust nor a module")
         find_modules_here(None if trust else modules(named))
         seeds = seeds if seed is None else range(seed, seed + 1)
         return cls(seeds=seeds, trusted=trust or named, **flags)
+
+    @property
+    def protocol(self) -> str | None:
+        """The first protocol that --protocol names, if any."""
+        return next(iter(self.protocols), None)
 
     @property
     def document(self) -> Path | None:
@@ -88,6 +94,11 @@ class Request:
         """Whether this is a sweep rather than one run per scenario."""
         several = max(len(self.seeds or ()), len(self.protocols)) > 1
         return several or bool(self.vary or self.scheduler or self.resume)
+
+    def say_written(self, files: Path | str) -> None:
+        """Say that files were written, unless the request is quiet."""
+        if not self.quiet:
+            say(f"wrote {files}")
 
 
 def request_options(command: Any) -> Any:
@@ -134,13 +145,6 @@ _OPTIONS = (
     ),
     color_option,
 )  # fmt: skip
-
-
-def is_several(paths: tuple[str, ...]) -> bool:
-    """Return whether the paths contain more than one scenario."""
-    from sim.scenario import find
-
-    return len(find(paths)) > 1
 
 
 def need_paths(request: Request) -> None:

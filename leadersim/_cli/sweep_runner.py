@@ -14,7 +14,7 @@ from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from analysis.verdict import ACCEPTED
-from leadersim._cli.options import Request, is_several
+from leadersim._cli.options import Request
 from leadersim._cli.output.console import (
     OF_VERDICT,
     Exit,
@@ -33,6 +33,7 @@ from leadersim._sweeps import SweepPlan, plan, run_sweep
 from leadersim._sweeps.grid import split_vary
 from leadersim.errors import SweepLost
 from sim.errors import UserError
+from sim.scenario import find
 
 
 def measure(request: Request, purpose: Purpose = "sweep", goal: str = "downtime") -> Exit:
@@ -57,7 +58,7 @@ def plan_sweep(request: Request, purpose: Purpose = "sweep", goal: str = "downti
         overrides=request.overrides,
         purpose=purpose,
         goal=goal,
-        may_skip=is_several(request.paths),
+        may_skip=len(find(request.paths)) > 1,
         trusted=request.trusted,
     )
 
@@ -118,8 +119,7 @@ class SweepRunner:
                 say("finished runs are saved; add --resume to the same command to continue")
         if request.document is not None and sweep is not None:
             write_document(request.document, [sweep])
-            if not request.quiet:
-                say(f"wrote {request.document}")
+            request.say_written(request.document)
         if request.folder is not None:
             say(f"rows: {request.folder}/runs/ outages/ split_brain/ leader_changes/ ... (Parquet)")
         return worst(codes)
@@ -133,7 +133,7 @@ class SweepRunner:
         else:
             answer = sweep._answer(self._request.verbose)
             if isinstance(sweep.summary, Summary):
-                steps = year_steps(sweep.summary, self.plan.configurations[0].load())
+                steps = year_steps(sweep.summary, self.plan.configurations[0].scenario)
                 answer = replace(answer, steps=[*answer.steps, *steps])
             sys.stdout.write(rendered(answer))
 

@@ -87,7 +87,7 @@ def explain(
     loaded = load(scenario, overrides, protocol, trusted=trusted)
     case = {**loaded.written, "seed": loaded.seed if seed is None else seed}
     source, flags = replay_command.origin(loaded)
-    replay = replay_command.command(source, case["seed"], flags)
+    replay = replay_command.command(loaded, case["seed"])
     with chdir(Path(loaded.source).absolute().parent):  # files that the scenario names are relative to it
         start_s = work_s()
         incident, finding, signature = _incident(loaded, case)

@@ -56,12 +56,11 @@ def run(
     """
     resolved = load(scenario, overrides, protocol)
     run_seed = resolved.seed if seed is None else seed
-    source, flags = replay_command.origin(resolved)
     return Result(
         **vars(simulate(resolved, run_seed, trace, progress=progress)),
         preconditions=resolved.preconditions,
         expect=resolved.expect,
-        replay=replay_command.command(source, run_seed, flags),
+        replay=replay_command.command(resolved, run_seed),
         scenario=resolved,
         excerpt=partial(simulation.excerpt, resolved, run_seed),
         notices=notices_of(resolved),

@@ -41,6 +41,7 @@ from analysis.measures.metrics import METRICS, format_metric
 from analysis.summary.findings import UNTESTED
 from analysis.summary.summary import Summary
 from analysis.verdict import ACCEPTED, decide
+from leadersim._replay_command import origin
 from leadersim._sweeps.grid import Configuration, settings
 from leadersim._sweeps.user_code import UserCode, file_digest
 from leadersim._sweeps.worker import CODE
@@ -115,9 +116,9 @@ class Recorded:
         """Return the baseline entry for these runs. Metrics without a mean are left out."""
         means = {name: _mean(summary, name) for name in COMPARED}
         return cls(
-            configuration.scenario,
-            configuration.protocol,
-            configuration.source,
+            summary.scenario,
+            summary.protocol,
+            origin(configuration.scenario)[0],
             (*overrides, *settings(configuration.varied)),
             input_digest(configuration),
             summary.runs,
@@ -131,7 +132,7 @@ class Recorded:
 
 def input_digest(configuration: Configuration) -> str:
     """Return a digest of a scenario's file, data and code. A change in them may affect only a later seed."""
-    scenario = configuration.load()
+    scenario = configuration.scenario
     data = [file_digest(path) for _, path in scenario._data_files]
     texts = [configuration.text, data, UserCode.of(scenario.written).fingerprints()]
     return blake2b(json.dumps(texts).encode(), digest_size=8).hexdigest()

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import json
-import pickle
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from itertools import product
+from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis.answers import Finding
+from analysis.grouping import group_by
 from analysis.summary.summary import Summary
 from leadersim import _replay_command as replay
 from leadersim._arguments import Source
@@ -24,8 +25,6 @@ if TYPE_CHECKING:
 
 Varied = dict[str, str]
 """The varied settings of a configuration, as text: {"network.loss": "5%"}."""
-Refused = tuple[str, Varied, str]
-"""An invalid combination: the protocol ("" for the scenario's own), the varied settings, and the reason."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,64 +32,41 @@ class Configuration:
     """One combination of a scenario, a protocol and varied settings.
 
     Attributes:
-        scenario: The name of the scenario.
-        protocol: The name of the protocol.
+        scenario: The scenario, with that protocol and those settings.
         varied: The values of the varied settings.
-        source: The scenario's file, as a user would type it.
-        flags: The command-line flags that reproduce this configuration.
-        payload: The pickled scenario.
         text: The contents of the scenario's file.
         notices: The findings that follow from its settings.
     """
 
-    scenario: str
-    protocol: str
+    scenario: Scenario
     varied: Varied
-    source: str
-    flags: tuple[str, ...]
-    payload: bytes
     text: str
-    notices: tuple[Finding, ...] = ()
+    notices: tuple[Finding, ...]
 
     @property
     def key(self) -> tuple[str, ...]:
         """The leading columns of this configuration's rows: scenario, protocol and varied values."""
-        return self.scenario, self.protocol, *self.varied.values()
-
-    @property
-    def label(self) -> str:
-        """A name for messages, such as `leader-crash raft network.loss=5%`."""
-        return " ".join([self.scenario, self.protocol, *settings(self.varied)])
-
-    def load(self) -> Scenario:
-        """Return the scenario, ready to run."""
-        scenario: Scenario = pickle.loads(self.payload)
-        return scenario
+        return self.scenario.name, self.scenario.protocol.name, *self.varied.values()
 
     def summary(self) -> Summary:
         """Return an empty summary, to which the rows of this configuration can be added."""
-        scenario = self.load()
+        scenario = self.scenario
         return Summary(
-            self.scenario, self.protocol, self.varied, scenario.expect, self.replay,
+            scenario.name, scenario.protocol.name, self.varied, scenario.expect, replay.command(scenario, 0),
             title=scenario.title, description=scenario.description, notices=self.notices,
         )  # fmt: skip
 
     def described(self) -> dict[str, Any]:
         """Return what `analysis.sweep` needs to rebuild the summary and to repeat a run, as JSON values."""
-        scenario = self.load()
         return {
-            "scenario": self.scenario,
-            "protocol": self.protocol,
+            "scenario": self.scenario.name,
+            "protocol": self.scenario.protocol.name,
             "vary": self.varied,
-            "expect": [asdict(condition) for condition in scenario.expect],
+            "expect": [asdict(condition) for condition in self.scenario.expect],
             "notices": [finding.as_dict() for finding in self.notices],
-            "replay": self.replay(0),
-            "values": scenario.as_dict(),
+            "replay": replay.command(self.scenario, 0),
+            "values": self.scenario.as_dict(),
         }
-
-    def replay(self, seed: int) -> str:
-        """Return the shell command that replays one seed of this configuration."""
-        return replay.command(self.source, seed, self.flags)
 
 
 def split_vary(argument: str) -> tuple[str, tuple[str, ...]]:
@@ -125,13 +101,13 @@ def configurations(
     protocols: Sequence[str] = (),
     vary: Mapping[str, Sequence[str]] | None = None,
     overrides: Sequence[str] = (),
-    refused: list[Refused] | None = None,
+    refused: list[Finding] | None = None,
     skipped: list[Finding] | None = None,
     trusted: Trusted = True,
 ) -> tuple[Configuration, ...]:
     """Return the configurations, ordered by scenario, then protocol, with the last setting varying fastest.
 
-    If `refused` is a list, invalid combinations are appended to it instead of raising, provided that at least
+    If `refused` is a list, it gets a finding for each invalid combination instead of an error, provided that
     one is valid. If `skipped` is a list, it gets a finding for each scenario that is valid only with its own
     protocol, for example because it names a node that the other protocol lacks.
 
@@ -151,7 +127,7 @@ def configurations(
             for problem in error.problems:
                 problems.setdefault(_as_vary(problem, varied), {})[protocol or ""] = None
             if refused is not None:
-                refused.append((protocol or "", varied, error.problems[0].message))
+                refused.append(_refusal(protocol or "", varied, error))
     if problems and (refused is None or not grid):
         raise ScenarioError([_naming(problem, having, protocols) for problem, having in problems.items()])
     if skipped and not grid:
@@ -226,14 +202,18 @@ def settings(varied: Varied) -> list[str]:
 def _configuration(source: Source, scenario: Scenario, varied: Varied) -> Configuration:
     from leadersim._loading import notices_of
 
-    name, flags = replay.origin(scenario)
     if isinstance(source, str | Path):
         # `load` has checked any links on the way.
         text = decode(read_file(Path(source).resolve(), SIZE_MAX), str(source))
     else:
         text = json.dumps(scenario.written, sort_keys=True)
-    payload, notices = pickle.dumps(scenario), notices_of(scenario)
-    return Configuration(scenario.name, scenario.protocol.name, varied, name, flags, payload, text, notices)
+    return Configuration(scenario, varied, text, notices_of(scenario))
+
+
+def _refusal(protocol: str, varied: Varied, error: ScenarioError) -> Finding:
+    """Return the finding for an invalid combination. `protocol` is "" for the scenario's own."""
+    fields = {"protocol": protocol, "vary": varied, "reason": error.problems[0].message.removesuffix(".")}
+    return Finding("setting-refused", fields, place=" ".join([protocol, *settings(varied)]).strip())
 
 
 def _as_vary(problem: Problem, varied: Varied) -> Problem:
@@ -246,9 +226,7 @@ def _as_vary(problem: Problem, varied: Varied) -> Problem:
 def _check(grid: Sequence[Configuration]) -> None:
     if not grid:
         raise UserError("the cross product of scenarios, protocols and values is empty")
-    keys = [configuration.key for configuration in grid]
-    duplicate = next((configuration for configuration in grid if keys.count(configuration.key) > 1), None)
-    if duplicate is not None:
-        raise UserError(
-            f"two configurations would be named {duplicate.label}; their rows could not be told apart"
-        )
+    for first, *others in group_by(grid, attrgetter("key")).values():
+        if others:
+            name = " ".join([first.scenario.name, first.scenario.protocol.name, *settings(first.varied)])
+            raise UserError(f"two configurations would be named {name}; their rows could not be told apart")

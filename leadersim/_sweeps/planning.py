@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import pickle
 from collections.abc import Callable, Collection, Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from heapq import merge
 from pathlib import Path
 from typing import Any
@@ -18,13 +19,14 @@ from analysis.sweep_files import Span
 from leadersim._arguments import Overrides, Seeds, Source, seed_list, settings, sources, varied
 from leadersim._runner.single import run
 from leadersim._sweeps.dispatch import TARGET_S, Dispatch, Finished
-from leadersim._sweeps.grid import Configuration, Refused, configurations, each_of
+from leadersim._sweeps.grid import Configuration, configurations, each_of
 from leadersim._sweeps.pools import pool_for
 from leadersim._sweeps.store import SweepStore, gaps
 from leadersim._sweeps.user_code import UserCode, file_digest
-from leadersim._sweeps.worker import ALL_METRICS, CODE, ChunkResult, Work, run_chunk
+from leadersim._sweeps.worker import ALL_METRICS, CODE, ChunkResult, Work, rows_of_seed, run_chunk
 from protocols.api import SECOND
 from sim.errors import UserError
+from sim.scenario import Scenario
 from sim.scenario.loading import read_document
 from sim.schema.quantities import written_duration
 from sim.schema.times import written_time_of_day
@@ -63,19 +65,19 @@ def plan(
     left_out = list(_conditions_left_out(listed, trusted)) if purpose == "compare" else []
     if left_out:
         overrides = [*_WITHOUT_CONDITIONS, *overrides]
-    refused: list[Refused] | None = [] if purpose == "tune" else None
+    refused: list[Finding] | None = [] if purpose == "tune" else None
     skipped: list[Finding] | None = [] if may_skip else None
     grid = configurations(listed, protocols, values, overrides, refused, skipped, trusted)
-    names = list(dict.fromkeys(configuration.scenario for configuration in grid))
+    names = list(dict.fromkeys(configuration.scenario.name for configuration in grid))
     if purpose == "tune":
         _check_tunable(names, goal)
     if seeds is None:
-        expected = (each.percentile for configuration in grid for each in configuration.load().expect)
+        expected = (each.percentile for configuration in grid for each in configuration.scenario.expect)
         seeds = default_runs([split_percentile(goal)[1], *expected])
     seeds = seed_list(seeds)
     if len(seeds) > 1:
-        grid = tuple(replace(each, notices=(*each.notices, *_fixed_times(each))) for each in grid)
-    notices = [*map(_refusal, refused or ()), *left_out, *(skipped or ())]
+        grid = tuple(replace(each, notices=(*each.notices, *_fixed_times(each.scenario))) for each in grid)
+    notices = [*(refused or ()), *left_out, *(skipped or ())]
     arguments = {
         "scenarios": names,
         "protocols": list(protocols),
@@ -94,9 +96,8 @@ def _check_tunable(scenarios: Sequence[str], goal: str) -> None:
         raise UserError(f"expected one scenario to tune, found {len(scenarios)}")
 
 
-def _fixed_times(configuration: Configuration) -> Iterator[Finding]:
+def _fixed_times(scenario: Scenario) -> Iterator[Finding]:
     """Yield a finding if a fault strikes at the same phase of the protocol's timers in every run."""
-    scenario = configuration.load()
     times = [fault.fixed_at for fault in scenario.faults if fault.fixed_at and fault.category in _SUDDEN]
     if times:
         ends = times[0], times[0] + min(times[0], 5 * SECOND)
@@ -105,12 +106,6 @@ def _fixed_times(configuration: Configuration) -> Iterator[Finding]:
         else:
             window = "..".join(written_time_of_day(scenario.start_ns + end) for end in ends)
         yield Finding("fixed-fault-times", {"window": window})
-
-
-def _refusal(refused: Refused) -> Finding:
-    protocol, values, reason = refused
-    fields = {"protocol": protocol, "vary": values, "reason": reason.removesuffix(".")}
-    return Finding("setting-refused", fields, place=" ".join([protocol, *settings(values)]).strip())
 
 
 def _conditions_left_out(scenarios: Sequence[Source], trusted: Trusted) -> Iterator[Finding]:
@@ -148,11 +143,11 @@ class SweepPlan:
     @cached_property
     def identity(self) -> dict[str, Any]:
         """What must be the same for a sweep to be resumed."""
-        texts = {configuration.scenario: configuration.text for configuration in self.configurations}
+        texts = {configuration.scenario.name: configuration.text for configuration in self.configurations}
         files = UserCode.of(self.uses).fingerprints() | {
-            f"{name} of the scenario {configuration.scenario}": file_digest(path)
+            f"{name} of the scenario {configuration.scenario.name}": file_digest(path)
             for configuration in self.configurations
-            for name, path in configuration.load()._data_files
+            for name, path in configuration.scenario._data_files
         }
         identity = {"leadersim": CODE, "arguments": self.arguments, "scenarios": texts}
         return identity | ({"files": files} if files else {})
@@ -160,12 +155,12 @@ class SweepPlan:
     @cached_property
     def uses(self) -> list[Mapping[str, Any]]:
         """The scenarios as mappings, which name the user's code."""
-        return [configuration.load().written for configuration in self.configurations]
+        return [configuration.scenario.written for configuration in self.configurations]
 
     @property
     def metrics(self) -> list[str]:
         """The metrics that the summaries need, including the goal and those in `expect:`."""
-        expected = (c.metric for configuration in self.configurations for c in configuration.load().expect)
+        expected = (c.metric for configuration in self.configurations for c in configuration.scenario.expect)
         return list(dict.fromkeys((*SUMMARY_METRICS, split_percentile(self.goal)[0], *expected)))
 
     def store(self, folder: Path, resume: bool) -> SweepStore:
@@ -188,7 +183,7 @@ class SweepPlan:
     def result(self, summaries: Summaries) -> Sweep:
         """Return the sweep of the configurations that have runs. There must be at least one."""
         begun = (each for each in self.configurations if summaries[each.key].runs)
-        scenarios = {summaries[each.key]: each.load().as_dict() for each in begun}
+        scenarios = {summaries[each.key]: each.scenario.as_dict() for each in begun}
         return Sweep(
             list(scenarios), self.purpose, self.goal, self.planned, scenarios, rerun=run, notices=self.notices
         )
@@ -222,11 +217,11 @@ def run_sweep(
         scheduler: A Dask scheduler to use instead.
         metrics: The metrics to compute. With a store, or by default, all metrics and tables are computed.
     """
-    wanted = metrics if store is None else ALL_METRICS
+    rows = partial(rows_of_seed, metrics=metrics if store is None else ALL_METRICS)
+    payloads = [pickle.dumps(configuration.scenario) for configuration in plan.configurations]
 
     def work(span: Span) -> Work:
-        seeds, payload = plan.seeds[span.start : span.stop], plan.configurations[span.configuration].payload
-        return Work(payload, seeds, wanted, tables=wanted is ALL_METRICS)
+        return Work(payloads[span.configuration], plan.seeds[span.start : span.stop], rows)
 
     def keep(span: Span, done: ChunkResult) -> None:
         if store is not None:

@@ -9,7 +9,6 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from hashlib import blake2b
-from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from threading import Lock
 from typing import Any
@@ -19,6 +18,7 @@ import protocols
 import sim
 from analysis.measures.columns import Rows
 from analysis.measures.metrics import METRICS, Metrics
+from analysis.result import installed_version
 from analysis.summary import runs
 from analysis.summary.rows import rows_of
 from analysis.sweep import STORED
@@ -35,30 +35,23 @@ BUDGET_S = 2.0
 """The CPU seconds after which a worker ends a chunk. The remaining seeds are submitted again."""
 
 
-Run = Callable[[Any, int], Rows]
-
-
 @dataclass(frozen=True, slots=True)
 class Work:
     """A chunk: some seeds of one configuration, as sent to a worker.
 
     Attributes:
-        payload: The pickled scenario.
+        payload: The pickled scenario, or the incidents of a year.
         seeds: The seeds to run, in order.
-        metrics: The metrics to compute. Include "digest" to get the digest too.
-        tables: Whether to return the rows of the tables that a summary does not need.
+        run: Computes the rows of one seed from the unpickled payload, as `rows_of_seed` does.
         budget_s: The CPU seconds after which the worker stops.
         code: The client's code version. A worker with a different one refuses the chunk.
-        run: Computes the rows of one seed from the unpickled payload, if that is not a scenario.
     """
 
     payload: bytes
     seeds: Sequence[int]
-    metrics: Collection[str] = ALL_METRICS
-    tables: bool = False
+    run: Callable[[Any, int], Rows]
     budget_s: float = BUDGET_S
     code: str = field(default_factory=lambda: CODE)
-    run: Run | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +80,7 @@ def run_chunk(work: Work) -> ChunkResult:
         scenario = _scenario(work.payload)
         begun = first = time.thread_time()
         for ran, seed in enumerate(work.seeds, start=1):
-            for table, new in run_one(scenario, seed, work).items():
+            for table, new in run_one(work.run, scenario, seed).items():
                 rows.setdefault(table, []).extend(new)
             now = time.thread_time()
             if ran == 1:
@@ -104,12 +97,10 @@ def _scenario(payload: bytes) -> Scenario:
     return scenario
 
 
-def run_one(scenario: Scenario, seed: int, work: Work) -> Rows:
+def run_one(run: Callable[[Any, int], Rows], scenario: Scenario, seed: int) -> Rows:
     """Run one seed and return its rows. An exception other than `UserError` becomes a row too."""
     try:
-        if work.run is not None:
-            return work.run(scenario, seed)
-        return _rows(scenario, seed, work.metrics, work.tables)
+        return run(scenario, seed)
     except UserError:
         raise
     except MemoryError:
@@ -123,12 +114,16 @@ def run_one(scenario: Scenario, seed: int, work: Work) -> Rows:
         return crashed(seed, f"{user_error.text} (in your code, {user_error.file})", "fail")
 
 
-def _rows(scenario: Scenario, seed: int, names: Collection[str], tables: bool) -> Rows:
-    result = simulate(scenario, seed, digest="digest" in names)
-    measured = Metrics(result)
-    verdict = judge(result, scenario.preconditions, scenario.expect, measured, among_many=True)
-    metrics = [name for name in names if name != "digest"]
-    return rows_of(measured, verdict, metrics, STORED[:-1] if tables else runs.TABLES)
+def rows_of_seed(scenario: Scenario, seed: int, metrics: Collection[str] = ALL_METRICS) -> Rows:
+    """Simulate one run of a sweep, and return its rows.
+
+    With `ALL_METRICS` it has the digest and all tables that a sweep keeps. Otherwise it has the tables that a
+    summary needs, and the digest only if "digest" is among the `metrics`.
+    """
+    measured = Metrics(simulate(scenario, seed, digest="digest" in metrics))
+    verdict = judge(measured, scenario.preconditions, scenario.expect, among_many=True)
+    names = [name for name in metrics if name != "digest"]
+    return rows_of(measured, verdict, names, STORED[:-1] if metrics == ALL_METRICS else runs.TABLES)
 
 
 # The code version -----------------------------------------------------------------------------------
@@ -146,12 +141,8 @@ def fingerprint(folders: Iterable[Path]) -> str:
 
 
 def _code() -> str:
-    try:
-        number = version("leadersim")
-    except PackageNotFoundError:
-        number = "checkout"
     others = (Path(str(package.__file__)).parent for package in (analysis, protocols, sim))
-    return f"{number}+{fingerprint((Path(__file__).parents[1], *others))}"
+    return f"{installed_version()}+{fingerprint((Path(__file__).parents[1], *others))}"
 
 
 CODE: str = _code()

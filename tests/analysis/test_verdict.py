@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from analysis.measures.expectations import ConditionOutcome
+from analysis.measures.metrics import Metrics
 from analysis.verdict import Verdict, judge
 from leadersim._loading import from_dict
 from sim.trace.expectation import Condition
@@ -29,7 +30,7 @@ def verdict(*events: Record, preconditions: str = "", expect: str = "") -> Verdi
     reached, expected = (
         [line(text) for text in lines.split(",") if text] for lines in (preconditions, expect)
     )
-    return judge(run(recorded(*SERVICE, *events)), reached, expected)
+    return judge(Metrics(run(recorded(*SERVICE, *events))), reached, expected)
 
 
 def violated(name: str, outside: str = "") -> Violated:
@@ -146,7 +147,7 @@ def test_safety_forgives_only_what_nobody_can_promise(broken: str, outside: str,
     scenario = {"schema": 2, "name": "x", "duration": "1s", "protocol": protocol, "expect": "safety"}
     events = recorded(*SERVICE, violated(broken, outside))
 
-    assert judge(run(events), [], from_dict(scenario).expect).status == status
+    assert judge(Metrics(run(events)), [], from_dict(scenario).expect).status == status
 
 
 def test_one_demanded_violation_does_not_excuse_another() -> None:
@@ -191,7 +192,7 @@ def test_a_demanded_flaw_that_did_not_show_fails() -> None:
 def test_a_censored_time_is_compared_with_what_it_must_exceed(text: str, ok: bool | None) -> None:
     """Nobody led for the 1e-7 s of the run; if that does not decide the comparison, nothing does."""
     condition = line(f"startup_time {text}")
-    found = judge(run(recorded()), [], [condition, line("not_recovered == 1")])
+    found = judge(Metrics(run(recorded())), [], [condition, line("not_recovered == 1")])
 
     assert found.expectations[0] == ConditionOutcome(condition, None, ok, 1e-7)
     assert found.status == {True: "pass", False: "fail", None: "inconclusive"}[ok]
@@ -227,7 +228,7 @@ def test_a_percentile_of_a_run_is_the_largest_of_any_fault() -> None:
         events += elected(at + duration, "a", term + 1)
     condition = replace(line("election_time < 6e-9"), percentile="p50")
 
-    assert judge(run(recorded(*events)), [], [condition]).expectations == (
+    assert judge(Metrics(run(recorded(*events))), [], [condition]).expectations == (
         ConditionOutcome(condition, 5e-9, True),
     )
 
@@ -242,7 +243,7 @@ def test_a_percentile_of_a_run_does_not_pool_a_blocked_change_with_the_others() 
         events += elected(at + duration, "a", term + 1)
     condition = replace(line("election_time < 6e-9"), percentile="p50")
 
-    assert judge(run(recorded(*events)), [], [condition]).expectations == (
+    assert judge(Metrics(run(recorded(*events))), [], [condition]).expectations == (
         ConditionOutcome(condition, 9e-9, False),
     )
 
@@ -294,7 +295,7 @@ def test_a_workload_is_needed_only_for_faults_whose_harm_is_not_recorded(
     writes = 50 if "resources" in cluster else 0
     result = run(recorded(*SERVICE, *faults, *FAILOVER, **cluster), writes_accepted=writes)
 
-    assert judge(result, [], [line("downtime < 1")]).status == status
+    assert judge(Metrics(result), [], [line("downtime < 1")]).status == status
 
 
 def test_a_condition_on_no_metric_is_refused() -> None:

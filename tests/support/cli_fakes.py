@@ -11,7 +11,9 @@ from typing import Any
 import pytest
 
 from leadersim import Result
+from leadersim._replay_command import command
 from sim.faults import FAULTS
+from sim.scenario.model import File
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Condition
 from sim.trace.records import (
@@ -49,6 +51,7 @@ class FakeScenario:
     seed: int = 7
     protocol: FakeProtocol = field(default_factory=FakeProtocol)
     needs_trust: bool = False
+    _file: File | None = None
     written: dict[str, Any] = field(default_factory=dict)
     workload: None = None
     notices: tuple[str, ...] = ()
@@ -160,12 +163,17 @@ def install(
 ) -> None:
     """Let the commands find these scenarios, whatever they look for, and run them so."""
     files = {Path(f"{number}-{each.name}.yaml"): each for number, each in enumerate(scenarios)}
+
+    def load(path: Path, overrides: Sequence[str], protocol: str | None, trusted: object) -> FakeScenario:
+        return replace(files[path], _file=File(str(path), protocol, tuple(overrides)))
+
+    def run(scenario: Any, seed: int, trace: str) -> Result:
+        return replace(execute(scenario, seed), replay=command(scenario, seed))
+
     # First, because this imports a module that would keep the replaced `load` for good.
-    patch.setattr("leadersim._runner.single.run", lambda scenario, seed, trace: execute(scenario, seed))
+    patch.setattr("leadersim._runner.single.run", run)
     patch.setattr("sim.scenario.find", lambda arguments: list(files))
-    patch.setattr(
-        "leadersim._loading.load", lambda path, overrides=(), protocol=None, trusted=True: files[path]
-    )
+    patch.setattr("leadersim._loading.load", load)
 
 
 def words(command: str) -> list[str]:

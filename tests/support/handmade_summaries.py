@@ -42,5 +42,7 @@ def summary_of(
     summary = Summary("toy", "raft" if varied else name, varied, expect)
     for seed in range(runs):
         one = ten_seconds(*happened(seed), seed=seed, **start)
-        summary.add(rows_of(one.metrics, judge(one, (), expect, among_many=True), SUMMARY_METRICS, TABLES))
+        summary.add(
+            rows_of(one.metrics, judge(one.metrics, (), expect, among_many=True), SUMMARY_METRICS, TABLES)
+        )
     return summary

@@ -13,7 +13,7 @@ from analysis.confidence import FEWEST_FOR_A_MEAN
 from analysis.verdict import ACCEPTED
 from leadersim import _replay_command as replay_command
 from leadersim._cli.options import Request
-from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, warn, worst
+from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, warn, worst
 from leadersim._cli.output.documents import check_out, write_answers
 from leadersim._cli.output.screens import brief, verdict_of_all
 from leadersim._cli.sweep_runner import SweepRunner
@@ -42,8 +42,7 @@ def save(request: Request, out: Path) -> Exit:
     configurations = runner.plan.configurations
     baselines.write(out, [Recorded.of(c, runner.summaries[c.key], request.overrides) for c in configurations])
     code = runner.report()
-    if not request.quiet:
-        say(f"wrote {out}")
+    request.say_written(out)
     if len(seeds) < FEWEST_FOR_A_MEAN:
         warn(f"with under {FEWEST_FOR_A_MEAN} seeds, a baseline can only tell whether the runs are identical")
     return code

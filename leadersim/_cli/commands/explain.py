@@ -56,9 +56,7 @@ def explain(
     from leadersim._diagnosis import explanation
 
     protocols = () if protocol is None else (protocol,)
-    request = Request.of(
-        None, None, trust, paths=(scenario,), protocols=protocols, overrides=overrides, vary=()
-    )
+    request = Request.of(trust, paths=(scenario,), protocols=protocols, overrides=overrides)
     if out is not None:
         check_writable(explanation.page_or_scenario(out))
     with Line(_elapsed, as_json):

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -65,9 +65,8 @@ def play(
     if scenario is None:
         scenario = FREE_PLAY if changes or protocols else "#"  # a link without an example opens the course
     file, fragment = example(scenario) if "#" in scenario else (_file(scenario), "")
-    flags: dict[str, Any] = {"paths": (scenario,), "protocols": protocols, "overrides": changes, "vary": ()}
-    trusted = Request.of(None, None, trust, **flags).trusted
-    playground = Playground(file, changes, next(iter(protocols), None), trusted)
+    request = Request.of(trust, paths=(scenario,), protocols=protocols, overrides=changes)
+    playground = Playground(file, changes, request.protocol, request.trusted)
     own = playground.own  # report scenario errors in the terminal
     say(f"{own.name}: {' '.join((own.title or own.description).split())}")
     with _listening(partial(PlayServer, playground, secrets.token_urlsafe(16)), port) as server:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -39,16 +39,6 @@ if TYPE_CHECKING:
 
 TRACE_LEVELS = ("off", "digest", "summary", "full")
 ONLY_FOR_SCENARIOS = {"--seed", "--seeds", "--trace", "--verify-determinism", "--resume", "--scheduler"}
-
-
-@dataclass(frozen=True, slots=True)
-class Job:
-    """One run: the scenario with its overrides, the seed, the replay command and the output directory."""
-
-    scenario: leadersim.Scenario
-    seed: int
-    replay: str
-    folder: Path | None = None
 
 
 @click.command()
@@ -175,26 +165,13 @@ def _refuse_unused_options() -> None:
 
 def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
     """Run each scenario once, one after the other."""
-    from sim.scenario import find
-
-    protocol = request.protocols[0] if request.protocols else None
     skipped: list[Finding] = []
-    scenarios = _load_all(find(request.paths), request, protocol, skipped)
+    scenarios = _load_all(request, skipped)
     check_out(request.out)
-    out = request.folder
-    if out is not None:
-        _check_folder(out, [scenario.name for scenario in scenarios.values()])
-
-    def jobs() -> Iterator[Job]:
-        for file, scenario in scenarios.items():
-            seed = request.seeds[0] if request.seeds else scenario.seed
-            subfolder = f"{scenario.name}-{scenario.protocol.name}-{seed}" if len(scenarios) > 1 else ""
-            folder = None if out is None else out / subfolder.replace(":", "-")  # Windows allows no colon
-            changes = replay.flags(protocol, request.overrides, scenario.needs_trust)
-            yield Job(scenario, seed, replay.command(file, seed, changes), folder)
-
-    runs = SingleRuns(request, len(scenarios), skipped, trace, verify)
-    runs.run_all(jobs())
+    if request.folder is not None:
+        _check_folder(request.folder, [scenario.name for scenario in scenarios])
+    runs = SingleRuns(request, scenarios, skipped, trace, verify)
+    runs.run_all()
     runs.finish()
     return runs.code
 
@@ -250,10 +227,9 @@ def _validated(path: Path, request: Request) -> list[Finding]:
         return []
     if request.is_many:
         configurations = plan_sweep(replace(request, paths=(str(path),))).configurations
-        scenarios = [configuration.load() for configuration in configurations]
+        scenarios = [configuration.scenario for configuration in configurations]
     else:
-        protocol = next(iter(request.protocols), None)
-        scenarios = [load(path, request.overrides, protocol, trusted=request.trusted)]
+        scenarios = [load(path, request.overrides, request.protocol, trusted=request.trusted)]
     notices: list[Finding] = []
     for scenario in scenarios:
         build(topology_of(scenario), scenario.seed)  # some errors appear only on assembly
@@ -261,22 +237,22 @@ def _validated(path: Path, request: Request) -> list[Finding]:
     return by_severity(notices)
 
 
-def _load_all(
-    files: Sequence[Path], request: Request, protocol: str | None, skipped: list[Finding]
-) -> dict[Path, leadersim.Scenario]:
+def _load_all(request: Request, skipped: list[Finding]) -> list[leadersim.Scenario]:
     """Return the scenario of each file, or raise one ScenarioError with the problems of all of them.
 
     If there are several scenarios, one that is valid only with its own protocol is added to `skipped`. For
     example, it may name a node that the other protocol does not have.
     """
     from leadersim._sweeps.grid import load_or_skip, nothing_to_run
+    from sim.scenario import find
 
+    files = find(request.paths)
     may_skip = skipped if len(files) > 1 else None
     loaded: dict[Path, leadersim.Scenario] = {}
     problems: dict[Problem, None] = {}
     for file in files:
         try:
-            if scenario := load_or_skip(file, request.overrides, protocol, request.trusted, may_skip):
+            if scenario := load_or_skip(file, request.overrides, request.protocol, request.trusted, may_skip):
                 loaded[file] = scenario
         except ScenarioError as error:
             problems |= dict.fromkeys(error.problems)
@@ -284,7 +260,7 @@ def _load_all(
         raise ScenarioError(list(problems))
     if not loaded:
         raise nothing_to_run(skipped)
-    return loaded
+    return list(loaded.values())
 
 
 def _check_folder(out: Path, names: Sequence[str]) -> None:
@@ -302,7 +278,7 @@ class SingleRuns:
     """A sequence of single runs: its options, which do not affect the simulation, and its results so far."""
 
     request: Request
-    planned: int
+    scenarios: Sequence[leadersim.Scenario]
     skipped: Sequence[Finding] = ()  # the scenarios that the protocol cannot run
     trace: Level = "digest"
     verify: bool = False
@@ -319,18 +295,19 @@ class SingleRuns:
 
     @property
     def _is_only_run(self) -> bool:
-        return self.planned == 1 and not self.skipped
+        return len(self.scenarios) == 1 and not self.skipped
 
-    def run_all(self, jobs: Iterable[Job]) -> None:
-        """Run the jobs in order, and print the result of each. An interruption skips the rest."""
+    def run_all(self) -> None:
+        """Run the scenarios in order, and print the result of each. An interruption skips the rest."""
         from leadersim._cli.output.progress import Progress
 
-        with Progress(self.planned, self.request.quiet) as progress:
+        with Progress(len(self.scenarios), self.request.quiet) as progress:
             try:
-                for job in jobs:
-                    self._run(job, progress)
+                for scenario in self.scenarios:
+                    seed = self.request.seeds[0] if self.request.seeds else scenario.seed
+                    self._run(scenario, seed, progress)
             except KeyboardInterrupt:
-                self.stopped = f"interrupted: {len(self.summaries)} of {self.planned} runs finished"
+                self.stopped = f"interrupted: {len(self.summaries)} of {len(self.scenarios)} runs finished"
                 self.codes.append(Exit.INTERRUPTED)
             except UserError as error:
                 self.stopped = str(error)
@@ -346,62 +323,59 @@ class SingleRuns:
             for finding in self.skipped:
                 warn(str(finding))
         elif self.summaries and not self._is_only_run:
-            print(rendered(overview(self.summaries, self.planned, self.skipped)), end="", flush=True)
+            print(rendered(overview(self.summaries, len(self.scenarios), self.skipped)), end="", flush=True)
         if self.stopped:
             warn(self.stopped)
         if request.document is not None and self.kept and not self.stopped:
             together = [replace(gather(self.kept), notices=self.skipped)] if self.skipped else []
             write_document(request.document, together or self.kept)
-            self._say_written(str(request.document))
+            request.say_written(request.document)
         elif request.document is not None:
             warn(f"{request.document} was not written")
         if self.saved:
-            folders = f"{request.out}/*/" if self.planned > 1 else f"{request.out}/"
-            self._say_written(f"result.json, trace.jsonl, trace.parquet: {folders}")
+            folders = f"{request.out}/*/" if len(self.scenarios) > 1 else f"{request.out}/"
+            request.say_written(f"result.json, trace.jsonl, trace.parquet: {folders}")
 
-    def _say_written(self, files: str) -> None:
-        if not self.request.quiet:
-            say(f"wrote {files}")
-
-    def _run(self, job: Job, progress: Progress) -> None:
+    def _run(self, scenario: leadersim.Scenario, seed: int, progress: Progress) -> None:
         try:
-            result = leadersim.run(job.scenario, seed=job.seed, trace=self.trace)
-            result.replay = job.replay
+            result = leadersim.run(scenario, seed=seed, trace=self.trace)
             text = self._text(result)
         except UserError:
             raise
         except MemoryError:
             raise UserError(OUT_OF_MEMORY) from None
         except Exception:
-            self._report_exception(job, progress)
+            self._report_exception(scenario, seed, progress)
             return
         self._count(result.summary, progress)
         if self.request.document is not None:
             self.kept.append(result)
         try:
-            if job.folder is not None:
-                result.write(job.folder)
+            if (folder := self.request.folder) is not None:
+                name = f"{result.name}-{result.protocol}-{seed}".replace(":", "-")  # Windows allows no colon
+                result.write(folder / name if len(self.scenarios) > 1 else folder)
                 self.saved += 1
         finally:  # print the result even if the disk is full
             with progress.hidden():
                 self._print(text, result.summary)
         if self.verify:
-            self._verify(job, progress)
+            self._verify(scenario, seed, progress)
 
     def _count(self, summary: Summary, progress: Progress) -> None:
         self.summaries.append(summary)
         self.codes.append(OF_VERDICT[summary.status])
         progress.advance(failed=not summary.ok)
 
-    def _report_exception(self, job: Job, progress: Progress) -> None:
+    def _report_exception(self, scenario: leadersim.Scenario, seed: int, progress: Progress) -> None:
         """Print the current exception, and count its run as a sweep would."""
         from analysis.summary.summary import Summary
         from leadersim._sweeps.store import crashed
 
+        command = replay.command(scenario, seed)
         with progress.hidden():
-            verdict = "fail" if report_exception(job.replay) is Exit.FAIL else "crashed"
-        summary = Summary(job.scenario.name, job.scenario.protocol.name, replay=lambda seed: job.replay)
-        self._count(summary.add(crashed(job.seed, repr(sys.exception()), verdict)), progress)
+            verdict = "fail" if report_exception(command) is Exit.FAIL else "crashed"
+        summary = Summary(scenario.name, scenario.protocol.name, replay=command)
+        self._count(summary.add(crashed(seed, repr(sys.exception()), verdict)), progress)
 
     def _text(self, result: leadersim.Result) -> str:
         """Return the text to print on stdout as soon as a run has finished."""
@@ -423,20 +397,26 @@ class SingleRuns:
         if self.request.as_json and not summary.ok:
             say_answer(verdict_of(summary))
 
-    def _verify(self, job: Job, progress: Progress) -> None:
-        """Run the job twice more, and report whether the two traces are identical."""
+    def _verify(self, scenario: leadersim.Scenario, seed: int, progress: Progress) -> None:
+        """Run the scenario twice more, and report whether the two traces are identical."""
         from analysis.answers import Answer, Step
         from leadersim._sweeps.user_code import UserCode
 
-        divergence = leadersim.verify_determinism(job.scenario, job.seed)
-        runs = f"two runs of {job.scenario.name}, seed {job.seed}"
+        divergence = leadersim.verify_determinism(scenario, seed)
+        runs = f"two runs of {scenario.name}, seed {seed}"
         with progress.hidden():
             if divergence is not None:
-                theirs = UserCode.of(job.scenario.written)
+                theirs = UserCode.of(scenario.written)
                 self.codes.append(Exit.FAIL if theirs.modules or theirs.registered else Exit.OUR_BUG)
                 say(f"NOT DETERMINISTIC: {runs} diverge at record {divergence.index}")
                 say(f"  first:  {divergence.first or 'had ended'}")
                 say(f"  second: {divergence.second or 'had ended'}")
-                say_answer(Answer(steps=[Step("replay", command=f"{job.replay} --verify-determinism")]))
+                say_answer(
+                    Answer(
+                        steps=[
+                            Step("replay", command=f"{replay.command(scenario, seed)} --verify-determinism")
+                        ]
+                    )
+                )
             elif not self.request.quiet:
                 say(f"deterministic: {runs} left the same trace")

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from analysis.answers import Answer, Step
 from leadersim._cli.options import SAFETY_ONLY, Request
-from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, say, warn, worst
+from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, warn, worst
 from leadersim._cli.output.documents import check_out, write_answers
 from leadersim._replay_command import flags, quoted
 from leadersim._steps.replay import Replay, Replayer, load_steps
@@ -21,7 +21,7 @@ def load(path: Path, request: Request) -> StepFile:
     if request.vary or len(request.protocols) > 1:
         raise UserError(f"{path} is a step file, which takes neither --vary nor several protocols")
     try:
-        return load_steps(path, _overrides(request), next(iter(request.protocols), None), request.trusted)
+        return load_steps(path, _overrides(request), request.protocol, request.trusted)
     except UserError:
         if _overrides(request):  # a mistake in one names only the option
             warn(f"while reading the step file {path}:")
@@ -59,8 +59,7 @@ def replay_all(paths: Sequence[Path], request: Request, with_scenarios: bool) ->
         sys.stdout.write("\n")
     if document is not None:
         write_answers(document, [result._answer() for result in results])
-        if not request.quiet:
-            say(f"wrote {document}")
+        request.say_written(document)
     return worst(OF_VERDICT[result.status] for result in results)
 
 
@@ -68,7 +67,7 @@ def _verdict(result: Replay, request: Request) -> str:
     """Return the name of a file and its verdict, with the command that draws it unless it passed."""
     steps = []
     if not result.ok:
-        options = flags(next(iter(request.protocols), None), _overrides(request), request.trusted is True)
+        options = flags(request.protocol, _overrides(request), request.trusted is True)
         steps.append(Step("replay", command=quoted(["leadersim", "run", result.name, *options])))
     return rendered(Answer(result.name)) + rendered(
         Answer(conclusion=result._answer().conclusion, steps=steps)

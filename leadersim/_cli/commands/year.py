@@ -84,7 +84,7 @@ def year(
     if not 0 < relative_error <= 1:
         raise click.BadParameter("expected a percentage such as 10%", param_hint="--relative-error")
     protocols = (protocol,) if protocol else ()
-    request = Request.of(None, None, paths=(path,), protocols=protocols, vary=(), **flags)
+    request = Request.of(paths=(path,), protocols=protocols, **flags)
     _check_output(request, show)
     folder = request.folder if show is None else None
     runner = IncidentRunner(request.jobs, request.scheduler, folder, request.resume)

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from analysis.measures.metrics import METRICS
-from leadersim import Result, find
+from leadersim import Result, find, load
 from leadersim import _replay_command as replay_command
 from leadersim._cli import status
 from leadersim._cli.commands.run import TRACE_LEVELS
@@ -210,13 +210,17 @@ def test_equal_traces_are_said_to_be_equal(monkeypatch: pytest.MonkeyPatch, caps
     assert capsys.readouterr().err == "deterministic: two runs of toy, seed 7 left the same trace\n"
 
 
-def test_replay_names_a_file_below_here_as_one_would_type_it() -> None:
+def test_replay_names_a_file_below_here_as_one_would_type_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Other paths stay absolute."""
-    assert (
-        replay_command.command(Path.cwd() / "my dir" / "x.yaml", 1)
-        == "leadersim run 'my dir/x.yaml' --seed 1"
-    )
-    assert replay_command.command(Path("/elsewhere/x.yaml"), 1) == "leadersim run /elsewhere/x.yaml --seed 1"
+    file = tmp_path / "my dir" / "x.yaml"
+    file.parent.mkdir()
+    file.write_text("{duration: 1s, protocol: raft}")
+
+    assert replay_command.command(load(file), 1) == f"leadersim run '{file}' --seed 1"
+    monkeypatch.chdir(tmp_path)
+    assert replay_command.command(load(file), 1) == "leadersim run 'my dir/x.yaml' --seed 1"
 
 
 def test_replay_names_a_shipped_scenario_by_its_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -224,7 +228,7 @@ def test_replay_names_a_shipped_scenario_by_its_name(tmp_path: Path, monkeypatch
     (file,) = find(["leader-crash"])
     monkeypatch.chdir(tmp_path)
 
-    told = replay_command.command(file, 1)
+    told = replay_command.command(load(file), 1)
     assert told == "leadersim run basics/leader-crash --seed 1"
     assert find([told.split()[2]]) == [file]
 

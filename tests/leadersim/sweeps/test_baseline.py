@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import pickle
 from dataclasses import replace
 from pathlib import Path
 
@@ -22,7 +21,7 @@ from sim.trace.expectation import Condition
 from tests.support.cli_fakes import injected_crash, result
 
 TOY = from_dict({"protocol": "raft", "duration": "1s"})
-CELL = Configuration("toy", "raft", {}, "toy.yaml", (), pickle.dumps(TOY), "text")
+CELL = Configuration(TOY, {}, "text", ())
 COST = "messages_per_second"
 RUN = result(injected_crash())
 (USUAL,) = rows_of(RUN.metrics, RUN.verdict, METRICS, ())["runs"]

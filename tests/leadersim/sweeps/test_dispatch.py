@@ -17,7 +17,7 @@ from analysis.sweep_files import Span
 from leadersim._sweeps.dispatch import Chunker, Dispatch, Finished
 from leadersim._sweeps.pools import Pool
 from leadersim._sweeps.store import CRASHED
-from leadersim._sweeps.worker import ChunkResult, Work
+from leadersim._sweeps.worker import ChunkResult, Work, rows_of_seed
 from leadersim.errors import SweepLost
 from sim.errors import UserError
 
@@ -80,7 +80,7 @@ class ScriptedPool(Pool):
 def dispatch(pool: ScriptedPool, gaps: Sequence[Span], kept: list[Span] | None = None) -> list[Finished]:
     """Run the gaps of a sweep whose seeds are 1000 and on."""
     seeds = range(1000, 1000 + RUNS)
-    work = Dispatch(pool, gaps, lambda span: Work(b"", seeds[span.start : span.stop], code=""))
+    work = Dispatch(pool, gaps, lambda span: Work(b"", seeds[span.start : span.stop], rows_of_seed, code=""))
     return list(work.in_order(lambda span, done: None if kept is None else kept.append(span)))
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pickle
 from collections.abc import Mapping, Sequence
 
 import pytest
@@ -59,7 +58,7 @@ def test_cells_are_the_cross_product_in_order() -> None:
         ("toy", "raft", "5", "0%"),
         ("toy", "raft", "5", "1%"),
     ]
-    assert [pickle.loads(configuration.payload).protocol.parameters.nodes for configuration in found] == [
+    assert [configuration.scenario.protocol.parameters.nodes for configuration in found] == [
         3,
         3,
         5,
@@ -73,7 +72,7 @@ def test_replay_repeats_every_flag_that_changes_what_happens() -> None:
         ["leader-crash-stop"], ["raft"], {"protocol.election_timeout": ["[1s, 2s]"]}, ["duration=3s"]
     )
 
-    assert configuration.replay(7).split(" --seed ")[1] == (
+    assert configuration.summary().replay(7).split(" --seed ")[1] == (
         "7 --protocol raft --set duration=3s --set 'protocol.election_timeout=[1s, 2s]'"
     )
 

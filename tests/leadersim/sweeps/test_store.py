@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import os
+import pickle
 import re
 from pathlib import Path
 from typing import Any
@@ -21,7 +22,7 @@ from leadersim import run
 from leadersim._loading import from_dict
 from leadersim._sweeps import plan, run_sweep, sweep
 from leadersim._sweeps.store import SweepStore, gaps
-from leadersim._sweeps.worker import Work, fingerprint, run_chunk, run_one
+from leadersim._sweeps.worker import Work, fingerprint, rows_of_seed, run_chunk, run_one
 from sim.errors import TraceError, UserError
 
 TOY: dict[str, Any] = {
@@ -49,7 +50,7 @@ def same(one: Any, other: Any) -> bool:
 
 def rows_of_one() -> dict[str, list[Row]]:
     """Return the rows that one run leaves in a sweep with files."""
-    return run_one(from_dict(TOY), 3, Work(b"", (3,), tables=True))
+    return run_one(rows_of_seed, from_dict(TOY), 3)
 
 
 @pytest.mark.parametrize("table", ["leader_changes", "leaderships", "outages"])
@@ -100,7 +101,7 @@ def test_crash_of_ours_is_a_row_with_its_traceback(monkeypatch: pytest.MonkeyPat
 
 def test_row_has_only_the_metrics_that_are_asked_for() -> None:
     """The verdict is the same; the tables are those that a summary needs."""
-    rows = run_one(from_dict(TOY), 3, Work(b"", (3,), ("availability",)))
+    rows = rows_of_seed(from_dict(TOY), 3, ("availability",))
     ((row,), (whole,)) = rows["runs"], rows_of_one()["runs"]
 
     assert list(rows) == ["runs", *SUMMARY_TABLES]
@@ -110,17 +111,15 @@ def test_row_has_only_the_metrics_that_are_asked_for() -> None:
 
 def test_chunk_ends_when_its_budget_is_spent() -> None:
     """A worker makes at least one run, and reports how many it made."""
-    made = plan(TOY, seeds=range(50))
-    done = run_chunk(Work(made.configurations[0].payload, range(50), budget_s=0))
+    done = run_chunk(Work(pickle.dumps(from_dict(TOY)), range(50), rows_of_seed, budget_s=0))
 
     assert (done.ran, [row["seed"] for row in done.rows["runs"]]) == (1, [0])
 
 
 def test_worker_of_other_code_refuses() -> None:
     """A worker with other code could give other rows than the client."""
-    made = plan(TOY, seeds=range(1))
     with pytest.raises(UserError, match=r"the client 0\.0\.1\+old: install the same"):
-        run_chunk(Work(made.configurations[0].payload, range(1), code="0.0.1+old"))
+        run_chunk(Work(pickle.dumps(from_dict(TOY)), range(1), rows_of_seed, code="0.0.1+old"))
 
 
 def test_fingerprint_changes_with_any_module(tmp_path: Path) -> None:
