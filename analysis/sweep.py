@@ -321,8 +321,7 @@ def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
         path = folder / sweep_files.DESCRIPTION
         raise TraceError(f"{path}: not the description of a sweep: {error!r}") from error
     for owner, part in zip(owners, parts, strict=True):
-        rows = {name: sweep_files.read(folder, name, part) for name in tables}
-        owner.add({"runs": [], **rows})
+        owner.add({name: sweep_files.read(folder, name, part) for name in tables})
     return Sweep(
         list(dict.fromkeys(owners)) or summaries[:1], purpose, goal, planned, scenarios, notices=notices
     )

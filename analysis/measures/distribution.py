@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, final
 
 from analysis.confidence import Estimate, quantile, rank
-from analysis.formatting import format_duration, format_value
+from analysis.formatting import format_seconds, format_value
 from sim.trace.expectation import PERCENTILES
 
 _BARS = "▁▂▃▄▅▆▇█"
@@ -22,6 +22,14 @@ class Observed(NamedTuple):
 
     value: float
     censored: bool = False
+
+
+def format_observed(observed: Observed | None, unit: str = "seconds") -> str:
+    """Return a value as text: "0.24 s", "> 3.0 s" if it is censored, or "-" for None."""
+    if observed is None:
+        return "-"
+    text = format_seconds(observed.value) if unit == "seconds" else format_value(observed.value, unit)
+    return f"> {text}" if observed.censored else text
 
 
 def longest_of(observations: Iterable[Observed | None]) -> Observed | None:
@@ -116,11 +124,7 @@ class Distribution:
         Args:
             observed: An observation or a percentile.
         """
-        if observed is None:
-            return "-"
-        value, unit = observed.value, self.unit
-        text = format_duration(value * 1e9) if unit == "seconds" else format_value(value, unit)
-        return f"> {text}" if observed.censored else text
+        return format_observed(observed, self.unit)
 
     def as_dict(self) -> dict[str, Any]:
         """Return the row as JSON values. Each percentile is None or has a `value` and `censored`."""

@@ -136,17 +136,16 @@ class Metrics(Mapping[str, Value]):
 
     def __init__(self, run: Run) -> None:
         self.facts = Facts(run)
-        self._values: dict[str, Value] = {}
-        self._observed: dict[str, Observed] = {}
+        self._measured: dict[str, Measurement] = {}
 
     def __getitem__(self, name: str) -> Value:
-        if name not in self._values:
-            value = METRICS[name].compute(self.facts) if name in METRICS else self._violations(name)
-            if type(value) is Observed:
-                self._observed[name] = value
-                value = None if value.censored else value.value
-            self._values[name] = value
-        return self._values[name]
+        if name not in self._measured:
+            declared = METRICS.get(name)
+            self._measured[name] = declared.compute(self.facts) if declared else self._violations(name)
+        measured = self._measured[name]
+        if isinstance(measured, Observed):
+            return None if measured.censored else measured.value
+        return measured
 
     def __iter__(self) -> Iterator[str]:
         yield from METRICS
@@ -170,8 +169,8 @@ class Metrics(Mapping[str, Value]):
             >>> metrics["failover_time"], metrics.at_least("failover_time")
             (None, 5.0)
         """
-        is_censored = name in METRICS and self[name] is None and name in self._observed
-        return self._observed[name].value if is_censored else None
+        measured = self._measured[name] if name in METRICS and self[name] is None else None
+        return measured.value if isinstance(measured, Observed) else None
 
     def _violations(self, name: str) -> Value:
         """Return the value of `detail.violations.<property>`."""

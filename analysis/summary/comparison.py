@@ -80,18 +80,10 @@ class Comparison(Displayed):
         goal: str = "downtime",
         notices: Sequence[Finding] = (),
     ) -> None:
-        self._notices = notices
         self.summaries, self.purpose, self.goal = list(summaries), purpose, goal
-        self._goal = Goal.named(self.goal)
-        keys = [{"scenario": s.scenario, "protocol": s.protocol, **s.varied} for s in self.summaries]
-        self._differing = [path for path in keys[0] if len({key[path] for key in keys}) > 1] or ["protocol"]
-        if purpose == "tune":
-            self._differing = [
-                *dict.fromkeys([*(p for p in self._differing if len(keys) > 1), *summaries[0].varied])
-            ]
-        self._cells = {s: [key[p] for p in self._differing] for s, key in zip(summaries, keys, strict=True)}
-        faults = [row for summary in summaries for row in summary.rows("faults")]
-        self._settings = {path: setting_name(path, faults) for path in self._differing}
+        self._notices = notices
+        self._goal = Goal.named(goal)
+        self._names = _distinguishing_names(summaries, purpose)
 
     def name(self, summary: Summary) -> str:
         """Return what distinguishes a configuration from the others, such as "raft" or "fenced=true".
@@ -99,8 +91,7 @@ class Comparison(Displayed):
         Args:
             summary: One of `summaries`.
         """
-        cells = zip(self._differing, self._cells[summary], strict=True)
-        return " ".join(f"{self._settings[p]}={cell}" if p in summary.varied else cell for p, cell in cells)
+        return self._names[summary]
 
     def _listed(self, summaries: Sequence[Summary]) -> str:
         return listed([self.name(summary) for summary in summaries])
@@ -233,10 +224,6 @@ class Comparison(Displayed):
         if self.purpose == "tune" and self.best:
             found += self._on_the_advice(self.best[0])
         return by_severity(found)
-
-    @property
-    def _names(self) -> dict[Summary, str]:
-        return {summary: self.name(summary) for summary in self.summaries}
 
     def _on_the_ranking(self) -> Iterator[Finding]:
         unmeasured = [s for s in self.summaries if s.disqualification is None and not self.is_ranked(s)]
@@ -429,6 +416,22 @@ class Comparison(Displayed):
             ],
             **self._answer().as_dict(),
         }
+
+
+def _distinguishing_names(summaries: Sequence[Summary], purpose: Purpose) -> dict[Summary, str]:
+    """Name each configuration by the settings in which they differ. `tune` names all that it has varied."""
+    keys = {each: {"scenario": each.scenario, "protocol": each.protocol, **each.varied} for each in summaries}
+    first = summaries[0]
+    paths = [path for path in keys[first] if len({key[path] for key in keys.values()}) > 1]
+    if not paths and (purpose != "tune" or len(summaries) > 1):
+        paths = ["protocol"]
+    if purpose == "tune":
+        paths += [path for path in first.varied if path not in paths]
+    faults = [row for summary in summaries for row in summary.rows("faults")]
+    prefixes = {path: f"{setting_name(path, faults)}=" for path in first.varied}
+    return {
+        each: " ".join(prefixes.get(path, "") + key[path] for path in paths) for each, key in keys.items()
+    }
 
 
 def _serious(summary: Summary) -> dict[str, str]:

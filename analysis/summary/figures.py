@@ -18,7 +18,7 @@ from analysis.findings import ANOMALY_CODES
 from analysis.formatting import counted, format_percent, format_seconds, format_share
 from analysis.grouping import group_by
 from analysis.measures.columns import Row, times_of
-from analysis.measures.distribution import Distribution, Observed
+from analysis.measures.distribution import Distribution, Observed, format_observed
 from analysis.measures.metrics import METRICS, labelled
 from analysis.measures.timeline import OutageReason
 from analysis.summary.goal import Goal
@@ -38,7 +38,6 @@ _OUTAGE_REASONS = {
     OutageReason.STALLED: ("writes stalled", "of it with a leader whose writes stalled"),
     OutageReason.FAILING: ("a leader, but no answers", "of it with a leader, but failing requests"),
 }
-_SECONDS = Distribution("", "seconds")
 
 
 def has_slow_failover(runs: Runs) -> bool:
@@ -111,7 +110,7 @@ def _elections(runs: Runs) -> Iterator[str]:
 def _split_brain(runs: Runs) -> str:
     (run,) = runs.rows("runs")
     if run["split_brain_time"]:
-        duration = _SECONDS.format(Observed(run["split_brain_time"], bool(run["detail.at_end.split_brain"])))
+        duration = format_observed(Observed(run["split_brain_time"], bool(run["detail.at_end.split_brain"])))
         if run["fencing"] == "fenced":
             return f"{duration}, fenced; the store rejected {counted(run['detail.writes.refused'], 'write')}"
         return f"{duration}, unfenced"
@@ -134,7 +133,7 @@ def _downtime(runs: Runs) -> Iterator[str]:
     yield f"{downtime} of {period} ({_availability(runs)})"
     for reason, times in _downtime_by_reason(runs):
         (observed,) = times.observations
-        part = "nearly all" if _NOTABLE * observed.value >= run["downtime"] else _SECONDS.format(observed)
+        part = "nearly all" if _NOTABLE * observed.value >= run["downtime"] else format_observed(observed)
         yield f"{part} {_OUTAGE_REASONS[reason][1]}"
     outages = runs.rows("outages")
     longest = max(outages, key=lambda row: row["duration_s"], default=None)
@@ -338,7 +337,7 @@ def harm_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
 
 
 def _time(metric: str, percentile: str, runs: Runs) -> str:
-    return _SECONDS.format(runs.percentile(metric, percentile))
+    return format_observed(runs.percentile(metric, percentile))
 
 
 def _runs_with(metric: str, runs: Runs) -> str:

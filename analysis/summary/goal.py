@@ -5,12 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from analysis.confidence import Estimate, is_mostly_positive, is_rarer, quantile
-from analysis.formatting import format_duration
-from analysis.measures.distribution import Distribution
+from analysis.measures.distribution import Distribution, Observed, format_observed
 from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import METRICS, format_metric
+from analysis.measures.metrics import METRICS
 from analysis.summary.runs import Runs
-from protocols.api import SECOND
 from sim.trace.expectation import PERCENTILES, split_percentile
 
 
@@ -45,9 +43,7 @@ class Goal:
     def text(self, runs: Runs) -> str:
         """Return its value as it is shown, or "-"."""
         value = self.value(runs)
-        if value is not None and METRICS[self.metric].unit == "seconds":
-            return format_duration(value * SECOND)
-        return format_metric(self.metric, value)
+        return "-" if value is None else format_observed(Observed(value), METRICS[self.metric].unit)
 
     def is_worse(self, ours: Runs, theirs: Runs) -> bool:
         """Return whether our value is higher, significantly and by enough to show in a table."""

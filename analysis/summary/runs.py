@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
@@ -38,9 +39,8 @@ class Runs:
     """The rows of any number of runs. `Summary` adds what follows from them."""
 
     def __init__(self) -> None:
-        self._runs: list[Row] = []
         self._values: dict[str, dict[int, Any]] = {}
-        self._rows: dict[str, list[Row]] = {table: [] for table in TABLES}
+        self._rows: defaultdict[str, list[Row]] = defaultdict(list)
 
     def add(self, rows: Rows) -> Self:
         """Add more runs.
@@ -51,22 +51,17 @@ class Runs:
         Returns:
             This summary.
         """
-        self._runs += rows["runs"]
-        for table in rows.keys() - {"runs"}:
-            self._rows.setdefault(table, []).extend(rows[table])
+        for table, added in rows.items():
+            self._rows[table] += added
         self._values.clear()
-        for cached in ("findings", "_overall", "by_fault", "_measured"):
+        for cached in ("findings", "_overall", "by_fault"):
             vars(self).pop(cached, None)
         return self
 
     @property
     def runs(self) -> int:
         """The number of runs."""
-        return len(self._runs)
-
-    @cached_property
-    def _measured(self) -> list[Row]:
-        return [run for run in self._runs if not run["error"]]
+        return len(self._rows["runs"])
 
     def rows(self, table: str) -> Sequence[Row]:
         """Return the rows that the summary is computed from, as dicts with a `seed`.
@@ -75,7 +70,7 @@ class Runs:
             table: "runs", "leader_changes", "outages", "faults", "violations", "exceptions", "assumptions"
                 or "expectations".
         """
-        return self._runs if table == "runs" else self._rows.get(table, ())
+        return self._rows.get(table, ())
 
     def values(self, metric: str) -> dict[int, Any]:
         """Return the value of a metric in each run that measured it, by seed.
@@ -86,7 +81,10 @@ class Runs:
             metric: The name of a metric, or of another column of the table of runs.
         """
         if metric not in self._values:
-            self._values[metric] = {r["seed"]: r[metric] for r in self._measured if r.get(metric) is not None}
+            finished = (run for run in self._rows["runs"] if not run["error"])
+            self._values[metric] = {
+                run["seed"]: run[metric] for run in finished if run.get(metric) is not None
+            }
         return self._values[metric]
 
     def lower_bounds(self, metric: str) -> dict[int, float]:

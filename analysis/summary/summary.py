@@ -131,7 +131,7 @@ class Summary(Runs, Displayed):
     @property
     def verdicts(self) -> Counter[str]:
         """The number of runs with each verdict."""
-        return Counter(run["verdict"] for run in self._runs)
+        return Counter(run["verdict"] for run in self.rows("runs"))
 
     @property
     def expectations(self) -> list[ConditionOutcome]:
@@ -181,7 +181,7 @@ class Summary(Runs, Displayed):
         serious = [finding for finding in self.findings if finding.is_serious]
         if status in ACCEPTED:
             return next(iter(serious), None)
-        worst = next((run for run in self._runs if run["verdict"] == status), None)
+        worst = next((run for run in self.rows("runs") if run["verdict"] == status), None)
         if worst is None:
             return next(each for each in (*self._notices, *self._overall) if each.verdict == status)
         reasons = [*map(subject_of, findings_in(worst)[:1])]
@@ -192,7 +192,7 @@ class Summary(Runs, Displayed):
     @property
     def not_passed(self) -> list[dict[str, Any]]:
         """Up to ten runs that are not `ok`: their `seed`, `verdict`, `reason` code and `replay` command."""
-        worst = sorted(self._runs, key=lambda run: rank_of(run["verdict"]))[:10]
+        worst = sorted(self.rows("runs"), key=lambda run: rank_of(run["verdict"]))[:10]
         return [
             {
                 "seed": run["seed"],
@@ -220,7 +220,7 @@ class Summary(Runs, Displayed):
         if deciding is not None and deciding.seed is not None:
             return deciding.seed
         downtime = self.values("downtime")
-        return max(downtime, key=downtime.__getitem__, default=self._runs[0]["seed"])
+        return max(downtime, key=downtime.__getitem__, default=self.rows("runs")[0]["seed"])
 
     def replay(self, seed: int) -> str:
         """Return the command that repeats one run, or "" if there is none.
@@ -238,7 +238,7 @@ class Summary(Runs, Displayed):
     @property
     def seeds(self) -> str:
         """The seeds in words, such as "seed 3" or "seeds 0..99"."""
-        seeds = [run["seed"] for run in self._runs]
+        seeds = [run["seed"] for run in self.rows("runs")]
         if not seeds or seeds != list(range(seeds[0], seeds[0] + len(seeds))):
             return f"{len(seeds):,} seeds"
         return f"seed {seeds[0]}" if len(seeds) == 1 else f"seeds {seeds[0]}..{seeds[-1]}"
@@ -287,7 +287,7 @@ class Summary(Runs, Displayed):
                 finding.severity is Severity.UNSAFE or finding.code == "invariants-not-checked"
                 for finding in self.findings
             )
-            is_safe = self.runs and not may_be_unsafe and not any(run["error"] for run in self._runs)
+            is_safe = self.runs and not may_be_unsafe and not any(run["error"] for run in self.rows("runs"))
             is_down = deciding is not None and deciding.code in ("not-recovered", "no-leader")
             text = "Nothing unsafe happened."
             if is_down and status == "inconclusive":

@@ -298,33 +298,17 @@ def _of_run(run: Result, name: str) -> pd.DataFrame:
 # Many runs ---------------------------------------------------------------------------------------
 
 
-def table(source: Source, name: str) -> pd.DataFrame:
-    """Return the table `name` for all runs in a source."""
-    return collect(source, name, partial(_of_run, name=name))
-
-
-def collect(
-    source: Source,
-    name: str,
-    of_run: Callable[[Result], pd.DataFrame],
-    of_table: Callable[[pd.DataFrame], pd.DataFrame] = lambda table: table,
-) -> pd.DataFrame:
-    """Return one table for all runs in a source.
-
-    `of_run` builds the table from a single run. `of_table` builds it from the table `name`, which is either
-    read from a sweep or given as the source.
-    """
+def table(source: Source, name: str, of_run: Callable[[Result], pd.DataFrame] | None = None) -> pd.DataFrame:
+    """Return the table `name` for all runs in a source. `of_run` builds it for a run, if it has more to add."""
     if isinstance(source, list) and len(source) == 1:
         source = source[0]
     if isinstance(source, pd.DataFrame):  # on its own, it keeps the variants that it has
         _require_table(source, name)
-        return of_table(source)
+        return source
     variants = Variants()
-    parts = list(_parts(source, name, of_run, of_table, variants))
+    parts = list(_parts(source, name, of_run or partial(_of_run, name=name), variants))
     if not parts:
-        return of_table(
-            pd.DataFrame({column: series([], kind) for column, kind in (KEY | TABLES[name]).items()})
-        )
+        return pd.DataFrame({column: series([], kind) for column, kind in (KEY | TABLES[name]).items()})
     # A part without rows adds its settings too, so that all tables of a source have the same key.
     varied = dict.fromkeys(column for part in parts for column in run_columns(part) if column not in KEY)
     with_rows = [part for part in parts if len(part)] or parts[:1]
@@ -333,25 +317,21 @@ def collect(
 
 
 def _parts(
-    source: Source,
-    name: str,
-    of_run: Callable[[Result], pd.DataFrame],
-    of_table: Callable[[pd.DataFrame], pd.DataFrame],
-    variants: Variants,
+    source: Source, name: str, of_run: Callable[[Result], pd.DataFrame], variants: Variants
 ) -> Iterator[pd.DataFrame]:
     for item in items(source):
         if isinstance(item, pd.DataFrame):
             _require_table(item, name)
-            yield of_table(_renumbered(item, variants))
+            yield _renumbered(item, variants)
         elif isinstance(item, Result):
             yield _with_key(of_run(item), item, variants.of_run(item))
         elif isinstance(item, Sweep) and item.results:
             for summary, number in variants.of_sweep(item).items():
                 yield from (_with_key(of_run(run), run, number) for run in item.results[summary])
         elif isinstance(item, Sweep):
-            yield of_table(_of_sweep(item, name, variants))
+            yield _of_sweep(item, name, variants)
         elif is_sweep(item):
-            yield of_table(_of_sweep(read_sweep(item, {name}.intersection(STORED)), name, variants))
+            yield _of_sweep(read_sweep(item, {name}.intersection(STORED)), name, variants)
         else:  # keeps one run in memory at a time
             folders = run_folders(item)
             for run in map(read_run, folders or [item]):

@@ -14,7 +14,7 @@ from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.timeline import Interval, overlap_ns
 from analysis.result import Result
 from analysis.tables.across_runs import By, by_group, group_columns
-from analysis.tables.per_run import Source, collect, require, run_columns
+from analysis.tables.per_run import Source, require, run_columns, table
 from sim.trace.records import Crashed, Message, Record, Saved, Synced
 
 PHASES = (
@@ -71,7 +71,7 @@ def failover_phases(source: Source) -> pd.DataFrame:
             source, ["cause", "planned", "new_leader", "not_recovered", *(f"{phase}_s" for phase in PHASES)]
         )
         return source
-    return collect(source, "leader_changes", _of_run, _phases)
+    return _phases(table(source, "leader_changes", _with_disk_waits))
 
 
 def phases(source: Source, by: By = None) -> pd.DataFrame:
@@ -132,33 +132,35 @@ def phase_groups(rows: pd.DataFrame, by: By) -> list[str]:
     return [*keys, "planned"] if by is None and rows["planned"].nunique() > 1 else keys
 
 
-def _of_run(run: Result) -> pd.DataFrame:
-    table, changes = run.leader_changes, run.metrics.facts.leader_changes
+def _with_disk_waits(run: Result) -> pd.DataFrame:
+    """Return the leader changes of a run. A full trace adds how long two of their phases waited for disks."""
     if run.level != "full" or not run.details:
-        return _phases(table)
-    waits = DiskWaits(run.records, run.details)
-    return _phases(table, [*map(waits.votes_ns, changes)], [*map(waits.first_service_ns, changes)])
+        return run.leader_changes.copy()
+    waits, changes = DiskWaits(run.records, run.details), run.metrics.facts.leader_changes
+    return run.leader_changes.assign(
+        votes_disk_s=series(map(waits.votes_ns, changes), "float") / 1e9,
+        service_disk_s=series(map(waits.first_service_ns, changes), "float") / 1e9,
+    )
 
 
-def _phases(
-    table: pd.DataFrame, votes_ns: Sequence[int | None] = (), served_ns: Sequence[int | None] = ()
-) -> pd.DataFrame:
-    """Compute the phases from a table of leader changes, without the waits for disks where they are known."""
-    table, unknown = table.reset_index(drop=True), [None] * len(table)
-    votes, service = (series(waits_ns or unknown, "float") / 1e9 for waits_ns in (votes_ns, served_ns))
+def _phases(changes: pd.DataFrame) -> pd.DataFrame:
+    """Compute the phases of leader changes, without the waits for disks where they are known."""
+    changes = changes.reset_index(drop=True)
+    waits = changes.reindex(columns=["votes_disk_s", "service_disk_s"])
+    votes, service = waits["votes_disk_s"], waits["service_disk_s"]
     # Rounding removes the error of the subtraction: times are whole nanoseconds.
-    first_service = (table["onset_s"] + table["failover_s"] - table["elected_at_s"]).round(9)
-    return table[[*run_columns(table), "onset_s", "cause", "planned", "new_leader"]].assign(
-        blocked_s=table["blocked_s"],
-        detection_s=table["detection_s"],
-        failed_rounds_s=table["failed_rounds_s"],
-        candidacy_s=table["candidacy_s"],
-        votes_s=table["votes_s"] - votes.fillna(0),
+    first_service = (changes["onset_s"] + changes["failover_s"] - changes["elected_at_s"]).round(9)
+    return changes[[*run_columns(changes), "onset_s", "cause", "planned", "new_leader"]].assign(
+        blocked_s=changes["blocked_s"],
+        detection_s=changes["detection_s"],
+        failed_rounds_s=changes["failed_rounds_s"],
+        candidacy_s=changes["candidacy_s"],
+        votes_s=changes["votes_s"] - votes.fillna(0),
         disk_s=votes.add(service, fill_value=0),
         first_service_s=first_service - service.fillna(0),
-        client_discovery_s=(table["answered_s"] - table["failover_s"]).clip(lower=0),
-        total_s=table[["answered_s", "failover_s"]].max(axis=1).where(table["recovered"]),
-        not_recovered=~table["recovered"],
+        client_discovery_s=(changes["answered_s"] - changes["failover_s"]).clip(lower=0),
+        total_s=changes[["answered_s", "failover_s"]].max(axis=1).where(changes["recovered"]),
+        not_recovered=~changes["recovered"],
     )
 
 

@@ -17,7 +17,7 @@ from analysis.answers import (
     by_severity,
 )
 from analysis.formatting import counted
-from analysis.measures.distribution import Distribution
+from analysis.measures.distribution import format_observed
 from analysis.result import Result, year_steps
 from analysis.summary.figures import availability_title
 from analysis.summary.goal import Goal
@@ -106,7 +106,7 @@ def _election_time(summary: Summary) -> str:
     longest = summary.percentile("election_time", "max")
     if longest is not None and longest.censored:
         return "no leader"
-    return Distribution("", "seconds").format(longest)
+    return format_observed(longest)
 
 
 def _split_brain(summary: Summary) -> str:
