@@ -172,6 +172,24 @@ def listed(items: Sequence[str], conjunction: str = "and") -> str:
     return f"{', '.join(items[:-1])} {conjunction} {items[-1]}"
 
 
+def filled(
+    words: Iterable[str], width: int, gap: str = " ", width_of: Callable[[str], int] = len
+) -> list[str]:
+    """Put words on as few lines of this width as keep each of them whole. Without words, one line is empty.
+
+    >>> filled(["= paused", "? candidate", "# leader"], 25, gap="   ")
+    ['= paused   ? candidate', '# leader']
+    """
+    lines = [""]
+    for word in words:
+        joined = f"{lines[-1]}{gap}{word}".lstrip()
+        if lines[-1] and width_of(joined) > width:
+            lines.append(word)
+        else:
+            lines[-1] = joined
+    return lines
+
+
 def capitalised(text: str) -> str:
     """Begin a sentence with a capital, unless its first word may be the name of a setting or a program."""
     return text[0].upper() + text[1:] if text.startswith(("the ", "a ", "this ", "no ", "with ")) else text

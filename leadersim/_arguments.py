@@ -124,9 +124,10 @@ def _choice(choices: Collection[str], value: Any) -> str:
     return value
 
 
-def _goal(value: Any) -> str:
+def _parsable(parse: Callable[[Any], object], value: Any) -> str:
+    """Return a value as text if a parser of scenario files accepts it."""
     try:
-        figure(_instance(str, "the name of a metric", value), METRICS)
+        parse(value)
     except ValueError as error:
         raise UserError(str(error)) from None
     return str(value)
@@ -157,14 +158,6 @@ def _files(value: Any, kind: str = "a configuration file") -> list[str | Path]:
     expected = f"the path of {kind}, or a list of them"
     paths = [value] if isinstance(value, str | os.PathLike) else _items(value, expected)
     return [_path(expected, path) for path in paths] or refuse(value, expected)
-
-
-def _duration(value: Any) -> str:
-    try:
-        positive_duration(value)
-    except ValueError as error:
-        raise UserError(str(error)) from None
-    return str(value)
 
 
 def seed_list(value: Any) -> Sequence[int]:
@@ -216,6 +209,7 @@ _QUOTED = re.compile(r'(?<!\\)"([\w.]+)"')
 _COUNT_MAX = 10**9
 _seed = partial(_integer, 0, SEED_MAX)
 _count = partial(_integer, 1, _COUNT_MAX)
+_duration = partial(_parsable, positive_duration)
 
 CHECKS: dict[str, Callable[[Any], Any]] = {
     "scenario": source,
@@ -239,7 +233,9 @@ CHECKS: dict[str, Callable[[Any], Any]] = {
     "jobs": partial(_integer, 1, 1000),
     "scheduler": lambda value: str(_path("the address or the file of a Dask scheduler", value)),
     "resume": partial(_instance, bool, "True or False"),
-    "minimise": _goal,
+    "minimise": partial(
+        _parsable, lambda name: figure(_instance(str, "the name of a metric", name), METRICS)
+    ),
     "cases": _count,
     "seconds": partial(_positive, _COUNT_MAX, "a positive number of seconds, such as 60"),
     "corpus": partial(_path, "the path of a directory"),

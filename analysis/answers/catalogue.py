@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import cache
@@ -80,26 +80,24 @@ def fill(template: str, fields: Mapping[str, Any]) -> str:
     return _Slots().vformat(template, (), fields)
 
 
+_FORMATS: dict[str, Callable[[Any], str]] = {
+    "seconds": format_seconds,
+    "percent": format_percent,
+    "share": format_share,
+    "often": format_frequency,
+    "and": listed,
+    "or": lambda items: listed(items, "or"),
+    "sentence": capitalised,
+    "title": lambda code: catalogue()[code].title,
+    "measured": lambda value: "not measured" if value is None else str(value),
+}
+
+
 class _Slots(Formatter):
     def format_field(self, value: Any, format_spec: str) -> str:
         """Format a value as `str.format` does, with the further formats of the catalogue."""
         if "|" in format_spec:
             return counted(value, *format_spec.split("|"))
-        match format_spec:
-            case "seconds":
-                return format_seconds(value)
-            case "percent":
-                return format_percent(value)
-            case "share":
-                return format_share(value)
-            case "often":
-                return format_frequency(value)
-            case "and" | "or":
-                return listed(value, format_spec)
-            case "sentence":
-                return capitalised(value)
-            case "title":
-                return catalogue()[value].title
-            case "measured":
-                return "not measured" if value is None else str(value)
+        if format_spec in _FORMATS:
+            return _FORMATS[format_spec](value)
         return format(value, format_spec)

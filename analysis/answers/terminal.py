@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -13,6 +13,7 @@ from analysis.answers.catalogue import Severity
 from analysis.answers.finding import Finding
 from analysis.answers.lanes.text import picture
 from analysis.answers.model import Answer, Conclusion, Step
+from analysis.formatting import filled
 from sim.escaping import escape, escape_lines, without_ci_commands
 
 if TYPE_CHECKING:
@@ -205,7 +206,7 @@ class _Writer:
         room = self._look.width - len(label)
         lines = [command]
         if self._look.watched and _width(command) > room:
-            lines = _filled(_SHELL_WORD.findall(command), room - len(" \\"))
+            lines = filled(_SHELL_WORD.findall(command), room - len(" \\"), width_of=_width)
         first, *rest = [*(f"{line} \\" for line in lines[:-1]), lines[-1]]
         continued = (self._line((" " * len(label) + line, "")) for line in rest)
         return self._line((label, "dim"), (first, "")) + "".join(continued)
@@ -224,7 +225,7 @@ def _tied(text: str) -> str:
 
 def _wrapped(text: str, width: int) -> list[str]:
     """Break text between words. Unlike `textwrap`, this counts wide characters as two columns."""
-    return _filled(_words(text, width), width)
+    return filled(_words(text, width), width, width_of=_width)
 
 
 def _words(text: str, width: int) -> Iterator[str]:
@@ -234,17 +235,6 @@ def _words(text: str, width: int) -> Iterator[str]:
     for word in text.split():
         has_wide_characters = _width(word) > len(word)
         yield from chop_cells(word, width) if has_wide_characters else [word]
-
-
-def _filled(words: Iterable[str], width: int) -> list[str]:
-    lines = [""]
-    for word in words:
-        joined = f"{lines[-1]} {word}".lstrip()
-        if lines[-1] and _width(joined) > width:
-            lines.append(word)
-        else:
-            lines[-1] = joined
-    return lines
 
 
 # Tables ---------------------------------------------------------------------------------------------

@@ -1,1 +1,1 @@
-"""Measurements of one run: failovers, split brain, availability, metrics and the verdict."""
+"""Measurements of one run: failovers, split brain, availability, metrics and expectations."""

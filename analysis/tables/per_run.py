@@ -299,7 +299,7 @@ def _of_run(run: Result, name: str) -> pd.DataFrame:
 
 
 def table(source: Source, name: str, of_run: Callable[[Result], pd.DataFrame] | None = None) -> pd.DataFrame:
-    """Return the table `name` for all runs in a source. `of_run` builds it for a run, if it has more to add."""
+    """Return the table `name` for all runs in a source. `of_run` replaces its builder for single runs."""
     if isinstance(source, list) and len(source) == 1:
         source = source[0]
     if isinstance(source, pd.DataFrame):  # on its own, it keeps the variants that it has

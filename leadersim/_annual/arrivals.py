@@ -13,7 +13,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
 from inspect import isgeneratorfunction
-from itertools import accumulate
 
 import numpy as np
 import numpy.typing as npt
@@ -145,6 +144,10 @@ class Arrivals:
     def _durations_s(self, band: Band) -> Floats:
         return self._at(band, (np.arange(SLICES) + 0.5) / SLICES) / SECOND
 
+    def _rate(self, band: Band) -> float:
+        """Return how many faults per second have a duration in this band."""
+        return self.causes[band.cause].rate * (band.high - band.low)
+
     def _alone(self, band: Band) -> Floats:
         """Return, for each slice, the probability that no other fault overlaps a fault of that duration."""
         alone: Floats = np.exp(-self._total * (self._slices[band] + self.recovery_ns / SECOND))
@@ -154,9 +157,7 @@ class Arrivals:
     def idle(self) -> float:
         """The fraction of the time in which no fault occupies the cluster."""
         busy = sum(
-            self.causes[band.cause].rate
-            * (band.high - band.low)
-            * float((self._slices[band] + self.recovery_ns / SECOND).mean())
+            self._rate(band) * float((self._slices[band] + self.recovery_ns / SECOND).mean())
             for band in self.bands
         )
         return math.exp(-busy)
@@ -184,20 +185,14 @@ class Arrivals:
 
     def several(self, stream: Stream) -> list[Strike]:
         """Draw an incident of two or more faults. The first gap is conditioned on the faults overlapping."""
-        overtaken = {
-            band: self.causes[band.cause].rate * (band.high - band.low) * (1 - self._alone(band))
-            for band in self.bands
-        }
-        band = self._choose({band: float(weights.sum()) for band, weights in overtaken.items()}, stream)
+        overtaken = {band: self._rate(band) * (1 - self._alone(band)) for band in self.bands}
+        (band,) = stream.choices(self.bands, [float(weights.sum()) for weights in overtaken.values()])
         length_ns = self._duration_ns(band, overtaken[band], stream.random())
         strikes, end_ns = [(0, band.cause, length_ns)], length_ns + self.recovery_ns
         within = -math.expm1(-self._total * end_ns / SECOND)
         at_ns = self._gap_ns(stream.random() * within)
         while at_ns < end_ns:
-            band = self._choose(
-                {other: self.causes[other.cause].rate * (other.high - other.low) for other in self.bands},
-                stream,
-            )
+            (band,) = stream.choices(self.bands, [self._rate(other) for other in self.bands])
             length_ns = self._duration_ns(band, np.ones(SLICES), stream.random())
             strikes.append((at_ns, band.cause, length_ns))
             end_ns = max(end_ns, at_ns + length_ns + self.recovery_ns)
@@ -206,11 +201,3 @@ class Arrivals:
 
     def _gap_ns(self, fraction: float) -> int:
         return int(-math.log1p(-fraction) / self._total * SECOND)
-
-    @staticmethod
-    def _choose(weights: dict[Band, float], stream: Stream) -> Band:
-        at = stream.random() * math.fsum(weights.values())
-        for band, upto in zip(weights, accumulate(weights.values()), strict=True):
-            if at < upto:
-                return band
-        return next(reversed(weights))

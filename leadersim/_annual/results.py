@@ -332,9 +332,7 @@ class Year(Displayed):
         Returns:
             Its row, like those of `rows`.
         """
-        kind = self.incidents.kinds[(number - 1) % len(self.samples)]
-        (row,) = measure(self.incidents, number)["runs"]
-        return {"cause": kind.cause, "who": kind.who, **row}
+        return measure(self.incidents, number)["runs"][0]
 
     # Simulating -----------------------------------------------------------------------------------
 
@@ -395,7 +393,7 @@ class Year(Displayed):
                         name: row.get(name + AT_LEAST, row[name]) for name in self.incidents.figures
                     }
                     sample.add(self.incidents.fraction(position), figures)
-                    self.rows.append({"cause": sample.kind.cause, "who": sample.kind.who, **row})
+                self.rows += rows
                 done += span.length
 
 

@@ -67,7 +67,6 @@ class Kind:
     per_year: float
     band: Band | None = None
     who: str = ""
-    is_quiet: bool = False
 
 
 @dataclass(frozen=True)
@@ -135,7 +134,7 @@ class Incidents:
         if len(causes) > 0:
             kinds.append(Kind(SEVERAL, arrivals.several_per_year))
         if any(quiet.values()) or not causes:
-            kinds.append(Kind(QUIET, arrivals.idle * YEAR_S * SECOND / QUIET_NS, is_quiet=True))
+            kinds.append(Kind(QUIET, arrivals.idle * YEAR_S * SECOND / QUIET_NS))
         anomalies = tuple(name for name in quiet if name not in AFTER_ANOMALIES)
         entries = {"faults": scenario.as_dict().get("faults", ())}
         return cls(
@@ -172,7 +171,7 @@ class Incidents:
         strikes: list[Strike] = []
         if stratum.band is not None:
             strikes = [(0, stratum.band.cause, self.arrivals.one(stratum.band, self.fraction(position)))]
-        elif not stratum.is_quiet:
+        elif stratum.cause == SEVERAL:
             strikes = self.arrivals.several(stream)
         last_ns = max((at_ns + length_ns for at_ns, _, length_ns in strikes), default=QUIET_NS)
         recovery_ns = recovery_factor * self.arrivals.recovery_ns if strikes else 0
@@ -222,7 +221,8 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
             break
     # One of several faults may well find its target gone already.
     missed = bool(metrics["detail.missed_faults"]) and len(values["faults"]) == 1 + len(incidents.warm_up)
-    if missed and not who and incidents.kinds[(number - 1) % len(incidents.kinds)].who:
+    stratum = incidents.kinds[(number - 1) % len(incidents.kinds)]
+    if missed and not who and stratum.who:
         # The fault strikes any contender, also while none leads, as between two runs of a scheduled job.
         return measure(incidents, number, ANYONE[0])
     figures = dict.fromkeys(incidents.anomalies, 0) | figures_of(metrics, first_ns)
@@ -230,7 +230,8 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
         "seed": number,
         "recovery_factor": recovery_factor,
         "missed": missed,
-        **({"who": who} if who else {}),
+        "cause": stratum.cause,
+        "who": who or stratum.who,
         **_judged(metrics, figures),
         **figures,
     }

@@ -8,7 +8,7 @@ from itertools import groupby, pairwise
 
 from analysis.answers.finding import violation_code
 from analysis.answers.lanes import NOBODY, LaneSegment, parts, roles
-from analysis.formatting import format_duration, format_time_of_day, round_steps
+from analysis.formatting import filled, format_duration, format_time_of_day, round_steps
 from analysis.grouping import group_by
 from analysis.measures.state_history import FaultSpan, end_ns, fault_spans, nodes_of, started
 from sim.trace.records import FaultStarted, LinksCut, Record, Violated
@@ -245,13 +245,6 @@ def picture(records: Sequence[Record], width: int, unicode: bool, with_faults: b
         yield [(key, "")]
 
 
-def _legend(entries: Sequence[str], width: int) -> Iterator[Line]:
-    """Yield the entries side by side, in as few lines as keep each of them whole."""
-    lines = list(entries[:1])
-    for entry in entries[1:]:
-        joined = f"{lines[-1]}   {entry}"
-        if len(joined) <= width:
-            lines[-1] = joined
-        else:
-            lines.append(entry)
-    return ([(line, "dim")] for line in lines)
+def _legend(entries: Sequence[str], width: int) -> list[Line]:
+    """Return the entries side by side, in as few lines as keep each of them whole."""
+    return [[(line, "dim")] for line in filled(entries, width, gap="   ") if line]

@@ -16,7 +16,7 @@ import pytest
 import leadersim
 from analysis.formatting import format_estimate, format_frequency
 from leadersim._annual import Year
-from leadersim._annual.arrivals import YEAR_S, Arrivals, Cause, causes_of
+from leadersim._annual.arrivals import QUIET, YEAR_S, Arrivals, Cause, causes_of
 from leadersim._annual.estimator import StratumSample, prediction_interval, unseen, yearly
 from leadersim._annual.strata import Incidents, Kind
 from leadersim._loading import from_dict, load
@@ -283,10 +283,10 @@ def test_a_year_refuses_faults_without_a_rate_or_an_end(fault: dict[str, Any], t
 
 
 def test_without_faults_quiet_time_is_simulated_plainly() -> None:
-    """A cluster at rest: every ten minutes of a year, less none."""
+    """Without faults, each ten minutes of a year are one incident."""
     (kind,) = Incidents.of(scenario(faults=())).kinds
 
-    assert kind.is_quiet
+    assert kind.cause == QUIET
     assert kind.per_year == pytest.approx(365 * 24 * 6)
 
 
