@@ -155,8 +155,9 @@ def judge(
     reached = tuple(outcome_in(metrics, condition) for condition in preconditions)
     expected = tuple(outcome_in(metrics, each) for each in stated if not (among_many and each.percentile))
     findings = [Finding("expectations-unknown")] if expect is None else []
-    findings += findings_of(metrics, reached, expected)
-
+    for finding in findings_of(metrics, reached, expected):
+        if finding not in findings:  # a stale write can be both a violation and an anomaly
+            findings.append(finding)
     violations = tuple(metrics.facts.of(Violated))
     unexpected = _unexpected(stated, violations)
     verdicts = [(_verdict_on(finding, stated, unexpected), finding) for finding in findings]

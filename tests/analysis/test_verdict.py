@@ -12,7 +12,7 @@ from analysis.measures.metrics import Metrics
 from analysis.verdict import Verdict, judge
 from leadersim._loading import from_dict
 from sim.trace.expectation import Condition
-from sim.trace.records import Followed, LastContact, Led, Record, Served, Started, Violated
+from sim.trace.records import Followed, LastContact, Led, Record, Served, Started, Violated, WriteJudged
 from tests.support.handmade_runs import crash, crash_fault, elected, fault, recorded, run
 
 SERVICE: list[Record] = [Led(6, "a", 1), Served(10, "a", 1)]
@@ -51,6 +51,16 @@ def test_all_that_was_asked_for_holds() -> None:
         (),
         (),
     )
+
+
+def test_a_stale_write_that_also_violates_a_property_is_one_finding() -> None:
+    """The violation and the metric `stale_writes` report the same write."""
+    stale = WriteJudged(50, "store", "a", 1, True, 2)
+    found = judge(
+        Metrics(run(recorded(*SERVICE, stale, violated("stale_write"), resources=("store",)))), (), ()
+    )
+
+    assert [finding.code for finding in found.findings].count("stale-write") == 1
 
 
 def test_an_expectation_that_does_not_hold_fails() -> None:
