@@ -53,6 +53,7 @@ INSTALLATION = (ROOT, Path(sys.prefix).resolve(), Path(sys.base_prefix).resolve(
 """Python may cache bytecode there. Compiling the libraries anew would take most of each test's time."""
 _PROGRAM = re.compile(r'^execve\("(.*?)"')
 _OPENED = re.compile(r"^open\w*\(.* = \d+<(/.*?)(<\w+ \d+:\d+>)?>$")
+_BYTECODE = re.compile(r"/__pycache__(/[^/]+\.pyc(\.\d+)?)?$")  # Python writes a temporary file first
 _CHANGE = re.compile(r"^(unlink|rename|mkdir|rmdir|symlink|link|truncate|chmod|fchmod|mknod)\w*\(.* = 0$")
 
 
@@ -113,7 +114,7 @@ class TracedHost:
                     folder = (self.checkout / name).parent.resolve()
                     is_own = any(map(folder.is_relative_to, [*own, Path("/dev/shm")]))
                     is_installed = any(map(folder.is_relative_to, INSTALLATION))
-                    is_bytecode = is_installed and "__pycache__" in Path(name).parts
+                    is_bytecode = is_installed and _BYTECODE.search(name)
                     if not (is_own or is_bytecode) or ".git" in folder.parts:
                         yield f"changed {name}"
 
@@ -220,7 +221,7 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "tune s.yaml --vary protocol.nodes=3,5 --seeds 2": (3, {}),
     "year y.yaml --max-incidents 22 --jobs 2 -o out": (0, {"y.yaml": f"{YEARLY}description: /etc/group\n"}),
     "fuzz bully --cases 4 --jobs 2 --corpus c": (3, {"c/a.yaml": ".." / TOKEN, "c/b.yaml": None}),
-    "explain s.yaml -o page.html": (0, {}),
+    "explain s.yaml -o page.html --jobs 2": (0, {}),
     "report sweep run -o page.html": (0, {}),
     "report run -o plot.png": (0, {}),
     "show leader-crash": (0, {}),
