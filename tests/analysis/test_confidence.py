@@ -31,7 +31,7 @@ def test_a_high_percentile_has_an_upper_limit_only_if_enough_was_seen(runs: int,
 
 
 def test_a_run_that_says_the_same_ten_times_counts_once() -> None:
-    """So the limits are no closer than those of its first lengths; lengths that differ tell more."""
+    """Repeating the value of a run does not narrow the interval, but further values that differ do."""
     once = quantile([[float(i)] for i in range(40)], 0.5)
     alike = quantile([[float(i)] * 10 for i in range(40)], 0.5)
     mixed = quantile([[float((i + 4 * k) % 40) for k in range(10)] for i in range(40)], 0.5)
@@ -47,7 +47,7 @@ def _width(estimate: Estimate) -> float:
 
 
 def test_runs_without_a_loss_do_not_count() -> None:
-    """They are no losses of length 0; and one run alone has no limits."""
+    """An empty run adds no duration of 0, and a single run gives no confidence limits."""
     assert quantile([[1.0], [], [3.0], []], 0.5) == Estimate(1.0)
     assert quantile([[float(i) for i in range(100)]], 0.5) == Estimate(49.0)
 
@@ -133,7 +133,7 @@ def chance(repetitions: int) -> float:
 @pytest.mark.parametrize("runs", [20, 100, 400])
 @pytest.mark.parametrize("per_run", [1, 5])
 def test_the_interval_of_a_median_holds_in_95_percent(runs: int, per_run: int, repetitions: int) -> None:
-    """With one loss per run, and with five that are alike."""
+    """The coverage holds with one duration per run, and with five that are correlated."""
     rng = np.random.default_rng(1)
     truth = 0.2 * math.exp(0.3 * NormalDist().inv_cdf(0.5 / (1 - RARE)))
     found = [quantile(drawn(rng, runs, per_run), 0.5) for _ in range(repetitions)]
@@ -144,7 +144,7 @@ def test_the_interval_of_a_median_holds_in_95_percent(runs: int, per_run: int, r
 @REPETITIONS
 @pytest.mark.parametrize("runs", [100, 400])
 def test_the_interval_of_a_mean_holds_in_93_to_98_percent(runs: int, repetitions: int) -> None:
-    """Also with rare long losses, of which a hundred runs have five."""
+    """The values are skewed: five runs in a hundred have a long outage."""
     rng = np.random.default_rng(1)
     truth = (1 - RARE) * 0.2 * math.exp(0.3**2 / 2) + RARE * 5.5
     found = [mean([length for (length,) in drawn(rng, runs, 1)]) for _ in range(repetitions)]

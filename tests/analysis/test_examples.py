@@ -38,7 +38,7 @@ def test_examples_in_docstrings_hold(name: str) -> None:
 
 @pytest.mark.parametrize("name", TABLES)
 def test_every_public_function_has_an_example(name: str) -> None:
-    """So that the reader sees what comes out."""
+    """An example shows the reader what a table looks like."""
     assert ">>>" in (getattr(tables, name).__doc__ or "")
 
 

@@ -25,7 +25,7 @@ from protocols.api import SECOND
     ],
 )
 def test_duration_has_a_unit_and_three_digits(duration_ns: int, expected: str) -> None:
-    """Each in the unit in which it is at least one."""
+    """A duration is shown in the largest unit of which it has at least one."""
     assert format_duration(duration_ns, compact=True) == expected
 
 
@@ -47,7 +47,7 @@ def test_fraction_is_rounded_to_no_extreme(value: float, expected: str) -> None:
     [(0, "0"), (0.012345, "0.0123"), (1.5, "1.5"), (99.99, "100"), (123.6, "124"), (123456.0, "123456")],
 )
 def test_three_digits_never_uses_an_exponent(value: float, expected: str) -> None:
-    """`1.23e+05` is nothing to read."""
+    """A number such as `1.23e+05` is hard to read."""
     assert three_digits(value) == expected
 
 

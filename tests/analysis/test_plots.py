@@ -167,7 +167,7 @@ def test_split_brain_of_several_runs_is_a_fraction() -> None:
 
 
 def test_messages_by_type_or_at_least_in_total() -> None:
-    """Types where the trace is full."""
+    """The bars are divided by the type of message only if the trace is full."""
     full = split_brain()
     full.costs.messages = 20
 
@@ -219,7 +219,7 @@ def test_a_wrong_source_raises_our_error(kind: str, source: Callable[[Any], Any]
 
 
 def test_faults_without_an_end_last_to_the_end() -> None:
-    """And one that was ended has its length."""
+    """The span of a fault lasts until it is undone, or else until the run ends."""
     assert [(span.from_ns, span.to_ns) for span in fault_spans(three_elections().records)] == [
         (10 * 10**9, 30 * 10**9),
         (25 * 10**9, 30 * 10**9),
@@ -244,7 +244,7 @@ EMPTY: dict[str, tuple[Callable[[], Any], str]] = {
 
 @pytest.mark.parametrize("kind", EMPTY)
 def test_empty_result_gives_a_plot_that_says_so(kind: str) -> None:
-    """Not an error, and not an empty frame that could be read as zero."""
+    """An empty frame could be read as zero, and an error would stop a report."""
     source, said = EMPTY[kind]
 
     assert said in texts(plots.draw(kind, source()))
@@ -257,7 +257,7 @@ def test_kinds_are_those_of_the_command() -> None:
 
 
 def test_options_of_another_kind_are_refused() -> None:
-    """So are several configurations for a plot of one run."""
+    """A plot refuses the options of other plots, and a plot of one run refuses several configurations."""
     with pytest.raises(UserError, match="latency takes no options, not --by"):
         plots.draw("latency", split_brain(), by="seed")
     with pytest.raises(UserError, match="cdf takes --metric, --by, not --x"):
@@ -267,7 +267,7 @@ def test_options_of_another_kind_are_refused() -> None:
 
 
 def test_axes_that_are_given_are_used() -> None:
-    """So that plots can be put side by side, each with its legend."""
+    """Users pass their own axes in order to put plots side by side."""
     left, right = Figure().subplots(1, 2)
 
     assert plots.lanes(split_brain(), ax=left) is left
@@ -293,7 +293,7 @@ def test_in_a_notebook_the_figure_shows_itself(in_notebook: Any) -> None:
 
 
 def test_plot_is_the_same_bytes_every_time() -> None:
-    """So that reports can be compared."""
+    """Reports can be compared only if their plots are reproducible."""
     written = []
     for _ in range(2):
         into = BytesIO()

@@ -39,7 +39,7 @@ def violated(name: str, outside: str = "") -> Violated:
 
 
 def test_all_that_was_asked_for_holds() -> None:
-    """Pass, with what was measured."""
+    """The run passes, and its verdict has the measured values."""
     found = verdict(preconditions="detail.leaderships >= 1", expect="detail.highest_term == 1")
 
     assert found == Verdict(
@@ -64,7 +64,7 @@ def test_a_stale_write_that_also_violates_a_property_is_one_finding() -> None:
 
 
 def test_an_expectation_that_does_not_hold_fails() -> None:
-    """And says what was expected and measured."""
+    """The verdict has the condition, and the value that was measured."""
     found = verdict(expect="detail.highest_term == 2")
 
     assert (found.status, found.reasons) == ("fail", ("expectation-failed",))
@@ -72,7 +72,7 @@ def test_an_expectation_that_does_not_hold_fails() -> None:
 
 
 def test_what_was_never_reached_is_inconclusive() -> None:
-    """Unless the run failed already."""
+    """A precondition that does not hold makes a run inconclusive, unless it has failed."""
     missed = verdict(preconditions="leader_changes >= 1", expect="detail.highest_term == 1")
 
     assert (missed.status, missed.reasons) == ("inconclusive", ("precondition-failed",))
@@ -82,7 +82,7 @@ def test_what_was_never_reached_is_inconclusive() -> None:
 
 
 def test_an_expectation_that_compared_nothing_is_inconclusive() -> None:
-    """No client, no latency."""
+    """Without a client, there is no latency to compare."""
     found = verdict(expect="detail.latency.p99 < 1,detail.highest_term == 1")
 
     assert found.status == "inconclusive"
@@ -91,7 +91,7 @@ def test_an_expectation_that_compared_nothing_is_inconclusive() -> None:
 
 
 def test_a_violation_fails_the_run() -> None:
-    """Of safety or of liveness; with its evidence."""
+    """A violation of safety or of liveness fails a run, and the verdict keeps its evidence."""
     found = verdict(violated("election_safety"))
 
     assert found.status == "fail"
@@ -187,7 +187,7 @@ def test_a_demanded_level_of_split_brain_covers_its_properties() -> None:
 
 
 def test_a_demanded_flaw_that_did_not_show_fails() -> None:
-    """The demonstration demonstrated nothing."""
+    """A scenario that is meant to show a flaw fails if the flaw does not occur."""
     assert verdict(expect="detail.violations.election_safety >= 1").status == "fail"
 
 

@@ -23,7 +23,7 @@ def test_run_prints_the_anomalies_and_the_exceeded_assumption() -> None:
 
 
 def test_json_has_anomalies_bounds_and_cause() -> None:
-    """The same as JSON. With fencing there are no anomalies, although two leaders overlap."""
+    """With fencing, the JSON reports no anomalies, although two leaders overlap."""
     done = leadersim("run", "tests/data/scenarios/leases/pause-two-leases-fenced.yaml", "--json")
     found = json.loads(done.stdout)
     pause = next(bound for bound in found["assumptions"] if bound["bound"] == "pause")
@@ -36,7 +36,7 @@ def test_json_has_anomalies_bounds_and_cause() -> None:
 
 
 def test_granted_pause_makes_it_a_failure() -> None:
-    """The same run, in a world that is said to have such pauses: the protocol does not fit it."""
+    """A run fails if `must_tolerate:` names a pause that is longer than the protocol assumes."""
     done = leadersim(
         "run",
         "tests/data/scenarios/leases/pause-two-leases-fenced.yaml",

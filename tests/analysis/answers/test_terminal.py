@@ -29,7 +29,7 @@ def lines(*blocks: Block, look: Look = TERMINAL) -> list[str]:
 
 @pytest.mark.parametrize("width", WIDTHS)
 def test_prose_fits_and_no_word_is_broken(width: int) -> None:
-    """Not even at a hyphen, and wherever the prose stands."""
+    """No part of an answer breaks a word, not even at a hyphen."""
     finding = Finding("fault-missed", {"fault": PROSE})
     for answer in (
         Answer(title=PROSE),

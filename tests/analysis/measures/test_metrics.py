@@ -102,13 +102,13 @@ def measured() -> Metrics:
 
 @pytest.mark.parametrize("name", sorted(NUMBERS))
 def test_counts_shares_and_rates(name: str) -> None:
-    """Each as the catalogue documents it."""
+    """Each metric has the value that its description promises."""
     assert measured()[name] == pytest.approx(NUMBERS[name])
 
 
 @pytest.mark.parametrize("name", sorted(SECONDS))
 def test_lengths_in_seconds(name: str) -> None:
-    """Each in seconds, as the catalogue documents it."""
+    """Each duration is in seconds, and has the value that its description promises."""
     assert measured()[name] == pytest.approx(SECONDS[name] / 1e9, abs=0)
 
 
@@ -152,7 +152,7 @@ def test_a_run_in_which_nothing_happened() -> None:
 
 
 def test_a_run_of_no_length_has_no_shares_and_rates() -> None:
-    """There is no time to have a share of."""
+    """A share or a rate would divide by zero."""
     found = Metrics(run(recorded(end=0)))
 
     assert (found["availability"], found["messages_per_second"]) == (None, None)

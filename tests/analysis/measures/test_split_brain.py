@@ -56,7 +56,7 @@ def test_a_belief_is_frozen_while_paused() -> None:
 
 
 def test_saying_twice_that_one_leads_is_one_leadership() -> None:
-    """And falling twice ends nothing more."""
+    """A second `Led` begins no leadership, and a second `Followed` ends none."""
     records = recorded(Led(1, "a", 1), Led(2, "a", 1), Followed(3, "a", 1, "x"), Followed(4, "a", 1, "y"))
 
     assert leaderships(records) == [Leadership("a", 1, 1, 3, "x")]
@@ -158,7 +158,7 @@ def test_changing_leaders_are_one_incident() -> None:
 
 
 def test_leaders_that_take_turns_are_no_incident() -> None:
-    """Neither with a gap, nor at one instant, nor if the old one steps down as soon as it resumes."""
+    """The old leader steps down before the election, at its instant, or as soon as it resumes."""
     assert not incidents(
         Led(1, "a", 1), Followed(2, "a", 1, "x"), Led(3, "b", 2), Led(5, "c", 3), Followed(5, "b", 2, "x"),
         Paused(8, "c"), Led(9, "a", 4), Resumed(20, "c"), Followed(20, "c", 3, "x"),
@@ -166,7 +166,7 @@ def test_leaders_that_take_turns_are_no_incident() -> None:
 
 
 def test_two_leaders_in_one_term_count_even_one_after_the_other() -> None:
-    """One node that leads twice in a term does not."""
+    """`same_term` counts two nodes in one term, but not one node that leads twice."""
     first = [Led(1, "a", 1), Followed(3, "a", 1, "x")]
 
     assert run(recorded(*first, Led(5, "b", 1), Led(6, "c", 1))).metrics["same_term"] == 1

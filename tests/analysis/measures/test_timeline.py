@@ -37,7 +37,7 @@ def gaps(*events: Record) -> list[tuple[int, int]]:
 
 
 def test_service_begins_with_the_first_commit_and_leadership_with_belief() -> None:
-    """And what is up at the end has no outage there."""
+    """A node leads from 5 and serves from 8 to the end, so the only gaps are at the start."""
     line = timeline(recorded(*SERVICE))
 
     assert (line.gaps, line.unclaimed, line.intervals(lambda moment: moment.can_elect)) == (
@@ -48,7 +48,7 @@ def test_service_begins_with_the_first_commit_and_leadership_with_belief() -> No
 
 
 def test_a_run_without_a_leader_is_one_outage() -> None:
-    """From its start to its end, in both views."""
+    """From the start to the end, no leader is effective and no node considers itself leader."""
     line = timeline(recorded())
 
     assert (line.gaps, line.unclaimed) == ([(0, END)], [(0, END)])
@@ -60,7 +60,7 @@ def test_a_new_term_has_to_serve_first() -> None:
 
 
 def test_crash_pause_and_partition_of_the_leader_end_service() -> None:
-    """Until the leader is back, or another serves."""
+    """The gap lasts until the leader is back, or another one serves."""
     successor = [Led(25, "b", 2), Served(27, "b", 2)]
 
     assert gaps(*crash(20, "a", 1), *successor) == [(20, 27)]
@@ -70,7 +70,7 @@ def test_crash_pause_and_partition_of_the_leader_end_service() -> None:
 
 
 def test_a_paused_believer_is_no_leadership() -> None:
-    """The view is about somebody who could act."""
+    """Only a running node counts as claiming the leadership."""
     line = timeline(recorded(*SERVICE, Paused(20, "a"), Resumed(24, "a")))
 
     assert line.unclaimed == [(0, 5), (20, 24)]

@@ -64,12 +64,12 @@ def test_window_holds_both_its_ends() -> None:
 
 
 def test_run_without_messages_can_be_exported() -> None:
-    """There is just less in it."""
+    """Below the trace level `full`, the export has no messages."""
     assert json.loads(perfetto(nothing_happened()))["traceEvents"]
 
 
 def test_command_writes_the_window_that_is_asked_for(result: Result, tmp_path: Path) -> None:
-    """Or all of it."""
+    """Without --from and --to, the trace covers the whole run."""
     result.write(tmp_path)
     out = tmp_path / "trace.json"
     command = ["report", str(tmp_path), "-o", str(out)]

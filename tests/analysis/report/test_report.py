@@ -170,7 +170,7 @@ def test_an_outage_that_did_not_end_has_no_duration_in_the_lanes() -> None:
 
 
 def test_metrics_are_shown_in_their_units() -> None:
-    """As people read them."""
+    """The page formats each metric in its unit."""
     told = [
         format_metric("detail.latency.p50", 0.25),
         format_metric("availability", 0.5),
@@ -194,7 +194,7 @@ def test_card_shows_what_happened_the_lanes_and_metrics(result: Result) -> None:
 
 
 def test_command_writes_a_report_of_files_and_sweeps(result: Result, tmp_path: Path) -> None:
-    """Of both in one; bad input is refused in a line."""
+    """One report can have both runs and sweeps. Invalid input is refused in one line."""
     from leadersim._sweeps import sweep
 
     result.write(tmp_path / "run")

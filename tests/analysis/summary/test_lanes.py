@@ -79,7 +79,7 @@ def test_a_message_has_the_cause_that_its_sender_had() -> None:
 
 
 def test_the_hidden_messages_exist() -> None:
-    """Who renames a message finds it here."""
+    """`HIDDEN` names messages as text, so renaming one of their classes must fail this test."""
     root = ROOT
     texts = (file.read_text("utf-8") for part in ("protocols", "sim") for file in (root / part).rglob("*.py"))
     classes = {name for text in texts for name in re.findall(r"^class (\w+)", text, re.MULTILINE)}

@@ -211,7 +211,7 @@ def test_the_violation_that_fails_a_run_decides_its_verdict() -> None:
     [(29, ["p50", "max"]), (30, ["p50", "p90", "max"]), (300, ["p50", "p90", "p99", "max"])],
 )
 def test_high_percentiles_need_enough_runs(runs: int, shown: list[str]) -> None:
-    """With fewer, the legend says how many."""
+    """If there are too few runs for a percentile, the legend says how many it needs."""
     summary = summary_of(lambda seed: failover(S), runs)
 
     assert [column.title for column in main_table(summary).columns[2:-1]] == shown
@@ -354,7 +354,7 @@ def test_a_tie_is_called_a_tie(runs: int) -> None:
 
 
 def test_tune_recommends_nothing_without_an_effect_or_enough_runs() -> None:
-    """With both, it warns that crashes alone favour the shortest timeout."""
+    """With an effect and enough runs, `tune` warns that crashes alone favour the shortest timeout."""
     short, long = "protocol.ttl=1s", "protocol.ttl=2s"
     useful = Comparison([taking(short, 1000), taking(long, 2000)], "tune")
 

@@ -89,7 +89,7 @@ def busy() -> Result:
 
 @pytest.mark.parametrize("name", sorted(COLUMNS))
 def test_columns_and_types_are_the_same_with_and_without_rows(name: str) -> None:
-    """So that what was written for one run works on a run in which nothing happened."""
+    """Code that was written for one run must work on a run in which nothing happened."""
     empty = run([*recorded(end=0)[:1]], tally=OperationTally(BOUND))
     table = getattr(split_brain() if name == "split_brain" else busy(), name)
     bare = getattr(empty, name)

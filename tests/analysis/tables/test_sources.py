@@ -54,7 +54,7 @@ def swept(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def test_tables_are_alike_whatever_they_come_from(
     name: str, results: list[Result], folder: Path, swept: Path
 ) -> None:
-    """Rows, order, columns and types."""
+    """The rows, their order, the columns and their types do not depend on the source."""
     table = getattr(tables, name)
     from_memory = table(results)
     # A sweep weighs no messages; what a run is told by a full trace beside that is the same.
@@ -97,7 +97,7 @@ def test_run_from_files_is_the_one_that_was_written(
 
 
 def test_trace_alone_does_not_say_what_was_expected(folder: Path, tmp_path: Path) -> None:
-    """So it does not pass, whatever happened."""
+    """A trace without its result.json has unknown expectations, and is therefore inconclusive."""
     copy = tmp_path / "trace.jsonl"
     copy.write_bytes((folder / "leader-crash-raft-1" / copy.name).read_bytes())
     found = read_run(copy).verdict
@@ -138,7 +138,7 @@ def test_a_failover_that_did_not_end_has_no_duration(metric: str) -> None:
 
 
 def test_what_was_not_recorded_is_refused_with_the_remedy(swept: Path) -> None:
-    """Not an empty table, which would be read as `nothing happened`."""
+    """An empty table would suggest that nothing happened."""
     with pytest.raises(UserError, match="sweep keeps no messages; run one of its seeds with --trace full"):
         tables.messages(swept)
     with pytest.raises(UserError, match="operations are kept at trace level summary or full, not digest"):
@@ -210,7 +210,7 @@ def _problem(path: Path) -> str:
     "name", [*TABLES, "operations", "messages", "runs", "distributions", "failover_phases"]
 )
 def test_nothing_gives_an_empty_table_with_the_right_columns(name: str, results: list[Result]) -> None:
-    """So that what was written for some runs works for none."""
+    """Code that was written for some runs must work for none."""
     nothing, some = getattr(tables, name)([]), getattr(tables, name)(results)
 
     assert len(nothing) == 0

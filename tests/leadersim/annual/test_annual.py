@@ -291,7 +291,7 @@ def test_without_faults_quiet_time_is_simulated_plainly() -> None:
 
 
 def test_lengths_of_all_kinds_can_be_drawn() -> None:
-    """Constant, bounded, and with a tail."""
+    """The duration of a fault may be constant, bounded, or have a long tail."""
     for length in (Constant(S), Exponential(S), Uniform(S, 2 * S)):
         arrivals = Arrivals((Cause(0, "a", 1e-6, None, length),), RECOVERY)
         drawn = [arrivals.one(band, 0.5) for band in arrivals.bands]

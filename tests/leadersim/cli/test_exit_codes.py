@@ -86,7 +86,7 @@ def test_end_of_one_run_decides_the_exit_code(
 def test_worst_of_several_runs_wins(
     monkeypatch: pytest.MonkeyPatch, capsys: Capture, executes: list[Execute], code: int
 ) -> None:
-    """Whatever the order."""
+    """The exit code does not depend on the order of the runs."""
     install(monkeypatch, by_seed(*executes), toys(len(executes)))
 
     assert status(["run", "toy"]) == code

@@ -160,5 +160,5 @@ def test_end_of_the_run_is_in_the_last_column(at_ns: int, column: int) -> None:
 
 
 def test_run_without_length_has_a_chart() -> None:
-    """A run that stopped at once divides by no zero."""
+    """A run that stopped at once must not cause a division by zero."""
     assert drawn([begun(), RunEnded(0, "stopped")], 3) == dict.fromkeys(NODES, "   ")

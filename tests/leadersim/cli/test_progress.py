@@ -22,7 +22,7 @@ from leadersim._cli.output.progress import Progress, line
     ],
 )
 def test_line_says_how_far_it_is(arguments: tuple[int, int, int, float], expected: str) -> None:
-    """A single run has no share of which to speak."""
+    """A single run gets no bar, only the elapsed time."""
     assert line(*arguments) == expected
 
 

@@ -78,7 +78,7 @@ def test_what_cannot_be_saved_is_refused_in_a_line(
 
 
 def test_result_that_is_not_there_is_named(tmp_path: Path, capsys: Capture) -> None:
-    """With what was looked for."""
+    """The message names the files that were looked for."""
     assert status(["report", str(tmp_path), "-o", "x.png"]) == 2
     assert capsys.readouterr().err == (
         f"leadersim: {tmp_path}: neither a trace file nor a directory with trace.jsonl or trace.parquet\n"

@@ -202,7 +202,7 @@ def test_divergence_is_a_bug_and_names_the_record(monkeypatch: pytest.MonkeyPatc
 
 
 def test_equal_traces_are_said_to_be_equal(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
-    """On stderr, so that JSON stays JSON."""
+    """The message goes to stderr, so that stdout stays valid JSON."""
     install(monkeypatch, passing)
     monkeypatch.setattr("leadersim._runner.single.verify_determinism", lambda scenario, seed: None)
 

@@ -65,7 +65,7 @@ def test_lanes_fill_the_width_and_fit_into_it() -> None:
 
 
 def test_plain_look_is_ascii() -> None:
-    """For terminals that cannot show more."""
+    """Some terminals can show only ASCII."""
     assert "".join(shown(result(), Look(unicode=False))).isascii()
 
 

@@ -197,7 +197,7 @@ def test_any_other_word_searches(capsys: Capture) -> None:
 
 
 def test_show_alone_says_what_there_is(capsys: Capture) -> None:
-    """In 15 lines."""
+    """The overview has at most 15 lines."""
     assert status(["show"]) == 0
     assert len(capsys.readouterr().out.splitlines()) <= 15
 

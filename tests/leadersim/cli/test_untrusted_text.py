@@ -196,7 +196,7 @@ def test_records_that_contradict_each_other_are_damage(
 def test_damaged_baselines_are_told_in_a_line(
     was: str, now: str, told: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The first two ended in a traceback."""
+    """A damaged baseline gets a message of one line, and no traceback."""
     scenario, baseline = tmp_path / "x.yaml", tmp_path / "b.json"
     scenario.write_text(json.dumps(TOY), encoding="utf-8")
     assert status(["run", str(scenario), "--save-baseline", str(baseline), "--seeds", "1", "-q"]) == 0

@@ -68,7 +68,7 @@ def test_a_moved_fault_keeps_the_rest_of_its_entry(ground: Playground) -> None:
 
 @pytest.mark.parametrize("protocol", ["raft", "check-quorum", "lease", "kubernetes", "zookeeper"])
 def test_the_copied_file_has_the_digest_on_screen(ground: Playground, protocol: str) -> None:
-    """Under every protocol that is offered."""
+    """The copied file repeats the run under every protocol that is offered."""
     setup = ground.start()["setup"] | {"protocol": protocol, "seed": 5, "fenced": True, "faults": [NEW]}
 
     assert run(loads(ground.copy(setup))).digest == ground.draw(setup)["digest"]
@@ -175,7 +175,7 @@ def test_the_page_keeps_the_words_of_the_file(tmp_path: Path) -> None:
     ],
 )
 def test_a_page_can_name_neither_code_nor_files(ground: Playground, part: dict[str, Any]) -> None:
-    """Whatever is no setup is refused with a sentence."""
+    """Anything but a setup is refused with a sentence."""
     with pytest.raises(UserError):
         ground.draw(ground.start()["setup"] | part)
 
@@ -243,7 +243,7 @@ def test_calls_need_the_token_and_the_right_host(server: PlayServer) -> None:
     ],
 )
 def test_it_answers_localhost(server: PlayServer, host: str, status: int) -> None:
-    """On any port, as behind an SSH tunnel."""
+    """The port may differ, as it does behind an SSH tunnel."""
     assert asked(server, "GET", "/", Host=host)[0] == status
 
 

@@ -59,7 +59,7 @@ def check(before: Recorded, found: list[Row]) -> BaselineCheck:
 
 
 def test_the_same_runs_are_decided_at_once() -> None:
-    """By their digests: nothing has to be compared."""
+    """If the digests are equal, no mean has to be compared."""
     values = [100.0 + seed % 7 for seed in range(100)]
 
     checked = check(kept(rows(values)), rows(values[:50]))
@@ -196,7 +196,7 @@ def test_a_baseline_comes_back_as_it_was(tmp_path: Path) -> None:
     ],
 )
 def test_other_files_are_refused(text: str, message: str, tmp_path: Path) -> None:
-    """With the name of the file."""
+    """The message names the file."""
     path = tmp_path / "b.json"
     path.write_text(text)
 

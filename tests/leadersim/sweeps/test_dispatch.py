@@ -127,7 +127,7 @@ def test_rows_come_in_order_of_cells_and_seeds(workers: int, most: int) -> None:
 
 
 def test_only_what_is_missing_is_run() -> None:
-    """With gaps, nothing beside them is done."""
+    """Only the seeds in the gaps are run."""
     pool = ScriptedPool(2)
     dispatch(pool, [Span(0, 3, 5), Span(1, 39, 40)])
 
@@ -220,7 +220,7 @@ def test_window_is_bounded(workers: int) -> None:
     kills=st.sets(st.integers(1, 80), max_size=6),
 )
 def test_nothing_is_lost_or_doubled(workers: int, most: int, poison: set[int], kills: set[int]) -> None:
-    """Whatever is killed, each seed has one row, and every killer is named."""
+    """Whichever workers die, each seed has one row, and each seed that kills its worker is reported."""
     own, outside = killer(*poison), kill_at(*kills)
 
     def fate(seeds: Sequence[int], begun: int) -> None:

@@ -106,7 +106,7 @@ def test_mistakes_of_all_cells_are_told_at_once() -> None:
 
 
 def test_empty_product_is_refused() -> None:
-    """No scenario, or a path without values."""
+    """The product is empty if there is no scenario, or if a path has no values."""
     with pytest.raises(UserError, match="is empty"):
         configurations([])
     with pytest.raises(UserError, match="no values"):

@@ -74,7 +74,7 @@ def _na() -> Any:
 
 
 def test_run_row_has_verdict_digest_and_every_metric() -> None:
-    """What `Result` says of the same run."""
+    """The row agrees with the `Result` of the same run."""
     (row,) = rows_of_one()["runs"]
     result = run(from_dict(TOY), seed=3)
 
@@ -123,7 +123,7 @@ def test_worker_of_other_code_refuses() -> None:
 
 
 def test_fingerprint_changes_with_any_module(tmp_path: Path) -> None:
-    """With a text, a name, and in every folder."""
+    """The fingerprint depends on the text and the name of each module, in every folder."""
     folders = [tmp_path / "one", tmp_path / "other"]
     for folder in folders:
         folder.mkdir()
@@ -143,7 +143,7 @@ def test_fingerprint_changes_with_any_module(tmp_path: Path) -> None:
 
 
 def test_parts_give_back_what_was_written(tmp_path: Path) -> None:
-    """Bit for bit: a resumed summary is made of them."""
+    """The rows come back bit for bit, because a resumed summary is made of them."""
     made = plan(TOY, seeds=range(4))
     store = made.store(tmp_path / "out", resume=False)
     fresh = [batch.rows for batch in run_sweep(made, store, jobs=1)]
