@@ -371,3 +371,32 @@ def test_a_standby_reports_the_holder_and_its_term() -> None:
     solo.hear(GetReply(solo.asked().request, lease("n2_5f", 1, transitions=4)))
 
     assert Noted("leader_known", ("n2", 5)) in solo.host.take()
+
+
+@pytest.mark.parametrize(("delay_s", "is_broken"), [(0, False), (14, True)])
+def test_a_renewal_that_is_answered_after_the_lease_may_have_ended_voids_the_guarantees(
+    delay_s: int, is_broken: bool
+) -> None:
+    """The delay counts from that renewal, and not from the start of the leadership."""
+    solo = leader()
+    for version in range(3, 13):
+        renewed(solo, version)
+    solo.sent()
+    solo.rest()
+    asked = solo.asked()
+    solo.pass_time(delay_s * SECOND)
+    solo.hear(WriteReply(asked.request, StoredLease(asked.record, 13)))
+
+    assert (Noted("condition_broken", ("token_order",)) in solo.host.effects) == is_broken
+
+
+def test_a_refused_renewal_is_retried_at_the_next_tick_of_the_retry_period() -> None:
+    """PollUntilContextTimeout counts from the first attempt, however long the reply took."""
+    solo = leader()
+    solo.sent()
+    solo.rest()
+    solo.pass_time(500 * MS)
+    solo.hear(WriteReply(solo.asked().request, None))
+    sees(solo, lease("n2", 9))
+
+    assert solo.rest() == 1500 * MS

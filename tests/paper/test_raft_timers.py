@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from protocols.api import MS
-from protocols.raft.messages import PreVoteReply, RequestVoteReply
+from protocols.raft.messages import PreVoteReply, RequestVote, RequestVoteReply
 from protocols.testing import RecordingHost
 from tests.support.raft import RaftBench, append, server, storage, tell, vote
 
@@ -197,3 +197,24 @@ def test_with_ticks_a_campaign_ends_when_a_majority_has_refused(pre_vote: bool) 
     tell(raft, "n5", refusal(term, False))
 
     assert (raft.role, raft.current_term) == ("follower", term)
+
+
+def test_with_ticks_a_later_term_restarts_the_timer_even_if_the_vote_is_refused() -> None:
+    """etcd: becomeFollower."""
+    raft, host = server(storage(1), tick=TICK)
+    host.script.fractions.append(0.85)
+    tell(raft, "n2", RequestVote(2, "n2", 0, 0))
+
+    assert (raft.voted_for, due(host)) == (None, 18 * TICK)
+
+
+@pytest.mark.parametrize(("pre_vote", "ticks"), [(False, 18), (True, 10)])
+def test_with_ticks_a_candidate_draws_a_new_timeout_and_a_pre_candidate_does_not(
+    pre_vote: bool, ticks: int
+) -> None:
+    """etcd: becomeCandidate calls reset, and becomePreCandidate does not."""
+    _, host = server(tick=TICK, pre_vote=pre_vote)
+    host.script.fractions.append(0.85)
+    host.timers["election"].fire()
+
+    assert due(host) == ticks * TICK

@@ -9,7 +9,7 @@ import pytest
 
 from protocols.api import MS
 from protocols.classic.base import Alive
-from protocols.classic.ring import SPEC, Received, RingParameters, check
+from protocols.classic.ring import SPEC, Elected, Probe, Received, RingParameters, check
 from tests.support.classic import ClassicBench
 
 
@@ -147,3 +147,27 @@ def test_a_silent_member_is_skipped_although_another_hop_was_acknowledged() -> N
     bench.fire("n1", "hop")
 
     assert [(each.target, each.message) for each in bench.pending()] == [("n3", lost.message)]
+
+
+def test_a_member_that_has_forwarded_a_larger_identity_does_not_stand_itself() -> None:
+    bench = ring((2, 4, 1), fault_tolerant=False)
+    bench.tell("n3", "n1", Probe(round=9, identity=4, hops=2, serial=1))
+    bench.tell("n3", "n1", Probe(round=9, identity=1, hops=1, serial=2))
+
+    assert [(each.message.identity, each.message.hops) for each in bench.pending()] == [(4, 3)]
+
+
+def test_an_announcement_is_not_passed_on_after_it_has_gone_round_the_ring() -> None:
+    """Otherwise it would circle for ever if the winner has died."""
+    bench = ring((2, 4, 1), fault_tolerant=False)
+    for hops in (2, 3):
+        bench.tell("n3", "n1", Elected(term=7, hops=hops, serial=1))
+
+    assert [each.message.hops for each in bench.pending()] == [3]
+
+
+def test_a_follower_ignores_the_heartbeat_of_a_stale_leader() -> None:
+    bench = elect((2, 4, 1))
+    bench.tell("n3", "n1", Alive(bench.leaders()["n2"] - 2))
+
+    assert (bench.pending(), bench.member("n1").leader) == ([], "n2")

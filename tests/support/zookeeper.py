@@ -62,11 +62,11 @@ class StillClient:
         parameters: Any,
         changed: Callable[[str], None],
         event: Callable[[WatchedEvent], None],
-        late: Any,
+        late: Callable[[], None],
     ) -> None:
         self.state = DISCONNECTED
         self.session = 0
-        self.changed, self.event = changed, event
+        self.changed, self.event, self.late = changed, event, late
         self.asked: list[tuple[tuple[Any, ...], Done]] = []
         self.connections = SimpleNamespace(handlers={})
 

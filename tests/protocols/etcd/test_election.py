@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from protocols.etcd import BLIND_PUT
+from protocols.etcd import BLIND_PUT, KEY_PER_NODE
 from protocols.etcd.client import Deleted
 from protocols.etcd.election import Election, ElectionError, Mutex, wait_deletes
 from protocols.etcd.messages import Delete, LeaseRevoke, Put
@@ -196,3 +196,21 @@ def test_observers_know_the_leader() -> None:
 
     assert {(first, (first, 2)), (second, (first, 2)), (third, (first, 2))} <= set(known)
     assert sorted(node for node, values in known if values[0] == second) == sorted([second, third])
+
+
+@pytest.mark.parametrize("recipe", ["election", "mutex"])
+def test_a_leader_that_resigns_has_no_token_and_keeps_its_session(recipe: str) -> None:
+    bench = EtcdBench(hold_for=4 * S, recipe=recipe)
+    bench.pass_time(4 * S)
+    (leader,) = bench.leaders()
+    contender = bench.contender(leader)
+    lease = contender.session.lease
+    bench.pass_time(4 * S)
+
+    assert contender.leads() is None
+    assert (contender.session.lease, contender.session.alive) == (lease, True)
+
+
+def test_with_a_key_for_each_node_a_second_contender_leads_too() -> None:
+    with pytest.raises(AssertionError, match="exclusive_leadership is violated"):
+        EtcdBench(KEY_PER_NODE).pass_time(5 * S)

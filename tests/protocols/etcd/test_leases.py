@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from leadersim import run
 from protocols.api import MS
-from protocols.etcd.leases import NOT_PRIMARY, Lease, Lessor
-from protocols.etcd.messages import LeaseCheckpoint, LeaseRevoke
+from protocols.etcd.leases import NOT_FOUND, NOT_PRIMARY, Lease, Lessor, Renewals
+from protocols.etcd.messages import LeaseCheckpoint, LeaseRevoke, RenewReply
 from protocols.etcd.parameters import EtcdParameters
-from protocols.testing import Noted, RecordingHost
+from protocols.testing import Noted, RecordingHost, Sent
 from sim.trace import records
 from tests.support.etcd import EtcdBench, S
 
@@ -197,3 +198,36 @@ def test_a_lease_is_renewed_only_by_a_primary_whose_leadership_is_confirmed(
     made.confirm(is_confirmed)
 
     assert answers == [answer]
+
+
+def follower() -> tuple[Renewals, RecordingHost]:
+    """Return the renewals of the member s2, which follows s1."""
+    host, parameters = RecordingHost("s2"), EtcdParameters()
+    member: Any = SimpleNamespace(host=host, id="s2", leader_id="s1")
+    return Renewals(member, parameters, Lessor(member, parameters, {})), host
+
+
+def test_each_forwarded_renewal_gets_its_own_reply() -> None:
+    """The renewal of one lease must not make the holder of another believe that it still has it."""
+    renewals, host = follower()
+    answers: dict[int, list[int]] = {7: [], 8: []}
+    for lease, heard in answers.items():
+        renewals.renew(lease, heard.append)
+    first, second = (effect.message for effect in host.effects if isinstance(effect, Sent))
+    renewals.on_renew_reply("s1", RenewReply(first.ticket, 10 * S))
+    renewals.on_renew_reply("s1", RenewReply(second.ticket, NOT_FOUND))
+
+    assert answers == {7: [10 * S], 8: [NOT_FOUND]}
+
+
+@pytest.mark.parametrize(("waited_s", "answers"), [(6, []), (7, [NOT_PRIMARY])])
+def test_a_forwarded_renewal_fails_after_five_seconds_and_two_election_timeouts(
+    waited_s: int, answers: list[int]
+) -> None:
+    renewals, host = follower()
+    heard: list[int] = []
+    renewals.renew(7, heard.append)
+    host.now_ns = waited_s * S
+    host.timers["renewal retry"].fire()
+
+    assert heard == answers

@@ -8,9 +8,10 @@ import pytest
 
 from leadersim._loading import from_dict
 from leadersim.errors import ScenarioError
-from protocols.lease.consul import Done, Session, Store, Write
+from protocols.lease.consul import SPEC, Done, Key, Session, Store, Write
 from sim.run import simulate
 from sim.trace.records import Followed, Led
+from tests.support.lease_solo import Solo
 
 KILL = {"at": "10s", "crash": "leader"}  # 2.5 s after the renewal at 7.5 s
 
@@ -97,3 +98,14 @@ def test_each_holder_gets_a_higher_index_than_the_one_before() -> None:
     replies = [store.apply(Write((0, 0), operation, session)) for operation, session in steps]
 
     assert replies == [Done((0, 0), ok, index) for ok, index in ((True, 1), (False, 1), (True, 2), (True, 3))]
+
+
+def test_the_holder_watches_its_lock_with_consistent_reads() -> None:
+    """A deposed Consul leader could otherwise confirm a lock that has passed to another session."""
+    solo = Solo(SPEC)
+    solo.hear(Done(solo.asked().request, True))
+    solo.hear(Key(solo.asked().request, None, 0))
+    solo.hear(Done(solo.asked().request, True, 1))
+
+    assert solo.process.leads() == 1
+    assert solo.asked().consistent

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from itertools import product
 
+import pytest
+
 from protocols.api import MS
 from protocols.testing import TimerSet
 from protocols.zookeeper.election import FOLLOWING, LEADING, LOOKING, Vote, agrees, beats, supporters
@@ -206,3 +208,13 @@ def test_followers_must_wait_for_a_leader_that_is_not_ready() -> None:
 
     assert "followers give up" in sentence
     assert list(check_ensemble(ZabParameters(connect_tries=3))) == []
+
+
+@pytest.mark.parametrize("number", [1, 3], ids=["same round", "later round"])
+def test_a_server_that_has_joined_a_leader_does_not_finish_its_election_again(number: int) -> None:
+    server = Looking()
+    server.hear(1, Vote(3, 10, 6, number, FOLLOWING), number)
+    server.hear(3, Vote(3, 10, 6, number, LEADING), number)
+
+    assert len(server.elected) == 1
+    assert [timer.after_ns for timer in server.host.timers.values()] == [None, None]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from protocols.api import MS, Assumptions, Stop
+from protocols.testing import Noted
 from protocols.zookeeper.messages import WatchedEvent
 from protocols.zookeeper.parameters import ZooKeeperParameters, conditions
 from protocols.zookeeper.recipes import (
@@ -232,6 +233,44 @@ def test_a_contender_that_is_stopping_does_not_lead_again() -> None:
     desk.contender.handlers[Stop]("n1", Stop(lambda: None))
     desk.lose()
     desk.connect()
+
+    assert (desk.leads, desk.question) == (None, None)
+
+
+def test_after_a_lost_create_a_contender_does_not_adopt_the_node_of_its_expired_session() -> None:
+    """The node is about to be deleted, and the next candidate would then lead too."""
+    desk = Desk(Sequential)
+    desk.host.script.fractions.extend((0.25, 0.75))
+    desk.settle()
+    desk.expire()
+    desk.connect()
+    desk.step()
+    desk.lose()
+    desk.connect()
     desk.settle()
 
-    assert desk.leads is None
+    assert (desk.leads, len(desk.own())) == (None, 2)
+
+
+def test_a_leader_that_was_disconnected_does_not_resign_from_its_next_leadership() -> None:
+    desk = Desk(Sequential)
+    desk.settle()
+    epoch = desk.leads
+    desk.lose()
+    desk.connect()
+    desk.settle()
+    desk.client.event(WatchedEvent("changed", ROOT, desk.zxid))
+    desk.settle()
+
+    assert desk.leads == epoch
+
+
+@pytest.mark.parametrize("leads", [True, False])
+def test_a_late_reply_voids_exclusive_leadership_only_if_the_leader_gets_it(leads: bool) -> None:
+    desk = Desk(Sequential)
+    if not leads:
+        desk.other()
+    desk.settle()
+    desk.client.late()
+
+    assert (Noted("condition_broken", ("exclusive_leadership",)) in desk.host.effects) == leads
