@@ -26,12 +26,11 @@ from protocols.raft.parameters import (
     NO_RANGE,
     RaftParameters,
     check_features,
-    check_request_timeout,
     inherited,
     service_conditions,
     timeouts,
 )
-from protocols.validation import one_of, seconds
+from protocols.validation import seconds
 
 RETRY_WAIT = 500 * MS
 """The shortest interval between keep-alives, and the delay before a session opens a new stream."""
@@ -39,8 +38,6 @@ RENEWALS = 3
 """The number of keep-alives that a client sends per TTL."""
 PING_INTERVAL_MIN = 10 * SECOND
 """grpc-go: `KeepaliveMinPingTime`."""
-RECIPES = ("election", "mutex")
-DEADLINES = ("reply", "request")
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +88,7 @@ class EtcdParameters(RaftParameters):
         "election",
         "text",
         "The recipe that contenders use: Election.Campaign (election) or Mutex.Lock (mutex).",
-        choices=RECIPES,
+        choices=("election", "mutex"),
     )
     ttl: int = parameter(
         60 * SECOND,
@@ -120,7 +117,7 @@ class EtcdParameters(RaftParameters):
         "When the client considers its session expired: one TTL after the last keep-alive reply arrived "
         "(reply, as in etcd), or after that keep-alive was sent (request). Only request guarantees "
         "exclusive leadership.",
-        choices=DEADLINES,
+        choices=("reply", "request"),
         internal=True,
     )
     rate_bound: float = parameter(
@@ -258,14 +255,13 @@ def _batches_end_sessions(parameters: EtcdParameters) -> bool:
 def check(parameters: EtcdParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
     yield from check_features(replace(parameters, nodes=parameters.servers))
-    yield from one_of("recipe", parameters.recipe, RECIPES)
-    yield from one_of("deadline", parameters.deadline, DEADLINES)
     yield from check_rate_bound(parameters.rate_bound)
     if parameters.ttl % SECOND:
-        yield (f"ttl must be a whole number of seconds in etcd, not {seconds(parameters.ttl)}")
+        yield f"ttl must be a whole number of seconds in etcd, not {seconds(parameters.ttl)}"
     if not parameters.obey_done:
-        yield ("obey_done: a leader that ignores the end of its session causes split brain")
-    yield from check_request_timeout(parameters, parameters.request_timeout)
+        yield "obey_done: a leader that ignores the end of its session causes split brain"
+    if parameters.request_timeout <= parameters.batch_delay:
+        yield "request_timeout must be longer than batch_delay, or every write comes too late"
     yield from check_timers(parameters.heartbeat_interval, parameters.election_timeout)
 
 

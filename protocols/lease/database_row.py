@@ -45,10 +45,8 @@ from protocols.lease.base import (
 from protocols.lease.connections import Listener, TcpContender
 from protocols.quorum_rules import ClusterView, ElectionBlocked, IndependentServers, QuorumRules
 from protocols.script import Script, Sleep
-from protocols.validation import one_of
+from protocols.validation import check_choices
 
-TIMES = ("statement", "transaction", "client")
-METHODS = ("update", "select-then-update")
 NEED_EVERY_COMMIT = ("exclusive_leadership", "election_safety", "token_order", "monotone_term", "convergence")
 """The guarantees that end when an asynchronous standby is promoted, because it may have an old term."""
 
@@ -101,7 +99,7 @@ class DatabaseRowParameters:
         "Which time the statements compare with expires_at: the database's at execution (statement, as "
         "clock_timestamp()), the database's at transaction start (transaction, as now()), or the client's "
         "wall clock (client, unsafe).",
-        choices=TIMES,
+        choices=("statement", "transaction", "client"),
         kind="validity",
         mitigation=("statement", "nothing"),
     )
@@ -119,7 +117,7 @@ class DatabaseRowParameters:
         "text",
         "How the row is acquired: with one conditional UPDATE (update), or with a SELECT followed by an "
         "unconditional UPDATE (select-then-update, unsafe).",
-        choices=METHODS,
+        choices=("update", "select-then-update"),
     )
     replicas: int = parameter(
         0,
@@ -162,12 +160,10 @@ class DatabaseRowParameters:
 
 def check(parameters: DatabaseRowParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    yield from one_of("time", parameters.time, TIMES)
-    yield from one_of("method", parameters.method, METHODS)
-    yield from one_of("validity_from", parameters.validity_from, VALIDITY)
+    yield from check_choices(parameters)
     yield from check_rate_bound(parameters.rate_bound)
     if parameters.replicas > 1:
-        yield (f"replicas must be 0 or 1, not {parameters.replicas}")
+        yield f"replicas must be 0 or 1, not {parameters.replicas}"
     if parameters.unsafe:
         return
     yield from renewed_in_time("renew_interval", parameters.renew_interval, parameters.validity)

@@ -43,7 +43,7 @@ from protocols.lease.base import (
 )
 from protocols.lease.connections import Listener, TcpContender
 from protocols.script import Script, Sleep
-from protocols.validation import one_of, seconds
+from protocols.validation import check_choices, seconds
 
 JITTER_FACTOR = 1.2
 """leaderelection.go: JitterFactor."""
@@ -52,9 +52,6 @@ DIAL_TIMEOUT = 30 * SECOND  # client-go transport/cache.go
 READ_IDLE_TIMEOUT = 30 * SECOND  # apimachinery pkg/util/net/http.go
 PING_TIMEOUT = 15 * SECOND  # the same
 SERVER_TIMEOUT = 60 * SECOND  # kube-apiserver --request-timeout
-
-IS_LEADER = ("callbacks", "identity")
-TIMEOUT_RULES = ("half-renew-deadline", "renew-deadline", "none")
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,7 +96,7 @@ class KubernetesParameters:
         "How the program derives its request timeout: half of renew_deadline but at least 1 s, as "
         "Kubernetes' components and controller-runtime do (half-renew-deadline), all of it as OpenShift "
         "does (renew-deadline), or not at all, which leaves the API server's limit of 60 s (none).",
-        choices=TIMEOUT_RULES,
+        choices=("half-renew-deadline", "renew-deadline", "none"),
         requires="not request_timeout",
         internal=True,
     )
@@ -143,7 +140,7 @@ class KubernetesParameters:
         "text",
         "How the application decides that it is the leader: between OnStartedLeading and OnStoppedLeading "
         "(callbacks), or by calling IsLeader(), which compares identities and ignores expiry (identity).",
-        choices=IS_LEADER,
+        choices=("callbacks", "identity"),
         kind="validity",
         mitigation=("callbacks", "a component that loses its lease has to restart"),
     )
@@ -212,9 +209,7 @@ def check(parameters: KubernetesParameters) -> Iterator[str]:
 
     What client-go and the API server accept runs, with a notice if it is unsafe.
     """
-    yield from one_of("is_leader", parameters.is_leader, IS_LEADER)
-    yield from one_of("timeout_rule", parameters.timeout_rule, TIMEOUT_RULES)
-    yield from one_of("clock", parameters.clock, CLOCKS)
+    yield from check_choices(parameters)
     if parameters.lease_duration < SECOND:
         yield "lease_duration must be at least 1 s, because the API server rejects a Lease of 0 whole seconds"
     if parameters.unsafe:

@@ -43,10 +43,7 @@ from protocols.lease.base import (
 )
 from protocols.lease.connections import Listener, TcpContender
 from protocols.script import Script, Sleep
-from protocols.validation import one_of, seconds
-
-WAITERS = ("poll", "notify")
-DURABLE = ("table", "token", "nothing")
+from protocols.validation import check_choices, seconds
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +108,7 @@ class LockServerParameters:
         "text",
         "How waiting contenders learn that the lock is free: by asking every poll_interval (poll), or from "
         "a notification that the server sends to the longest waiter (notify).",
-        choices=WAITERS,
+        choices=("poll", "notify"),
         kind="poll",
         mitigation=("notify", "the server notifies each waiter"),
     )
@@ -123,7 +120,7 @@ class LockServerParameters:
         "text",
         "What the server persists across a crash: the current grant (table), only the last fencing token "
         "(token), or nothing (unsafe).",
-        choices=DURABLE,
+        choices=("table", "token", "nothing"),
     )
     restart_wait: bool = parameter(
         True,
@@ -143,32 +140,22 @@ class LockServerParameters:
         return int(self.ttl * self.renew_fraction)
 
 
-def _check_lease(parameters: LockServerParameters) -> Iterator[str]:
-    """Yield an error message for each lease rule that the parameters break."""
-    yield from one_of("validity_from", parameters.validity_from, VALIDITY)
-    yield from one_of("client_clock", parameters.client_clock, CLOCKS)
-    yield from one_of("server_clock", parameters.server_clock, CLOCKS)
-    yield from one_of("waiters", parameters.waiters, WAITERS)
-    yield from check_rate_bound(parameters.rate_bound)
-    if parameters.renew_interval < 1:
-        yield ("renew_fraction must give a renewal interval greater than 0")
-    if not parameters.unsafe:
-        yield from renewed_in_time("renew_fraction", parameters.renew_interval, parameters.validity)
-        yield from clock_must_not_step("client_clock", parameters.client_clock)
-        yield from clock_must_not_step("server_clock", parameters.server_clock)
-        if parameters.validity_from == "reply":
-            yield (
-                "validity_from: reply is unsafe because the lease starts at the server before the reply "
-                "arrives, so the holder would outlast it; use send"
-            )
-
-
 def check(parameters: LockServerParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    yield from _check_lease(parameters)
-    yield from one_of("durable", parameters.durable, DURABLE)
+    yield from check_choices(parameters)
+    yield from check_rate_bound(parameters.rate_bound)
+    if parameters.renew_interval < 1:
+        yield "renew_fraction must give a renewal interval greater than 0"
     if parameters.unsafe:
         return
+    yield from renewed_in_time("renew_fraction", parameters.renew_interval, parameters.validity)
+    yield from clock_must_not_step("client_clock", parameters.client_clock)
+    yield from clock_must_not_step("server_clock", parameters.server_clock)
+    if parameters.validity_from == "reply":
+        yield (
+            "validity_from: reply is unsafe because the lease starts at the server before the reply "
+            "arrives, so the holder would outlast it; use send"
+        )
     if not parameters.restart_wait:
         yield (
             "restart_wait: renewals are not persisted, so a restarted server must wait for the longest "

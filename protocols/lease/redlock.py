@@ -43,13 +43,10 @@ from protocols.lease.base import (
 from protocols.lease.connections import Listener, TcpContender
 from protocols.quorum_rules import IndependentServers
 from protocols.script import Script, Sleep
-from protocols.validation import one_of, seconds
+from protocols.validation import check_choices, seconds
 
 PRECISION = 2 * MS
 """Added to the drift: 1 ms for Redis' expiry precision and 1 ms for short leases (redlock-rb, redlock.rb)."""
-
-
-PERSISTENCE = ("none", "snapshot", "everysec", "always")
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,7 +117,7 @@ class RedlockParameters:
         "What a Redis node persists across a restart: nothing (none), a snapshot on SIGTERM only, as stock "
         "Redis does (snapshot), or an append-only file with all but the last second (everysec) or with every "
         "write (always).",
-        choices=PERSISTENCE,
+        choices=("none", "snapshot", "everysec", "always"),
         kind="safeguard",
         mitigation=("always", "each write waits for the disk"),
     )
@@ -165,21 +162,20 @@ class RedlockParameters:
 
 def check(parameters: RedlockParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    yield from one_of("persistence", parameters.persistence, PERSISTENCE)
-    yield from one_of("client_clock", parameters.client_clock, CLOCKS)
+    yield from check_choices(parameters)
     if parameters.renew_interval < 1:
-        yield ("renew_fraction must give an extension interval greater than 0")
+        yield "renew_fraction must give an extension interval greater than 0"
     if parameters.unsafe:
         return
     yield from clock_must_not_step("client_clock", parameters.client_clock)
     ttl, count, needed = parameters.ttl, parameters.servers, parameters.majority
     left, slowest = ttl - parameters.drift, count * parameters.node_timeout
     if count % 2 == 0:
-        yield (f"servers: {count} is even, and tolerates no more failures than {count - 1}")
+        yield f"servers: {count} is even, and tolerates no more failures than {count - 1}"
     if 2 * needed <= count:
-        yield (f"quorum: {needed} of {count} is not a majority, so two clients can each have a quorum")
+        yield f"quorum: {needed} of {count} is not a majority, so two clients can each have a quorum"
     if needed > count:
-        yield (f"quorum: {needed} can never agree, because there are only {count} servers")
+        yield f"quorum: {needed} can never agree, because there are only {count} servers"
     if parameters.renew_interval >= left:
         yield (
             f"renew_fraction: the lock is valid for at most {seconds(left)}, so it expires before it is "

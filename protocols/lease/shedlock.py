@@ -35,10 +35,8 @@ from protocols.api import (
 from protocols.lease.base import Image, RequestId, contender_role, release_on_stop_parameter, server_role
 from protocols.lease.connections import Listener, TcpContender
 from protocols.script import Script, Sleep
-from protocols.validation import one_of, seconds
+from protocols.validation import check_choices, seconds
 
-TIMES = ("client", "database")
-UNLOCKS = ("own", "any")
 SCHEDULE_START = 1_700_000_000 * SECOND
 """A wall-clock time at which a run is due. It is the time at which simulations start."""
 TIME_TO_UNLOCK = 50 * MS
@@ -86,7 +84,7 @@ class ShedLockParameters:
         "text",
         "Whose wall clock sets and checks the expiry: that of each node (client), or that of the store "
         "(database), as with usingDbTime() and in Redis.",
-        choices=TIMES,
+        choices=("client", "database"),
         kind="validity",
         mitigation=("database", "nothing"),
     )
@@ -94,7 +92,7 @@ class ShedLockParameters:
         "own",
         "text",
         "Which lock a finished job releases: only its own, or any, even that of a later run (a plain DEL).",
-        choices=UNLOCKS,
+        choices=("own", "any"),
         kind="safeguard",
         mitigation=("own", "nothing"),
     )
@@ -106,8 +104,7 @@ class ShedLockParameters:
 
 def check(parameters: ShedLockParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    yield from one_of("time", parameters.time, TIMES)
-    yield from one_of("unlock", parameters.unlock, UNLOCKS)
+    yield from check_choices(parameters)
     if parameters.lock_at_least_for > parameters.lock_at_most_for:
         yield "ShedLock refuses a lock_at_least_for that is longer than lock_at_most_for"
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from protocols.api import MS, SECOND, parameter
+from protocols.validation import check_choices
 
 TILT_PERIOD = 30 * SECOND
 PERSISTENCE = ("rdb", "none", "aof-everysec", "aof-always")
@@ -147,8 +148,7 @@ def check(parameters: SentinelParameters) -> Iterator[str]:
     for name in ("min_replicas_to_write", "wait_replicas"):
         if getattr(parameters, name) > parameters.replicas:
             yield f"{name} must be at most replicas ({parameters.replicas}), or no write succeeds"
-    if parameters.persistence not in PERSISTENCE:
-        yield f"persistence must be one of {', '.join(PERSISTENCE)}, not {parameters.persistence!r}"
+    yield from check_choices(parameters)
     words = parameters.replica_priority.split()
     if words and (len(words) != parameters.replicas + 1 or not all(word.isdecimal() for word in words)):
         yield f"replica_priority must be {parameters.replicas + 1} whole numbers, one for each Redis server"

@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 from typing import ClassVar
 
 from protocols.api import MS, SECOND, Assumptions, Preset, Remark, Setting, parameter
+from protocols.validation import check_choices
 
 RECIPES = ("sequential", "herd", "curator", "kazoo")
 
@@ -248,7 +249,7 @@ def _client_conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions
 def check_ensemble(parameters: EnsembleParameters) -> Iterator[str]:
     """Yield an error message for each rule that the server parameters break."""
     if parameters.notification_max < parameters.notification_min:
-        yield ("notification_max must not be shorter than notification_min")
+        yield "notification_max must not be shorter than notification_min"
     if parameters.notification_max <= parameters.finalize_wait:
         yield (
             "notification_max must be longer than finalize_wait, or resent votes keep restarting that wait"
@@ -256,7 +257,7 @@ def check_ensemble(parameters: EnsembleParameters) -> Iterator[str]:
     for name in ("warm_step", "cold_step"):
         low, high = getattr(parameters, name)
         if high < low:
-            yield (f"{name}: the upper bound ({high} ns) is less than the lower bound ({low} ns)")
+            yield f"{name}: the upper bound ({high} ns) is less than the lower bound ({low} ns)"
     if parameters.finalize_wait >= parameters.init_limit * parameters.tick_time:
         yield "finalize_wait must be shorter than init_limit ticks, or no election ends in time"
     if parameters.connect_retry * (parameters.connect_tries - 1) < parameters.finalize_wait:
@@ -266,8 +267,7 @@ def check_ensemble(parameters: EnsembleParameters) -> Iterator[str]:
 def check(parameters: ZooKeeperParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
     yield from check_ensemble(parameters)
-    if parameters.recipe not in RECIPES:
-        yield (f"recipe must be {', '.join(RECIPES[:-1])} or {RECIPES[-1]}, not {parameters.recipe!r}")
+    yield from check_choices(parameters)
     shortest, longest = parameters.session_bounds
     if shortest > longest:  # a real server refuses to start (QuorumPeerConfig)
         yield (
@@ -276,7 +276,7 @@ def check(parameters: ZooKeeperParameters) -> Iterator[str]:
         )
     low, high = parameters.reconnect_delay
     if high < low:
-        yield (f"reconnect_delay: the upper bound ({high} ns) is less than the lower bound ({low} ns)")
+        yield f"reconnect_delay: the upper bound ({high} ns) is less than the lower bound ({low} ns)"
 
 
 CURATOR = Preset(
