@@ -54,15 +54,8 @@ from protocols.api import (
     parameter,
     record,
 )
-from protocols.lease.base import (
-    Contender,
-    Image,
-    RequestId,
-    assume_bounds,
-    contender_role,
-    server_role,
-    shortened,
-)
+from protocols.image import Image
+from protocols.lease.base import Contender, RequestId, assume_bounds, contender_role, server_role, shortened
 from protocols.quorum_rules import ClusterView, ElectionBlocked, IndependentServers, NoQuorum, QuorumRules
 from protocols.randomness import Random
 from protocols.registry import get, names, register

@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from protocols.api import Group, Handler, Host, ProtocolSpec, Role, parameter
-from protocols.classic.base import HighestStorage
 from protocols.quorum_rules import NoQuorum
 
 
@@ -33,7 +32,7 @@ SPEC = ProtocolSpec(
     name="no-election",
     summary="UNSAFE: every replica acts as the leader",
     parameters=Parameters,
-    roles=(Role("contender", "n", lambda parameters: parameters.nodes, Replica, HighestStorage),),
+    roles=(Role("contender", "n", lambda parameters: parameters.nodes, Replica),),
     check=lambda parameters: (),
     quorum_rules=lambda parameters: NoQuorum(),
 )

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from protocols.api import Group, Host, NodeId, Process, Role, message, record
+from protocols.image import Image
 
 
 @record
@@ -13,21 +14,6 @@ class Highest:
     """The highest round so far."""
 
     number: int
-
-
-class HighestStorage:
-    """A member's durable state, a single number that only increases; implements `protocols.api.Storage`."""
-
-    def __init__(self, number: int = 0) -> None:
-        self.number = number
-
-    def apply(self, record: Highest) -> None:
-        """Apply one saved record."""
-        self.number = max(self.number, record.number)
-
-    def copy(self) -> HighestStorage:
-        """Return an independent copy."""
-        return HighestStorage(self.number)
 
 
 @message
@@ -46,10 +32,10 @@ class Member:
     round and the rank of its leader as `round * n + rank`, so no two members can lead in the same term.
     """
 
-    def __init__(self, host: Host, group: Group, parameters: Any, storage: HighestStorage) -> None:
+    def __init__(self, host: Host, group: Group, parameters: Any, image: Image) -> None:
         self.host = host
         self.parameters = parameters
-        self.stored = storage.number
+        self.round = (image.last(Highest) or Highest(0)).number  # the highest round seen
         self.id = host.id
         self.members = group.contenders
         self.rank = self.members.index(host.id)
@@ -70,6 +56,12 @@ class Member:
     def owner(self, term: int) -> NodeId:
         """Return the only member that may lead in a term."""
         return self.members[term % len(self.members)]
+
+    def observe(self, round_: int) -> None:
+        """Enter a round if it is later, and persist it, so that no term is used twice."""
+        if round_ > self.round:
+            self.round = round_
+            self.host.save(Highest(round_))
 
     def send_all(self, message: object) -> None:
         """Send a message to every other member."""
@@ -104,4 +96,4 @@ class Member:
 
 def roles(member: Callable[..., Process]) -> tuple[Role, ...]:
     """Return the group's only role, in which the nodes n1, n2 ... are instances of `member`."""
-    return (Role("contender", "n", lambda parameters: parameters.nodes, member, HighestStorage),)
+    return (Role("contender", "n", lambda parameters: parameters.nodes, member, Image),)

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from protocols.api import MS, Assumptions, Handler, NodeId, ProtocolSpec, message, parameter
-from protocols.classic.base import Alive, Highest, Member, roles
+from protocols.classic.base import Alive, Member, roles
 from protocols.quorum_rules import NoQuorum
 
 
@@ -117,7 +117,6 @@ class Bully(Member):
 
     def __init__(self, *given: Any) -> None:
         super().__init__(*given)
-        self.round = self.stored  # the highest seen
         self.electing = False
         self._claimed = 0  # the latest term that this member tried to lead in
         self._failure = self.host.timer("coordinator is silent", self.campaign)
@@ -152,7 +151,7 @@ class Bully(Member):
 
     def on_election(self, source: NodeId, message: Election) -> None:
         """Answer a lower-ranked member, then announce this member's leadership or start an election."""
-        self._observe(message.round - 1)
+        self.observe(message.round - 1)
         self.host.send(source, Answer(self.round))
         if self.leading is not None:
             self.host.send(source, Coordinator(self.leading))
@@ -161,7 +160,7 @@ class Bully(Member):
 
     def on_answer(self, source: NodeId, message: Answer) -> None:
         """Wait for a coordinator of higher rank."""
-        self._observe(message.round)
+        self.observe(message.round)
         if self.electing:
             self._answer.cancel()
             self._coordinator.set(self.parameters.coordinator_timeout)
@@ -172,7 +171,7 @@ class Bully(Member):
         Leadership starts only once the new round is durable. Otherwise a member could lead, crash, and lead
         again in a lower term.
         """
-        self._observe(self.round + 1)
+        self.observe(self.round + 1)
         self._claimed = self.term(self.round)
         self.host.send(self.id, Remembered(self._claimed))
 
@@ -196,7 +195,7 @@ class Bully(Member):
         if message.term < known:
             self.host.send(source, Outdated(known))
             return
-        self._observe(self.round_of(message.term))
+        self.observe(self.round_of(message.term))
         if self.members.index(source) < self.rank:
             if not self.electing:
                 self.campaign()
@@ -209,15 +208,9 @@ class Bully(Member):
 
     def on_outdated(self, source: NodeId, message: Outdated) -> None:
         """Start an election if another member knows of a later coordinator."""
-        self._observe(self.round_of(message.term))
+        self.observe(self.round_of(message.term))
         if self.leading is not None and message.term > self.leading and not self.electing:
             self.campaign()
-
-    def _observe(self, round_: int) -> None:
-        """Track and persist the highest round, so that no term is used twice."""
-        if round_ > self.round:
-            self.round = round_
-            self.host.save(Highest(round_))
 
 
 SPEC = ProtocolSpec(

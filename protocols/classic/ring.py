@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from protocols.api import MS, Assumptions, Handler, NodeId, ProtocolSpec, message, parameter
-from protocols.classic.base import Alive, Highest, Member, roles
+from protocols.classic.base import Alive, Member, roles
 from protocols.quorum_rules import NoQuorum
 
 IDENTITIES = 1 << 48
@@ -116,7 +116,6 @@ class RingMember(Member):
     def __init__(self, *given: Any) -> None:
         super().__init__(*given)
         self.identity = self.host.random.randrange(0, IDENTITIES)
-        self.round = self.stored
         self.participant = False  # in this round
         self._successors = tuple((self.members * 2)[self.rank + 1 : self.rank + len(self.members)])
         self._serial = 0
@@ -190,11 +189,10 @@ class RingMember(Member):
         self._failure.set(self.parameters.failure_timeout)
 
     def _enter(self, round_: int) -> None:
-        """Enter and persist a later round, so that no term is used twice."""
+        """Enter a round if it is later. This member has not taken part in it yet."""
         if round_ > self.round:
-            self.round = round_
             self.participant = False
-            self.host.save(Highest(round_))
+        self.observe(round_)
 
     def _launch(self) -> None:
         self.participant = True

@@ -7,7 +7,7 @@ line in `protocols/registry.py` gives it a name.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, ClassVar, TypeVar
+from typing import Any, ClassVar
 
 from protocols.api import (
     Assumptions,
@@ -22,6 +22,7 @@ from protocols.api import (
     Stop,
     parameter,
 )
+from protocols.image import Image
 from protocols.script import Call, Script, ScriptRunner, Sleep
 from protocols.validation import seconds
 
@@ -32,8 +33,6 @@ VALIDITY = ("send", "reply")
 
 RequestId = tuple[int, int]
 """Identifies a request: the sender's session and a serial number."""
-
-T = TypeVar("T")
 
 # Settings -----------------------------------------------------------------------------------------
 
@@ -101,47 +100,6 @@ def renewed_in_time(setting: str, interval_ns: int, validity_ns: int) -> Iterato
 
 
 # Roles --------------------------------------------------------------------------------------------
-
-
-class Image:
-    """Storage that keeps the most recently saved record of each class.
-
-    Args:
-        *records: The initial contents.
-
-    Example:
-        >>> from leadersim.protocol import Image, record
-        >>> @record
-        ... class Granted:
-        ...     token: int
-        >>> image = Image(Granted(1))
-        >>> image.apply(Granted(2))
-        >>> image.last(Granted)
-        Granted(token=2)
-    """
-
-    def __init__(self, *records: Any) -> None:
-        self._last = {type(record): record for record in records}
-
-    def apply(self, record: Any) -> None:
-        """Store a record in place of the previous one of its class.
-
-        Args:
-            record: What the process saved.
-        """
-        self._last[type(record)] = record
-
-    def copy(self) -> Image:
-        """Return an independent copy."""
-        return Image(*self._last.values())
-
-    def last(self, kind: type[T]) -> T | None:
-        """Return the last saved record of a class, or None if there is none.
-
-        Args:
-            kind: The class of the record.
-        """
-        return self._last.get(kind)
 
 
 Create = Callable[[Host, Group, Any, Any], Process]

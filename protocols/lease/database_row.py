@@ -26,9 +26,9 @@ from protocols.api import (
     parameter,
     record,
 )
+from protocols.image import Image
 from protocols.lease.base import (
     VALIDITY,
-    Image,
     RequestId,
     assume_bounds,
     check_rate_bound,

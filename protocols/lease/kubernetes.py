@@ -30,11 +30,11 @@ from protocols.api import (
     parameter,
     record,
 )
+from protocols.image import Image
 from protocols.lease.base import (
     CLOCKS,
     NEVER,
     PPM,
-    Image,
     RequestId,
     clock_must_not_step,
     contender_role,

@@ -22,10 +22,10 @@ from protocols.api import (
     parameter,
     record,
 )
+from protocols.image import Image
 from protocols.lease.base import (
     CLOCKS,
     VALIDITY,
-    Image,
     RequestId,
     assume_bounds,
     check_rate_bound,
@@ -308,8 +308,6 @@ class LockTable:
 
     The token increases by one with every grant, so a later holder always has a higher token.
     """
-
-    __slots__ = ("_newest", "expires_at", "grant", "token")
 
     def __init__(self) -> None:
         self.token = 0  # of the last grant

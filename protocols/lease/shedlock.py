@@ -32,7 +32,8 @@ from protocols.api import (
     parameter,
     record,
 )
-from protocols.lease.base import Image, RequestId, contender_role, release_on_stop_parameter, server_role
+from protocols.image import Image
+from protocols.lease.base import RequestId, contender_role, release_on_stop_parameter, server_role
 from protocols.lease.connections import Listener, TcpContender
 from protocols.script import Script, Sleep
 from protocols.validation import check_choices, seconds

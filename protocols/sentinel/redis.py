@@ -6,10 +6,11 @@ Source: src/replication.c and src/server.c of Redis 7.0.15. Docstrings name the 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass
 from typing import Any, Literal
 
 from protocols.api import SECOND, Group, Handler, Host, NodeId, Request, Stop, message, record
+from protocols.image import Image
 from protocols.replication import Commits, Position
 from protocols.sentinel.messages import (
     Changes,
@@ -40,25 +41,6 @@ class DataFile:
     has_replication_id: bool
 
 
-@dataclass(slots=True)
-class RedisStorage:
-    """The data file, and the last `ReplicaOf`, which CONFIG REWRITE has put into redis.conf."""
-
-    data: DataFile = field(default_factory=lambda: DataFile(Position(), True))
-    role: ReplicaOf | None = None
-
-    def apply(self, record: DataFile | ReplicaOf) -> None:
-        """Replace one of the two files."""
-        if isinstance(record, DataFile):
-            self.data = record
-        else:
-            self.role = record
-
-    def copy(self) -> RedisStorage:
-        """Return an independent copy."""
-        return replace(self)
-
-
 @message
 class Flushed:
     """Sent by a server to itself when it shuts down. It arrives once the data file is durable."""
@@ -80,21 +62,22 @@ class Redis:
 
     hands_over = False
 
-    def __init__(self, host: Host, group: Group, parameters: SentinelParameters, image: RedisStorage) -> None:
+    def __init__(self, host: Host, group: Group, parameters: SentinelParameters, image: Image) -> None:
         self.host = host
         self.parameters = parameters
         first = group.contenders[0]
-        role = image.role or ReplicaOf(None if host.id == first else first, 0)
-        self.master, self.term = role.master, role.epoch
-        self.position = image.data.position
-        self._has_replication_id = image.data.has_replication_id
+        # CONFIG REWRITE has put the last `ReplicaOf` into redis.conf.
+        self._role = image.last(ReplicaOf) or ReplicaOf(None if host.id == first else first, 0)
+        self.master, self.term = self._role.master, self._role.epoch
+        data = image.last(DataFile) or DataFile(Position(), has_replication_id=True)
+        self.position = data.position
+        self._has_replication_id = data.has_replication_id
         self._priority = parameters.priorities[group.contenders.index(host.id)]
         self._run_id = 0
         self._commits = Commits(host)
         self._subscribers: dict[Connection, tuple[int, int] | None] = {}  # with the epochs last sent
         self._is_loading = False
-        self._is_restart = image.role is not None
-        self._role = role
+        self._is_restart = image.last(ReplicaOf) is not None
         self._is_stopping = False
         self._saved, self._saved_at = self.position, 0
         self._cron_loops = 0

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
 from typing import Any, Literal
 
 from protocols.api import MS, SECOND, Group, Handler, Host, NodeId, record
+from protocols.image import Image
 from protocols.replication import FindPrimary, PrimaryIs
 from protocols.sentinel.instance import (
     INFO_PERIOD,
@@ -54,32 +54,15 @@ class Config:
     leader_epoch: int
 
 
-@dataclass(slots=True)
-class SentinelStorage:
-    """sentinel.conf, or None before the sentinel has rewritten it."""
-
-    config: Config | None = None
-
-    def apply(self, record: Config) -> None:
-        """Replace the file."""
-        self.config = record
-
-    def copy(self) -> SentinelStorage:
-        """Return an independent copy."""
-        return replace(self)
-
-
 class Sentinel:
     """A sentinel that monitors one master. It knows all replicas and sentinels from the start."""
 
-    def __init__(
-        self, host: Host, group: Group, parameters: SentinelParameters, image: SentinelStorage
-    ) -> None:
+    def __init__(self, host: Host, group: Group, parameters: SentinelParameters, image: Image) -> None:
         self.host = host
         self.parameters = parameters
         self._servers = group.contenders
-        self._is_restart = image.config is not None
-        config = image.config or Config(group.contenders[0], 0, 0, 0)
+        self._is_restart = image.last(Config) is not None
+        config = image.last(Config) or Config(group.contenders[0], 0, 0, 0)
         self.config_epoch, self.current_epoch = config.config_epoch, config.current_epoch
         self.leader: NodeId | None = None
         self.leader_epoch = config.leader_epoch

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from protocols.api import ProtocolSpec, Role
+from protocols.image import Image
 from protocols.sentinel.parameters import (
     NOT_MODELLED,
     SentinelParameters,
@@ -10,16 +11,16 @@ from protocols.sentinel.parameters import (
     notices,
 )
 from protocols.sentinel.quorum_rules import quorum_rules
-from protocols.sentinel.redis import Redis, RedisStorage
-from protocols.sentinel.sentinel import Sentinel, SentinelStorage
+from protocols.sentinel.redis import Redis
+from protocols.sentinel.sentinel import Sentinel
 
 SPEC = ProtocolSpec(
     name="redis-sentinel",
     summary="A Redis master with asynchronous replicas, which Redis Sentinel fails over",
     parameters=SentinelParameters,
     roles=(
-        Role("contender", "n", lambda parameters: parameters.replicas + 1, Redis, RedisStorage),
-        Role("server", "s", lambda parameters: parameters.sentinels, Sentinel, SentinelStorage),
+        Role("contender", "n", lambda parameters: parameters.replicas + 1, Redis, Image),
+        Role("server", "s", lambda parameters: parameters.sentinels, Sentinel, Image),
     ),
     check=check,
     term_name="epoch",

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
+from operator import attrgetter
 from typing import Any
 
 from protocols.api import Entry, Host, record
@@ -15,16 +17,13 @@ from protocols.zookeeper.messages import Txn, epoch_of
 from protocols.zookeeper.tree import DataTree, Outcome
 
 
+@dataclass(slots=True, eq=False)
 class TxnLog:
     """The transaction log after the snapshot, in zxid order. It implements `protocols.api.ReplicatedLog`."""
 
-    __slots__ = ("_entries", "_zxids", "base_index", "base_zxid")
-
-    def __init__(self) -> None:
-        self._entries: list[Entry] = []
-        self._zxids: list[int] = []
-        self.base_index = 0  # the last index that the snapshot covers
-        self.base_zxid = 0
+    entries: list[Entry] = field(default_factory=list)
+    base_index: int = 0  # the last index that the snapshot covers
+    base_zxid: int = 0
 
     @property
     def first_index(self) -> int:
@@ -34,51 +33,45 @@ class TxnLog:
     @property
     def last_index(self) -> int:
         """Index of the newest transaction, or of the snapshot."""
-        return self.base_index + len(self._entries)
+        return self.base_index + len(self.entries)
 
     @property
     def last_zxid(self) -> int:
         """The zxid of the newest transaction, or of the snapshot."""
-        return self._zxids[-1] if self._zxids else self.base_zxid
+        return self.entries[-1].command.zxid if self.entries else self.base_zxid
 
     def entry(self, index: int) -> Entry:
         """Return the entry at `index`, first_index <= index <= last_index."""
-        return self._entries[index - self.base_index - 1]
+        return self.entries[index - self.base_index - 1]
 
     def slice(self, first_index: int, last_index: int) -> tuple[Entry, ...]:
         """Return the entries from first to last, both included."""
-        return tuple(self._entries[first_index - self.base_index - 1 : last_index - self.base_index])
+        return tuple(self.entries[first_index - self.base_index - 1 : last_index - self.base_index])
 
     def index_up_to(self, zxid: int) -> int:
         """Return the index of the newest transaction whose zxid is at most `zxid`."""
-        return self.base_index + bisect_right(self._zxids, zxid)
+        return self.base_index + bisect_right(self.entries, zxid, key=attrgetter("command.zxid"))
 
     def zxid_at(self, index: int) -> int:
         """Return the zxid at `index`, base_index <= index <= last_index."""
-        return self.base_zxid if index == self.base_index else self._zxids[index - self.base_index - 1]
+        return self.base_zxid if index == self.base_index else self.entry(index).command.zxid
 
     def append(self, entries: Sequence[Entry]) -> None:
         """Add transactions at the end."""
-        self._entries += entries
-        self._zxids += [entry.command.zxid for entry in entries]
+        self.entries += entries
 
     def truncate_from(self, index: int) -> None:
         """Remove the transaction at `index`, and all that follow it."""
-        del self._entries[index - self.base_index - 1 :]
-        del self._zxids[index - self.base_index - 1 :]
+        del self.entries[index - self.base_index - 1 :]
 
     def reset(self, index: int, zxid: int) -> None:
         """Replace everything by a snapshot."""
-        self._entries.clear()
-        self._zxids.clear()
+        self.entries.clear()
         self.base_index, self.base_zxid = index, zxid
 
     def copy(self) -> TxnLog:
         """Return an independent copy. The entries are shared: they never change."""
-        other = TxnLog()
-        other._entries, other._zxids = self._entries.copy(), self._zxids.copy()
-        other.base_index, other.base_zxid = self.base_index, self.base_zxid
-        return other
+        return replace(self, entries=self.entries.copy())
 
 
 # On disk ----------------------------------------------------------------------------------------
@@ -121,16 +114,14 @@ class SnapshotReceived:
     state: Any
 
 
+@dataclass(slots=True, eq=False)
 class ZooKeeperStorage:
     """A server's durable state: two epochs, a log and a snapshot; implements `protocols.api.Storage`."""
 
-    __slots__ = ("accepted_epoch", "current_epoch", "log", "snapshot")
-
-    def __init__(self) -> None:
-        self.accepted_epoch = 0
-        self.current_epoch = 0
-        self.log = TxnLog()
-        self.snapshot: SnapshotReceived | None = None
+    accepted_epoch: int = 0
+    current_epoch: int = 0
+    log: TxnLog = field(default_factory=TxnLog)
+    snapshot: SnapshotReceived | None = None
 
     def apply(self, record: Any) -> None:
         """Apply one saved record."""
@@ -149,10 +140,7 @@ class ZooKeeperStorage:
 
     def copy(self) -> ZooKeeperStorage:
         """Return an independent copy."""
-        other = ZooKeeperStorage()
-        other.accepted_epoch, other.current_epoch = self.accepted_epoch, self.current_epoch
-        other.log, other.snapshot = self.log.copy(), self.snapshot
-        return other
+        return replace(self, log=self.log.copy())
 
 
 # In memory --------------------------------------------------------------------------------------

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from protocols.api import SECOND
-from protocols.lease.base import Image
+from protocols.image import Image
 from protocols.lease.lock_server import (
     SPEC,
     Acquire,
