@@ -61,8 +61,6 @@ class StateMachine(Protocol):
 class Machine(ABC):
     """A state machine with client sessions, which is what a replicating server uses (Raft §8)."""
 
-    __slots__ = ("sessions",)
-
     def __init__(self) -> None:
         self.sessions: dict[NodeId, Session] = {}
 
@@ -113,8 +111,6 @@ class SessionsState:
 
 class Sessions(Machine):
     """Gives a plain state machine client sessions."""
-
-    __slots__ = ("machine",)
 
     def __init__(self, machine: StateMachine) -> None:
         super().__init__()
@@ -172,8 +168,6 @@ class KeyValueState:
 
 class KeyValue(Machine):
     """A deterministic key-value store with client sessions."""
-
-    __slots__ = ("_operations", "data")
 
     def __init__(self) -> None:
         super().__init__()

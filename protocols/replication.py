@@ -114,8 +114,6 @@ class Commits:
     `confirm` with the offset that enough replicas have acknowledged.
     """
 
-    __slots__ = ("_host", "_waiting")
-
     def __init__(self, host: Host) -> None:
         self._host = host
         self._waiting: deque[tuple[int, Request, int]] = deque()  # (offset, request, term)

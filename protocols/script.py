@@ -124,8 +124,6 @@ class ScriptRunner:
         True
     """
 
-    __slots__ = ("_replies", "_script", "_send", "_timer", "_waiting", "done")
-
     def __init__(
         self,
         host: Host,

@@ -36,7 +36,7 @@ from protocols.raft.hashicorp import CONSUL, ConsulParameters
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import RaftParameters, inherited, service_conditions
 from protocols.raft.server import Raft
-from protocols.raft.service import Member, NoService, Proposal
+from protocols.raft.service import Member, Proposal, Service
 from protocols.script import Script, ScriptRunner, Sleep
 from protocols.tcp import Connection, Connections, Timeouts
 from protocols.validation import seconds
@@ -303,7 +303,7 @@ class Store:
         self.sessions = dict.fromkeys(sessions)
 
 
-class Endpoints(NoService):
+class Endpoints(Service):
     """The API of a server. A follower forwards requests; the leader also times sessions and probes agents.
 
     An agent outlives the contender on its machine, so the machine's kernel stands in for it: a probe is a

@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 class Clients(Extension):
     """Appends each client's command to the leader's log once, and answers when it has been applied."""
 
-    __slots__ = ("_server", "accepted", "handlers", "waiting")
-
     def __init__(self, server: Raft) -> None:
         self._server = server
         self.accepted: dict[tuple[NodeId, int], int] = {}  # the index of each request that is not applied yet

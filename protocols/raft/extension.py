@@ -11,8 +11,6 @@ from protocols.api import Handler, NodeId
 class Extension:
     """A component of a server, such as `Reads` or `Membership`. It overrides the events that it needs."""
 
-    __slots__ = ()
-
     handlers: Mapping[type, Handler] = {}
     """The handler for each message class that the server delegates to this component."""
 

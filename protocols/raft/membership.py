@@ -105,8 +105,6 @@ class Membership(Extension):
     truncated, the previous configuration takes effect again.
     """
 
-    __slots__ = ("_joint", "_known", "_server", "_wanted", "handlers")
-
     def __init__(self, server: Raft) -> None:
         self._server = server
         self._joint = server.parameters.membership == "joint"

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 class Pipeline:
     """Sends entries without waiting for acknowledgements, and collects commands into batches."""
 
-    __slots__ = ("_batch_from", "_batch_ns", "_sent", "_server", "_timer", "_unacknowledged", "window")
-
     def __init__(self, server: Raft) -> None:
         self._server = server
         self.window = server.parameters.pipeline

@@ -35,23 +35,6 @@ MayRead = Callable[[bool], None]
 class Reads(Extension):
     """Confirms that its server leads, and lets clients and services read the state machine."""
 
-    __slots__ = (
-        "_acked",
-        "_confirmed",
-        "_early",
-        "_forwarded",
-        "_lease_revoked",
-        "_mode",
-        "_sent",
-        "_server",
-        "_unapplied",
-        "_waiting",
-        "handlers",
-        "lease_length",
-        "lease_until",
-        "round",
-    )  # fmt: skip
-
     def __init__(self, server: Raft) -> None:
         self._server, parameters = server, server.parameters
         self._mode = parameters.reads
@@ -258,8 +241,7 @@ class Reads(Extension):
             if term < server.current_term:
                 server.host.send(source, AppendEntriesReply(server.current_term, False, 0, 0, 0))
             return
-        timer = server.election_timer
-        timer.contact(timer.draw(timer.shortest, timer.longest))
+        server.election_timer.heard_leader()
         commit = min(message.commit, server.log.last_index)
         if commit > server.commit_index:
             server.commit(commit)

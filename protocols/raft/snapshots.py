@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 class Snapshots(Extension):
     """Takes, sends and installs the snapshots of a server."""
 
-    __slots__ = ("_server", "handlers")
-
     def __init__(self, server: Raft) -> None:
         self._server = server
         self.handlers = {
@@ -72,7 +70,7 @@ class Snapshots(Extension):
             self._restore(message)
         server.host.send(source, InstallSnapshotReply(message.term, message.last_included_index))
         if timer.notes_contacts:  # recorded runs depend on this second draw
-            timer.contact(timer.draw(timer.shortest, timer.longest))
+            timer.heard_leader()
 
     def _restore(self, message: InstallSnapshot) -> None:
         """Replace the state machine and the log with the snapshot, keeping matching entries after it."""

@@ -12,18 +12,13 @@ from protocols.client_sessions import KeyValue, StateMachine, with_sessions
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import PYSYNCOBJ_0_3, RaftParameters, check, conditions, quorum_rules
 from protocols.raft.server import Raft
-from protocols.raft.service import Member, NoService, Service
-
-
-def _nodes(parameters: Any) -> int:
-    count: int = parameters.nodes
-    return count
+from protocols.raft.service import Member, Service
 
 
 def server_role(
     machine: Callable[[], StateMachine] | None = None,
-    service: Callable[[Member, Any], Service] = NoService,
-    count: Callable[[Any], int] = _nodes,
+    service: Callable[[Member, Any], Service] = Service,
+    count: Callable[[Any], int] = lambda parameters: parameters.nodes,
     contend: bool = True,
     process: Callable[..., Raft] = Raft,
 ) -> Role:
@@ -38,7 +33,7 @@ def server_role(
         process: Creates a server. It takes the same arguments as `Raft`.
     """
     create = process  # a plain class where possible, so that users can derive from it
-    if machine is not None or service is not NoService:
+    if machine is not None or service is not Service:
         create = partial(process, machine=with_sessions(machine) if machine else KeyValue, service=service)
     return Role("contender" if contend else "server", "n" if contend else "s", count, create, RaftStorage)
 
@@ -51,7 +46,7 @@ def _notices(parameters: RaftParameters) -> Iterable[str]:
 def make_spec(
     name: str = "raft",
     machine: Callable[[], StateMachine] | None = None,
-    service: Callable[[Member, Any], Service] = NoService,
+    service: Callable[[Member, Any], Service] = Service,
     process: Callable[..., Raft] = Raft,
 ) -> ProtocolSpec:
     """Return the specification of Raft, or of a variant with another state machine, service or process."""

@@ -21,8 +21,6 @@ class Transfer(Extension):
     While `Raft.transferee` is set, the leader accepts no client commands, so that the target can catch up.
     """
 
-    __slots__ = ("_done", "_heard_at", "_server", "_timeout_ns", "_timer", "handlers")
-
     def __init__(self, server: Raft) -> None:
         self._server = server
         self._timeout_ns = server.election_timer.shortest  # how long a transfer may take

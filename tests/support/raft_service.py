@@ -9,7 +9,7 @@ from protocols.api import Entry, Handler, NodeId, Request, message
 from protocols.raft import make_spec
 from protocols.raft.parameters import RaftParameters
 from protocols.raft.server import Raft
-from protocols.raft.service import Member
+from protocols.raft.service import Member, Service
 from sim.steps.bench import Bench
 from tests.support.raft import RaftBench, request
 
@@ -43,7 +43,7 @@ class Changed:
     total: int
 
 
-class Watched:
+class Watched(Service):
     """Pushes each new sum to those who watch, from whichever server they asked."""
 
     def __init__(self, member: Member, parameters: RaftParameters) -> None:

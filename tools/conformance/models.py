@@ -15,13 +15,13 @@ from protocols.api import MS, ProtocolSpec
 from protocols.client_sessions import NOOP
 from protocols.etcd import cluster
 from protocols.raft.hashicorp import LIBRARY, VAULT
-from protocols.raft.service import Member, NoService
+from protocols.raft.service import Member, Service
 
 WRITE_INTERVAL_MS = 233
 """A prime, so that the writes are in step with no heartbeat."""
 
 
-class Writer(NoService):
+class Writer(Service):
     """Proposes an entry at each interval in which its server leads."""
 
     def __init__(self, member: Member, parameters: Any) -> None:

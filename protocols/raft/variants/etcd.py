@@ -23,8 +23,6 @@ SLACK_NS = 1_000
 class Ticks:
     """A clock that advances in whole ticks, as in etcd. Its phase is drawn once, when the process starts."""
 
-    __slots__ = ("_now", "_tick_ns", "phase_ns")
-
     def __init__(self, host: Host, tick_ns: int) -> None:
         self._now, self._tick_ns = host.now, tick_ns
         self.phase_ns = (host.now() + host.random.randrange(0, tick_ns)) % tick_ns
@@ -42,8 +40,6 @@ class Ticks:
 class TickTimer:
     """A timer that counts whole ticks; implements `protocols.api.Timer`."""
 
-    __slots__ = ("_timer", "cancel", "ticks")
-
     def __init__(self, timer: Timer, ticks: Ticks) -> None:
         self._timer, self.ticks = timer, ticks
         self.cancel = timer.cancel
@@ -55,8 +51,6 @@ class TickTimer:
 
 class TickingTimer(ElectionTimer):
     """An election timer that counts ticks, and draws its timeout only for a new term or role (`tick`)."""
-
-    __slots__ = ("_drawn_ns", "_refusals", "ticks")
 
     def __init__(self, server: Raft, on_timeout: Callable[[], None]) -> None:
         self.ticks = Ticks(server.host, server.parameters.tick)
@@ -105,8 +99,6 @@ class TickingTimer(ElectionTimer):
 
 class CommitAnnouncements(Extension):
     """Sends a new commit index to the followers at once (`bcastAppend` after `maybeCommit`)."""
-
-    __slots__ = ("_announced", "_server")
 
     def __init__(self, server: Raft) -> None:
         self._server = server

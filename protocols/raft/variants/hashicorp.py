@@ -24,8 +24,6 @@ class PolledTimer(ElectionTimer):
     Instead, a follower checks the age of the last contact when the timer fires (`runFollower`).
     """
 
-    __slots__ = ()
-
     CANDIDATES = ("pre_candidate", "candidate")  # the pre-vote is a phase of the candidate's state
 
     def became_follower(self, previous_role: str) -> None:
@@ -58,8 +56,6 @@ class PolledTimer(ElectionTimer):
 class LeaderLease(CheckQuorum):
     """CheckQuorum by the age of each server's last reply (`leader_lease_timeout`; `checkLeaderLease`)."""
 
-    __slots__ = ()
-
     def __init__(self, server: Raft) -> None:
         super().__init__(server)
         self._interval_ns = server.parameters.leader_lease_timeout
@@ -88,8 +84,6 @@ class AsyncHeartbeats(Heartbeats):
     that `replicate` sends. With shared timers, a sudden delay would silence all followers at the same moment,
     and cost the leader its lease far more often.
     """
-
-    __slots__ = ("_appends", "_beats", "handlers")
 
     def __init__(self, server: Raft) -> None:
         super().__init__(server)
@@ -139,8 +133,7 @@ class AsyncHeartbeats(Heartbeats):
 
     def _on_heartbeat(self, source: NodeId, message: AsyncHeartbeat) -> None:
         if self._server.follow(source, message.term):
-            timer = self._server.election_timer
-            timer.contact(timer.draw(timer.shortest, timer.longest))
+            self._server.election_timer.heard_leader()
         # The library counts any response as a contact, even that of a server in a later term.
         self._server.host.send(source, AsyncHeartbeatReply(message.term))
 

@@ -29,8 +29,6 @@ class Connected(FixedSize):
 class IdleConnections(Extension):
     """Tracks when each peer was last heard from, only as precisely as vote requests require."""
 
-    __slots__ = ("_heard_at", "_post", "_server", "_timeout_ns", "handlers")
-
     def __init__(self, server: Raft) -> None:
         self._server, self._post = server, server.host.send
         server.host = sending_through(server.host, self._send)

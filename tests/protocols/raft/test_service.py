@@ -8,7 +8,7 @@ from protocols.api import Entry, ProtocolSpec, Request
 from protocols.client_sessions import NOOP, STALE
 from protocols.raft import make_spec, server_role
 from protocols.raft.parameters import RaftParameters, check
-from protocols.raft.service import Member, NoService, Proposal, Propose
+from protocols.raft.service import Member, Proposal, Propose, Service
 from sim.steps.bench import Bench
 from tests.support.raft import RaftBench, request
 from tests.support.raft_service import (
@@ -228,9 +228,9 @@ def test_servers_beside_contenders() -> None:
 
 
 def test_a_service_that_needs_little_says_little() -> None:
-    """`NoService` has the rest."""
+    """The base class ignores the other events."""
 
-    class Counting(NoService):
+    class Counting(Service):
         def __init__(self, member: Member, parameters: Any) -> None:
             self.count = 0
 
