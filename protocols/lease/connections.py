@@ -15,13 +15,20 @@ from protocols.script import Script, Sleep
 from protocols.tcp import Connection, Connections
 
 
-class Listener:
-    """The server's side. The server answers through `reply`."""
+class TcpServer:
+    """The base class of a server that gets requests over TCP, and answers them through `reply`."""
+
+    handlers: Mapping[type, Handler] = {}
+    """The handlers of the messages that do not arrive over TCP."""
 
     def __init__(self, host: Host, requests: Mapping[type, Handler]) -> None:
+        self.host = host
         self._requests = requests
         self._newest: dict[NodeId, Connection] = {}  # a client has abandoned its older connections
         self._connections = Connections(host, self._on_request, lambda connection: None)
+
+    def start(self) -> None:
+        """Do nothing, as a server that only reacts to requests."""
 
     def reply(self, client: NodeId, message: Any) -> None:
         """Send a message to a client that has made a request. It is dropped if the connection has ended."""

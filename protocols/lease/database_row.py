@@ -9,7 +9,7 @@ Functions: Current Date/Time" and "High Availability: Log-Shipping Standby Serve
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -18,7 +18,6 @@ from protocols.api import (
     SECOND,
     Assumptions,
     Group,
-    Handler,
     Host,
     NodeId,
     ProtocolSpec,
@@ -42,7 +41,7 @@ from protocols.lease.base import (
     shortened,
     unsafe_parameter,
 )
-from protocols.lease.connections import Listener, TcpContender
+from protocols.lease.connections import TcpContender, TcpServer
 from protocols.quorum_rules import ClusterView, ElectionBlocked, IndependentServers, QuorumRules
 from protocols.script import Script, Sleep
 from protocols.validation import check_choices
@@ -407,11 +406,13 @@ class KeepAlive:
 # The database -------------------------------------------------------------------------------------
 
 
-class Database:
+class Database(TcpServer):
     """A database server that executes statements on one row serially and ships commits to its standby."""
 
     def __init__(self, host: Host, group: Group, parameters: DatabaseRowParameters, image: Image) -> None:
-        self.host = host
+        super().__init__(
+            host, dict.fromkeys((Claim, Extend, Select, Overwrite, Surrender), self.on_statement)
+        )
         self.parameters = parameters
         self.row = image.last(Row) or EMPTY
         place = image.last(Promoted) or Promoted(1, host.id == group.servers[0], True)
@@ -427,10 +428,7 @@ class Database:
         self._ship = host.timer("ship", self._on_ship)
         self._alive = host.timer("keep alive", self._on_keep_alive)
         self._silence = host.timer("silence", self._promote)
-        self.clients = Listener(
-            host, dict.fromkeys((Claim, Extend, Select, Overwrite, Surrender), self.on_statement)
-        )
-        self.handlers: Mapping[type, Handler] = {
+        self.handlers = {
             Committed: self.on_committed,
             Wal: self.on_wal,
             WalAck: self.on_wal_ack,
@@ -451,7 +449,7 @@ class Database:
     def on_statement(self, source: NodeId, statement: Statement) -> None:
         """Begin a single-statement transaction, queueing it if the row is locked."""
         if not self.primary:
-            self.clients.reply(source, RowReply(statement.request, False, None))
+            self.reply(source, RowReply(statement.request, False, None))
             return
         began = self.host.wall()
         if self._locked and not isinstance(statement, Select):
@@ -493,7 +491,7 @@ class Database:
         if written and self.connected and self.parameters.synchronous and self.standby is not None:
             self._unacknowledged.append((self.row.serial, source, reply))
         else:
-            self.clients.reply(source, reply)
+            self.reply(source, reply)
 
     # Replication --------------------------------------------------------------------------------
 
@@ -543,7 +541,7 @@ class Database:
             self._ship_later()
         while self._unacknowledged and self._unacknowledged[0][0] <= ack.serial:
             _, client, reply = self._unacknowledged.popleft()
-            self.clients.reply(client, reply)
+            self.reply(client, reply)
 
     # Failover -----------------------------------------------------------------------------------
 

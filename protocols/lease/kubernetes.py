@@ -18,7 +18,6 @@ from protocols.api import (
     SECOND,
     Assumptions,
     Group,
-    Handler,
     Hazard,
     Host,
     NodeId,
@@ -41,7 +40,7 @@ from protocols.lease.base import (
     server_role,
     unsafe_parameter,
 )
-from protocols.lease.connections import Listener, TcpContender
+from protocols.lease.connections import TcpContender, TcpServer
 from protocols.script import Script, Sleep
 from protocols.validation import check_choices, seconds
 
@@ -390,13 +389,11 @@ class Ping:
 # The API server -----------------------------------------------------------------------------------
 
 
-class ApiServer:
+class ApiServer(TcpServer):
     """An API server that stores one Lease durably without interpreting it."""
 
     def __init__(self, host: Host, group: Group, parameters: KubernetesParameters, image: Image) -> None:
-        self.host = host
-        self.lease = image.last(StoredLease)
-        self.clients = Listener(
+        super().__init__(
             host,
             {
                 GetLease: self.on_get,
@@ -405,29 +402,26 @@ class ApiServer:
                 Ping: self.on_ping,
             },
         )
-        self.handlers: dict[type, Handler] = {}
-
-    def start(self) -> None:
-        """Do nothing: the server only reacts to requests."""
+        self.lease = image.last(StoredLease)
 
     def on_get(self, source: NodeId, asked: GetLease) -> None:
         """Answer with the Lease."""
-        self.clients.reply(source, GetReply(asked.request, self.lease))
+        self.reply(source, GetReply(asked.request, self.lease))
 
     def on_create(self, source: NodeId, asked: CreateLease) -> None:
         """Create the Lease, or answer that it exists."""
         written = self._write(asked.record) if self.lease is None else None
-        self.clients.reply(source, WriteReply(asked.request, written))
+        self.reply(source, WriteReply(asked.request, written))
 
     def on_update(self, source: NodeId, asked: UpdateLease) -> None:
         """Replace the Lease, or report a version conflict."""
         lease = self.lease
         current = lease is not None and asked.resource_version in (None, lease.resource_version)
-        self.clients.reply(source, WriteReply(asked.request, self._write(asked.record) if current else None))
+        self.reply(source, WriteReply(asked.request, self._write(asked.record) if current else None))
 
     def on_ping(self, source: NodeId, ping: Ping) -> None:
         """Echo the ping."""
-        self.clients.reply(source, ping)
+        self.reply(source, ping)
 
     def _write(self, record: LeaderElectionRecord) -> StoredLease:
         version = self.lease.resource_version + 1 if self.lease else 1
@@ -459,10 +453,7 @@ class LeaderElector(TcpContender):
         self._pinged_at: int | None = None
         self._health = host.timer("health check", self._check_health)
         self._slack = parameters.unnoticed + (assume(parameters).delay_ns or 0)
-        self._changed: tuple[LeaderElectionRecord | None, int] = (
-            None,
-            0,
-        )  # see `_watch_margin`
+        self._changed: tuple[LeaderElectionRecord | None, int] = None, 0  # see `_watch_margin`
         self._margin = host.timer("margin", self._on_margin_used)
 
     def run(self) -> Script:

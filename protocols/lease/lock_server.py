@@ -6,7 +6,7 @@ sequencer (Burrows, OSDI 2006, §2.4) and Kleppmann's fencing token ("How to do 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -14,7 +14,6 @@ from protocols.api import (
     SECOND,
     Assumptions,
     Group,
-    Handler,
     Host,
     NodeId,
     ProtocolSpec,
@@ -41,7 +40,7 @@ from protocols.lease.base import (
     shortened,
     unsafe_parameter,
 )
-from protocols.lease.connections import Listener, TcpContender
+from protocols.lease.connections import TcpContender, TcpServer
 from protocols.script import Script, Sleep
 from protocols.validation import check_choices, seconds
 
@@ -263,26 +262,6 @@ class Released:
     label = "lock released"
 
 
-Command = Acquire | Renew | Release
-
-
-@record
-class Answer:
-    """A command's result: whether it succeeded, the holder afterwards, and the token of the last grant."""
-
-    done: bool
-    holder: NodeId | None
-    token: int
-
-    def reply(self, asked: Command) -> AcquireReply | RenewReply | Released:
-        """Return the reply message for the client."""
-        if isinstance(asked, Acquire):
-            return AcquireReply(asked.request, self.done, self.holder, self.token)
-        if isinstance(asked, Renew):
-            return RenewReply(asked.request, self.done)
-        return Released(asked.request)
-
-
 @record
 class Granted:
     """A grant of the lock, as the server persists it. With `durable: token`, only the token is restored."""
@@ -318,19 +297,6 @@ class LockTable:
     def holder(self, now: int) -> Granted | None:
         """Return the grant that is valid at `now`, or None if the lock is free."""
         return self.grant if now < self.expires_at else None
-
-    def answer(self, now: int, done: bool = False) -> Answer:
-        """Return the result, at `now`, of a command that succeeded (`done`) or failed."""
-        held = self.holder(now)
-        return Answer(done, held.owner if held else None, self.token)
-
-    def apply(self, now: int, asked: Command) -> Answer:
-        """Execute a command and return its result."""
-        if isinstance(asked, Acquire):
-            return self.answer(now, self.acquire(now, asked))
-        if isinstance(asked, Renew):
-            return self.answer(now, self.renew(now, asked.token))
-        return self.answer(now, self.release(asked.token))
 
     def acquire(self, now: int, asked: Acquire) -> bool:
         """Grant the lock with a new token, and return whether that succeeded.
@@ -370,61 +336,22 @@ class LockTable:
         return True
 
 
-class Waiters:
-    """The queue of contenders that wait for the lock. The longest waiter is notified when it is free."""
-
-    def __init__(
-        self, host: Host, clients: Listener, parameters: LockServerParameters, remaining: Callable[[], int]
-    ) -> None:
-        self._host, self._clients = host, clients
-        self._notify = parameters.waiters == "notify"
-        self._remaining = remaining  # returns the remaining lease time in ns; at most 0 if the lock is free
-        self._requests: dict[NodeId, RequestId] = {}  # by owner, the longest waiting first
-        self._expiry = host.timer("expiry", self._on_expiry)
-
-    def add(self, asked: Acquire | Watch) -> None:
-        """Queue the contender. If it is already queued, keep its position and update its request."""
-        self._requests[asked.owner] = asked.request
-
-    def remove(self, owner: NodeId) -> None:
-        """Remove a contender from the queue."""
-        self._requests.pop(owner, None)
-
-    def notify_next(self) -> None:
-        """Notify the longest waiter that the lock is free."""
-        owner = next(iter(self._requests), None)
-        if owner is not None:
-            self._host.note("notifying", Available.label)
-            self._clients.reply(owner, Available(self._requests.pop(owner)))
-
-    def watch_expiry(self) -> None:
-        """Schedule a notification for when the lease expires."""
-        remaining = self._remaining()
-        if self._notify and remaining > 0:
-            self._expiry.set(remaining)
-
-    def _on_expiry(self) -> None:
-        if self._remaining() > 0:
-            self.watch_expiry()  # renewed meanwhile
-        else:
-            self.notify_next()
-
-
 # The server ---------------------------------------------------------------------------------------
 
 
-class LockServer:
+class LockServer(TcpServer):
     """A server that grants one lock as a lease, with increasing fencing tokens."""
 
     def __init__(self, host: Host, group: Group, parameters: LockServerParameters, image: Image) -> None:
-        self.host = host
+        super().__init__(
+            host,
+            {Acquire: self.on_acquire, Renew: self.on_renew, Release: self.on_release, Watch: self.on_watch},
+        )
         self.parameters = parameters
         self.clock = clock_of(host, parameters.server_clock)
         self.table = LockTable()
-        commands = dict.fromkeys((Acquire, Renew, Release), self.on_command)
-        self.clients = Listener(host, {**commands, Watch: self.on_watch})
-        self.handlers: dict[type, Handler] = {}
-        self.waiters = Waiters(host, self.clients, parameters, lambda: self.table.expires_at - self.clock())
+        self._waiters: dict[NodeId, RequestId] = {}  # their last requests, the longest waiting first
+        self._expiry = host.timer("expiry", self._on_expiry)
         self._image = image
         self._silent_until = 0  # when every lease granted before a crash has expired
 
@@ -444,33 +371,58 @@ class LockServer:
                 return
             if parameters.durable == "table":
                 self.table.grant, self.table.expires_at = granted, until
-                self.waiters.watch_expiry()
+                self._watch_expiry()
             else:
                 self._silent_until = until
 
-    def on_command(self, source: NodeId, asked: Command) -> None:
-        """Execute a command, persist any grant or release, and reply."""
-        now, token = self.clock(), self.table.token
-        if isinstance(asked, Acquire) and now < self._silent_until:
-            answer = self.table.answer(now)
-        else:
-            answer = self.table.apply(now, asked)
-        if self.table.grant is not None and self.table.token != token:
-            self.waiters.remove(self.table.grant.owner)
-            self._save(self.table.grant)
-            self.waiters.watch_expiry()
-        elif isinstance(asked, Release) and answer.done:
+    def on_acquire(self, source: NodeId, asked: Acquire) -> None:
+        """Grant the lock if possible, and persist a new grant before the reply."""
+        now, table = self.clock(), self.table
+        last_token = table.token
+        granted = now >= self._silent_until and table.acquire(now, asked)
+        if table.grant is not None and table.token != last_token:
+            self._waiters.pop(asked.owner, None)
+            self._save(table.grant)
+            self._watch_expiry()
+        elif asked.notify and not granted:
+            self._waiters[asked.owner] = asked.request
+        held = table.holder(now)
+        self.reply(source, AcquireReply(asked.request, granted, held.owner if held else None, table.token))
+
+    def on_renew(self, source: NodeId, asked: Renew) -> None:
+        """Restart the lease, unless it has ended."""
+        self.reply(source, RenewReply(asked.request, self.table.renew(self.clock(), asked.token)))
+
+    def on_release(self, source: NodeId, asked: Release) -> None:
+        """Free the lock if it is held with this token, and persist that before the reply."""
+        if self.table.release(asked.token):
             self._save(Freed(asked.token))
-            self.waiters.notify_next()
-        if isinstance(asked, Acquire) and asked.notify and not answer.done:
-            self.waiters.add(asked)
-        self.clients.reply(source, answer.reply(asked))
+            self._notify_next()
+        self.reply(source, Released(asked.request))
 
     def on_watch(self, source: NodeId, asked: Watch) -> None:
-        """Queue the contender, and notify the longest waiter immediately if the lock is free."""
-        self.waiters.add(asked)
+        """Queue the contender or let it keep its place, and notify the longest waiter if the lock is free."""
+        self._waiters[asked.owner] = asked.request
         if self.table.holder(self.clock()) is None and self.clock() >= self._silent_until:
-            self.waiters.notify_next()
+            self._notify_next()
+
+    def _notify_next(self) -> None:
+        """Notify the longest waiter that the lock is free."""
+        owner = next(iter(self._waiters), None)
+        if owner is not None:
+            self.host.note("notifying", Available.label)
+            self.reply(owner, Available(self._waiters.pop(owner)))
+
+    def _watch_expiry(self) -> None:
+        """Schedule a notification for when the lease expires."""
+        if self.parameters.waiters == "notify":
+            self._expiry.set(self.table.expires_at - self.clock())
+
+    def _on_expiry(self) -> None:
+        if self.table.holder(self.clock()) is None:
+            self._notify_next()
+        else:
+            self._watch_expiry()  # renewed meanwhile
 
     def _save(self, record: Granted | Freed) -> None:
         if self.parameters.durable != "nothing":

@@ -8,7 +8,7 @@ random value identifies its holder but is unordered. A resource therefore cannot
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -17,7 +17,6 @@ from protocols.api import (
     SECOND,
     Assumptions,
     Group,
-    Handler,
     Host,
     NodeId,
     ProtocolSpec,
@@ -40,7 +39,7 @@ from protocols.lease.base import (
     server_role,
     unsafe_parameter,
 )
-from protocols.lease.connections import Listener, TcpContender
+from protocols.lease.connections import TcpContender, TcpServer
 from protocols.quorum_rules import IndependentServers
 from protocols.script import Script, Sleep
 from protocols.validation import check_choices, seconds
@@ -304,19 +303,11 @@ class Key:
 NO_KEY = Key(None, 0)
 
 
-class RedisNode:
+class RedisNode(TcpServer):
     """A Redis master without a replica: one key, which expires on the wall clock."""
 
     def __init__(self, host: Host, group: Group, parameters: RedlockParameters, image: Image) -> None:
-        saved = image.last(Key)
-        self.host = host
-        self.parameters = parameters
-        self.key = NO_KEY if saved is None or parameters.persistence == "none" else saved
-        self._restarted = saved is not None
-        self._silent_until = 0
-        self._fsync = host.timer("fsync", self._on_fsync)
-        self._dirty = False
-        self.clients = Listener(
+        super().__init__(
             host,
             {
                 SetIfAbsent: self.on_set_if_absent,
@@ -324,7 +315,13 @@ class RedisNode:
                 DeleteIfEqual: self.on_delete_if_equal,
             },
         )
-        self.handlers: Mapping[type, Handler] = {}
+        saved = image.last(Key)
+        self.parameters = parameters
+        self.key = NO_KEY if saved is None or parameters.persistence == "none" else saved
+        self._restarted = saved is not None
+        self._silent_until = 0
+        self._fsync = host.timer("fsync", self._on_fsync)
+        self._dirty = False
         if parameters.persistence in ("snapshot", "everysec"):
             self.handlers = {
                 Stop: self.on_stop,
@@ -373,7 +370,7 @@ class RedisNode:
             self._dirty = True
             if self.parameters.persistence == "always":
                 self.host.save(key)
-        self.clients.reply(source, Done(request, ok))
+        self.reply(source, Done(request, ok))
 
     def _value(self, now: int) -> int | None:
         return self.key.value if now < self.key.expires_at else None
@@ -409,7 +406,7 @@ class RedlockContender(TcpContender):
                 yield from self.stagger(parameters.retry_delay)
             else:
                 if not (yield from self.keep(parameters.hold_for, parameters.renew_interval, lambda: retry)):
-                    yield from self._unlock(value)
+                    yield from self.release(value)
                 yield Sleep(parameters.retry_delay)
 
     def _lock(self) -> Script:
@@ -421,7 +418,7 @@ class RedlockContender(TcpContender):
         if locked >= self.parameters.majority:
             self.hold(value, self._valid_until(start))
         if self.term is None and self.parameters.release_failed:
-            yield from self._unlock(value)
+            yield from self.release(value)
 
     def renew(self, value: int) -> Script:
         """Extend the lock on a majority of the nodes."""
@@ -430,13 +427,9 @@ class RedlockContender(TcpContender):
         return extended >= self.parameters.majority and self.settle(value, True, self._valid_until(start))
 
     def release(self, value: int | None) -> Script:
-        """Unlock all nodes, unless the lock has expired."""
-        if value is not None:
-            yield from self._unlock(value)
-
-    def _unlock(self, value: int) -> Script:
         """Unlock all nodes, including those that seemed not to grant the lock: a reply may have been lost."""
-        yield from self._ask_all(lambda request: DeleteIfEqual(request, value))
+        if value is not None:
+            yield from self._ask_all(lambda request: DeleteIfEqual(request, value))
 
     def _ask_all(self, command: Callable[[RequestId], Any]) -> Script:
         """Send the command to each node in turn (step 2), and return the number of successes."""

@@ -20,7 +20,6 @@ from protocols.api import (
     MS,
     SECOND,
     Group,
-    Handler,
     Hazard,
     Host,
     NodeId,
@@ -34,7 +33,7 @@ from protocols.api import (
 )
 from protocols.image import Image
 from protocols.lease.base import RequestId, contender_role, release_on_stop_parameter, server_role
-from protocols.lease.connections import Listener, TcpContender
+from protocols.lease.connections import TcpContender, TcpServer
 from protocols.script import Script, Sleep
 from protocols.validation import check_choices, seconds
 
@@ -177,17 +176,13 @@ class Updated:
         return "row updated" if self.ok else "no row updated"
 
 
-class LockTable:
+class LockTable(TcpServer):
     """A database with one durable row."""
 
     def __init__(self, host: Host, group: Group, parameters: ShedLockParameters, image: Image) -> None:
-        self.host, self.parameters = host, parameters
+        super().__init__(host, dict.fromkeys((TryLock, Unlock), self.on_statement))
+        self.parameters = parameters
         self.row = image.last(Row) or Row("", 0, 0, 0)
-        self.clients = Listener(host, dict.fromkeys((TryLock, Unlock), self.on_statement))
-        self.handlers: dict[type, Handler] = {}
-
-    def start(self) -> None:
-        """Do nothing: the table only reacts to requests."""
 
     def on_statement(self, source: NodeId, asked: TryLock | Unlock) -> None:
         """Update the row if the statement's condition holds."""
@@ -202,7 +197,7 @@ class LockTable:
         if ok:
             self.row = row
             self.host.save(row)
-        self.clients.reply(source, Updated(asked.request, ok, self.row))
+        self.reply(source, Updated(asked.request, ok, self.row))
 
 
 class Scheduler(TcpContender):

@@ -21,7 +21,6 @@ from protocols.lease.kubernetes import (
     UpdateLease,
 )
 from protocols.lease.lock_server import (
-    Command,
     LockContender,
     LockServer,
     LockServerParameters,
@@ -292,19 +291,17 @@ KUBERNETES: dict[str, Mutant] = {
 
 
 class RenewsAnything(LockServer):
-    def on_command(self, source: NodeId, asked: Command) -> None:
-        if isinstance(asked, Renew) and self.table.grant is not None:
+    def on_renew(self, source: NodeId, asked: Renew) -> None:
+        if self.table.grant is not None:
             self.table.expires_at = self.clock() + self.table.grant.ttl
-            self.clients.reply(source, RenewReply(asked.request, True))
+            self.reply(source, RenewReply(asked.request, True))
         else:
-            super().on_command(source, asked)
+            super().on_renew(source, asked)
 
 
 class ReleasesAnything(LockServer):
-    def on_command(self, source: NodeId, asked: Command) -> None:
-        if isinstance(asked, Release):
-            asked = Release(asked.request, self.table.token)
-        super().on_command(source, asked)
+    def on_release(self, source: NodeId, asked: Release) -> None:
+        super().on_release(source, Release(asked.request, self.table.token))
 
 
 class TrustsItsServer(LockContender):
