@@ -237,15 +237,12 @@ class EtcdClient:
 
     def _delivered(self, connection: Connection, payload: Any) -> None:
         endpoint: Endpoint = connection.owner
-        if endpoint.connection is connection:
-            endpoint.failures = endpoint.pinged_at = 0
-            self._payloads[type(payload)](endpoint, payload)
+        endpoint.failures = endpoint.pinged_at = 0
+        self._payloads[type(payload)](endpoint, payload)
 
     def _closed(self, connection: Connection) -> None:
         """Move watches and reads to another member. Outstanding writes fail with an unknown outcome."""
         endpoint: Endpoint = connection.owner
-        if endpoint.connection is not connection:
-            return
         self._back_off(endpoint)
         for watch in self._watches.values():
             if watch.endpoint is endpoint:

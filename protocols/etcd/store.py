@@ -133,9 +133,7 @@ class Store:
 
     def delete(self, request: Delete) -> DeleteResponse:
         """Delete the matching keys."""
-        keys = [request.key] if request.key in self.current else []
-        if request.prefix:
-            keys = sorted(key for key in self.current if key.startswith(request.key))
+        keys = [kv.key for kv in self._matching(Get(request.key, request.prefix))]
         for key in keys:
             del self.current[key]
             tombstone = KeyValue(key, None, 0, self.revision + 1, 0, NO_LEASE)
@@ -194,19 +192,12 @@ def matches(key: str, prefix: bool, event: WatchEvent) -> bool:
 
 
 @record
-class LeasesState:
-    """A snapshot of the leases: (lease, TTL, remaining time, keys) of each."""
-
-    leases: tuple[tuple[LeaseId, int, int, tuple[str, ...]], ...]
-
-
-@record
 class MachineState:
     """A snapshot of the whole state machine."""
 
     plain: client_sessions.KeyValueState
     store: StoreState
-    leases: LeasesState
+    leases: tuple[tuple[LeaseId, int, int, tuple[str, ...]], ...]  # (lease, TTL, remaining time, keys)
 
 
 class EtcdMachine:
@@ -250,14 +241,14 @@ class EtcdMachine:
     def snapshot(self) -> MachineState:
         """Return an immutable snapshot of the state."""
         leases = ((id, lease.ttl_ns, lease.remaining_ns, self._keys(id)) for id, lease in self.leases.items())
-        return MachineState(self._plain.snapshot(), self.store.snapshot(), LeasesState(tuple(leases)))
+        return MachineState(self._plain.snapshot(), self.store.snapshot(), tuple(leases))
 
     def restore(self, state: MachineState) -> None:
         """Replace the whole state by a snapshot."""
         self._plain.restore(state.plain)
         self.store.restore(state.store)
         self.leases.clear()
-        self.leases.update((id, Lease(ttl, rest)) for id, ttl, rest, _ in state.leases.leases)
+        self.leases.update((id, Lease(ttl, rest)) for id, ttl, rest, _ in state.leases)
 
     def _keys(self, lease: LeaseId) -> tuple[str, ...]:
         return tuple(key for key, kv in self.store.current.items() if kv.lease == lease)

@@ -58,7 +58,9 @@ class ZooKeeperClient:
         self._changed = changed
         self._event = event
         self._late = late
-        self.connections = Connections(host, self._delivered, self._closed, lambda port: False)
+        self.connections = Connections(
+            host, self._delivered, lambda connection: self._lose(), lambda port: False
+        )
         self._servers = host.random.sample(servers, len(servers))  # as in StaticHostProvider
         self._next = 0
         self._last_connected = 0  # the index of that server
@@ -99,21 +101,21 @@ class ZooKeeperClient:
         else:
             self._lose()
 
-    def _closed(self, connection: Connection) -> None:
-        if connection is self._connection:
-            self._lose()
-
     def _lose(self) -> None:
         """Drop the connection and schedule a reconnect. Outstanding calls fail with an unknown outcome."""
-        connection, self._connection = self._connection, None
-        if connection is not None:
-            self.connections.close(connection)
+        self._close()
         self._silence_timer.cancel()
         self._ping_timer.cancel()
         self._pinged_at.clear()
         self._connect_timer.set(self._reconnect_delay())
         self._become(DISCONNECTED)
         self._fail_all(CONNECTION_LOSS)
+
+    def _close(self) -> None:
+        """Close the connection, so that none of its events arrives any more."""
+        if self._connection is not None:
+            self.connections.close(self._connection)
+            self._connection = None
 
     def _reconnect_delay(self) -> int:
         """Return a random delay, which is longer once all servers were tried (StaticHostProvider.next)."""
@@ -136,8 +138,6 @@ class ZooKeeperClient:
     # Packets from the server --------------------------------------------------------------------
 
     def _delivered(self, connection: Connection, packet: Any) -> None:
-        if connection is not self._connection:
-            return
         if self.state == CONNECTED:
             self._silence_timer.set(self.read_timeout)
         match packet:
@@ -170,9 +170,7 @@ class ZooKeeperClient:
 
     def _expire(self) -> None:
         """Handle the server's notice that the session has expired, and open a new session."""
-        connection, self._connection = self._connection, None
-        assert connection is not None
-        self.connections.close(connection)
+        self._close()
         self.session = self._password = self.last_zxid = 0
         self.timeout = self._parameters.session_timeout
         for paths in self._watched.values():

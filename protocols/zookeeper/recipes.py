@@ -10,9 +10,11 @@ Solutions, "Leader Election"; Curator, LeaderLatch.java; kazoo, recipe/lock.py a
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Mapping
-from typing import Any, Protocol
+from functools import partial
+from typing import Any
 
 from protocols.api import Group, Handler, Host, NodeId, Stop
 from protocols.zookeeper.client import (
@@ -54,16 +56,21 @@ def unless(code: str, script: Script) -> Script:
         return None
 
 
-class Recipe(Protocol):
-    """The interface of an election recipe."""
+class Recipe(ABC):
+    """The base class of the election recipes."""
 
-    client: type[ZooKeeperClient]
+    client: type[ZooKeeperClient] = ZooKeeperClient
 
+    def __init__(self, contender: Contender) -> None:
+        self.contender = contender
+
+    @abstractmethod
     def campaign(self) -> Script:
         """Campaign for leadership, and hold it while the session is valid."""
 
     def interrupt(self, reason: str) -> None:
-        """Handle the loss of the connection or the znode. Most recipes step down."""
+        """Step down, because the connection or the znode is lost."""
+        self.contender.follow(reason)
 
 
 class Contender:
@@ -212,8 +219,7 @@ class Contender:
             self._waits = True
         else:
             self._asked += 1
-            number = self._asked
-            self.client.call(step, lambda error, value: self._done(number, error, value))
+            self.client.call(step, partial(self._done, self._asked))
 
     def _done(self, number: int, error: str, value: Any) -> None:
         if number == self._asked and self._script is not None:
@@ -223,26 +229,17 @@ class Contender:
 # Ephemeral sequential nodes ---------------------------------------------------------------------
 
 
-class Sequential:
+class Sequential(Recipe):
     """The documented recipe: create an ephemeral sequential znode, and lead if it has the lowest number.
 
     Every other candidate watches its predecessor. A leader steps down when it is Disconnected, because its
     session may expire without it being notified.
     """
 
-    client: type[ZooKeeperClient] = ZooKeeperClient
-
-    def __init__(self, contender: Contender) -> None:
-        self.contender = contender
-
     @staticmethod
     def number(path: str) -> int:
         """Return the number at the end of a sequential node's name."""
         return int(path[-SEQUENCE_DIGITS:])
-
-    def interrupt(self, reason: str) -> None:
-        """Stop leading."""
-        self.contender.follow(reason)
 
     def campaign(self) -> Script:
         """Create a znode, then check the preceding candidates after every change."""
@@ -368,17 +365,8 @@ BY_NAME: Mapping[str, type[Sequential]] = dict(zip(RECIPES, (Sequential, Herd, C
 # A single contended znode -----------------------------------------------------------------------
 
 
-class CreateWatch:
+class CreateWatch(Recipe):
     """A recipe in which all contenders race to create one ephemeral znode, and retry when it is deleted."""
-
-    client: type[ZooKeeperClient] = ZooKeeperClient
-
-    def __init__(self, contender: Contender) -> None:
-        self.contender = contender
-
-    def interrupt(self, reason: str) -> None:
-        """Stop leading."""
-        self.contender.follow(reason)
 
     def campaign(self) -> Script:
         """Lead while this contender owns the znode; otherwise wait for its deletion."""

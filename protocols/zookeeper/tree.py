@@ -71,7 +71,7 @@ class DataTree:
             "set_data": self._set_data,
             "create_session": self._create_session,
             "close_session": self._close_session,
-            "error": self._error,
+            "error": lambda txn, error: Outcome(error),  # the leader has rejected the request
         }
 
     def apply(self, txn: Txn) -> Outcome:
@@ -90,11 +90,9 @@ class DataTree:
             return "", None if node is None else node.czxid
         if node is None:
             return "no_node", None
-        return "", tuple(self.children[path]) if name == "get_children" else (
-            node.data,
-            node.owner,
-            node.czxid,
-        )
+        if name == "get_children":
+            return "", tuple(self.children[path])
+        return "", (node.data, node.owner, node.czxid)
 
     # Znodes -------------------------------------------------------------------------------------
 
@@ -152,10 +150,6 @@ class DataTree:
         del self.sessions[txn.session]
         paths = [path for path, node in self.nodes.items() if node.owner == txn.session]
         return Outcome(events=tuple(event for path in paths for event in self._remove(path, txn.zxid)))
-
-    def _error(self, txn: Txn, error: str) -> Outcome:
-        """Return the error with which the leader rejected the request, changing nothing."""
-        return Outcome(error)
 
     # Snapshots ----------------------------------------------------------------------------------
 
