@@ -58,7 +58,7 @@ class StateMachine(Protocol):
         """Replace the whole state by a snapshot."""
 
 
-class Machine(ABC):
+class MachineWithSessions(ABC):
     """A state machine with client sessions, which is what a replicating server uses (Raft §8)."""
 
     def __init__(self) -> None:
@@ -109,7 +109,7 @@ class SessionsState:
     sessions: SavedSessions
 
 
-class Sessions(Machine):
+class Sessions(MachineWithSessions):
     """Gives a plain state machine client sessions."""
 
     def __init__(self, machine: StateMachine) -> None:
@@ -142,7 +142,7 @@ class Sessions(Machine):
         self._restore_sessions(state.sessions)
 
 
-def with_sessions(machine: Callable[[], StateMachine]) -> Callable[[], Machine]:
+def with_sessions(machine: Callable[[], StateMachine]) -> Callable[[], MachineWithSessions]:
     """Wrap a factory of state machines so that each machine gets client sessions."""
     return lambda: Sessions(machine())
 
@@ -166,7 +166,7 @@ class KeyValueState:
     sessions: SavedSessions
 
 
-class KeyValue(Machine):
+class KeyValue(MachineWithSessions):
     """A deterministic key-value store with client sessions."""
 
     def __init__(self) -> None:

@@ -429,7 +429,7 @@ Script = Generator[Do | Changed | Deleted | Sleep, Any, Any]
 """A generator that yields steps and receives their results, so that it reads like the Go code it models."""
 
 
-class Task:
+class EtcdScriptRunner:
     """Runs one script at a time. Starting a script cancels the previous one, with its timer and watch."""
 
     def __init__(self, client: EtcdClient, name: str) -> None:

@@ -14,7 +14,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from protocols.api import MS, Group, Handler, Host, NodeId, Stop
-from protocols.etcd.client import Changed, Deleted, Do, EtcdClient, Script, Session, Task
+from protocols.etcd.client import Changed, Deleted, Do, EtcdClient, EtcdScriptRunner, Script, Session
 from protocols.etcd.messages import (
     Compare,
     Delete,
@@ -63,7 +63,7 @@ def wait_deletes(prefix: str, newest: int) -> Script:
             raise ElectionError("compacted")
 
 
-class Place:
+class QueueEntry:
     """A session's place in the queue: a key under the prefix, named after the session's lease."""
 
     def __init__(self, lease: LeaseId, prefix: str) -> None:
@@ -84,7 +84,7 @@ class Place:
         return response
 
 
-class Election(Place):
+class Election(QueueEntry):
     """`concurrency.Election`."""
 
     def __init__(self, lease: LeaseId, prefix: str, recheck: bool) -> None:
@@ -125,7 +125,7 @@ class Election(Place):
         return (Compare(self.key, "create_revision", "=", self.revision),)
 
 
-class Mutex(Place):
+class Mutex(QueueEntry):
     """`concurrency.Mutex`."""
 
     def lock(self) -> Script:
@@ -191,7 +191,7 @@ class Contender:
         self.term: int | None = None  # None unless it is the leader
         self._lease = 0
         self._release: Callable[[], Script] | None = None  # the recipe's way to resign
-        self._task = Task(self.client, "task")
+        self._task = EtcdScriptRunner(self.client, "task")
         self._again = host.timer("start again", self._begin)
         self._hold = host.timer("hold", self.resign)
 
@@ -199,7 +199,7 @@ class Contender:
         """Connect and start campaigning."""
         self.client.start()
         if self.parameters.observe:
-            Task(self.client, "observe").run(observe(self.host, PREFIX + "/"))
+            EtcdScriptRunner(self.client, "observe").run(observe(self.host, PREFIX + "/"))
         self._begin()
 
     def leads(self) -> int | None:

@@ -176,7 +176,7 @@ class Updated:
         return "row updated" if self.ok else "no row updated"
 
 
-class LockTable(TcpServer):
+class LockDatabase(TcpServer):
     """A database with one durable row."""
 
     def __init__(self, host: Host, group: Group, parameters: ShedLockParameters, image: Image) -> None:
@@ -258,7 +258,7 @@ SPEC = ProtocolSpec(
     name="shedlock",
     summary="A lock around a scheduled job that is never renewed: ShedLock, or SET NX EX in Redis",
     parameters=ShedLockParameters,
-    roles=(contender_role(Scheduler), server_role(LockTable)),
+    roles=(contender_role(Scheduler), server_role(LockDatabase)),
     check=check,
     term_name="run",
     releases_lock=True,
