@@ -84,7 +84,7 @@ def test_a_recovering_member_of_higher_rank_takes_over() -> None:
 
 
 def test_each_side_of_a_partition_has_a_coordinator() -> None:
-    """By design; their terms differ, and when the network heals the later one is bullied by the higher."""
+    """The coordinators have different terms. When the network heals, the one of higher rank takes over."""
     bench = settled()
     bench.fire("n2", SILENT)
     bench.isolate("n1", "n2")

@@ -111,7 +111,7 @@ def test_a_renewal_begins_the_lease_again() -> None:
 
 @pytest.mark.parametrize(("token", "after_s"), [(1, 30), (2, 10)])
 def test_what_is_over_or_of_another_is_not_renewed(token: int, after_s: int) -> None:
-    """After its end another contender may have the lease."""
+    """Once a lease has ended, another contender may hold the lock."""
     solo = server()
     solo.hear(acquire("n1", A), "n1")
     solo.pass_time(after_s * SECOND)

@@ -56,7 +56,7 @@ def test_a_leader_that_hears_no_majority_steps_down() -> None:
 
 
 def test_a_leader_that_hears_a_majority_goes_on() -> None:
-    """With itself, two of four followers are one."""
+    """The leader and two of its four followers are a majority."""
     raft, host = leader(check_quorum=True)
     for follower in ("n2", "n3"):
         tell(raft, follower, ack())

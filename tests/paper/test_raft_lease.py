@@ -132,7 +132,7 @@ def test_who_lacks_entries_gets_them_besides() -> None:
 
 
 def test_a_round_without_a_majority_renews_nothing() -> None:
-    """With the leader itself two of five are none."""
+    """The leader and one follower are not a majority of five."""
     raft, host = ready()
     host.timers["heartbeat"].fire()
     tell(raft, "n2", HeartbeatReply(1, lease(raft).round))

@@ -137,7 +137,7 @@ def test_a_polled_timer_looks_at_the_age_of_the_last_contact() -> None:
 
 @pytest.mark.parametrize("priorities", ["3 2 1", "100 10 1"])
 def test_a_server_of_lower_priority_waits_longer(priorities: str) -> None:
-    """By the shortest timeout per rank, so that the preferred one comes first unless it is down."""
+    """Each rank adds the shortest timeout, so that the preferred server comes first unless it is down."""
     bench = RaftBench(3, priorities=priorities)
 
     assert [bench.timers_set(node)[0] for node in bench.group.servers] == [150 * MS, 300 * MS, 450 * MS]

@@ -45,7 +45,7 @@ def test_the_mean_number_of_probes_is_n_times_the_harmonic_number(nodes: int) ->
 
 
 def test_the_announcement_takes_n_messages() -> None:
-    """Once round the ring, back to the winner."""
+    """The announcement goes once round the ring, back to the winner."""
     assert elect((2, 4, 1, 3, 0)).sent()["Elected"] == 5
 
 

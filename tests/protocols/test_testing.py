@@ -208,7 +208,7 @@ def test_a_crash_loses_what_is_not_durable_and_a_restart_finds_the_rest() -> Non
 
 
 def test_messages_can_be_picked_dropped_and_duplicated() -> None:
-    """By class, source and target."""
+    """A test selects pending messages by their class, source and target."""
     bench = Bench(SPEC, Ring())
     bench.tell("c1", "n1", "ab")
     bench.tell("c1", "n2", "cd")

@@ -231,7 +231,7 @@ def test_renewal_clears_what_a_checkpoint_said() -> None:
 
 @pytest.mark.parametrize(("ensure", "answers"), [(True, []), (False, [60 * S])])
 def test_leader_that_is_cut_off_renews_nothing(ensure: bool, answers: list[int]) -> None:
-    """Without ensure_leadership it does, and the client thinks that it still leads (etcd 15247)."""
+    """Without ensure_leadership it renews leases, and the client thinks that it still leads (etcd 15247)."""
     bench = running(ensure_leadership=ensure)
     bench.separate(bench.member(), others=bench.group.servers)
     heard = bench.renew(bench.member())

@@ -103,7 +103,7 @@ def test_a_copy_is_independent() -> None:
 
 
 def test_records_add_up_to_the_image() -> None:
-    """In the order of saving: term and vote, entries, a truncation, a snapshot."""
+    """Records are applied in the order of saving: term and vote, entries, a truncation, a snapshot."""
     image = RaftStorage()
     for record in (
         HardState(1, "n1"),

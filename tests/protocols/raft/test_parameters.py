@@ -63,7 +63,7 @@ def test_every_parameter_has_a_unit_and_a_sentence() -> None:
     ],
 )
 def test_broken_rules_are_told_in_a_sentence(settings: dict[str, Any], complaint: str) -> None:
-    """With what was found."""
+    """The message names the setting that breaks the rule."""
     broken = list(check(replace(RaftParameters(), **settings)))
 
     assert [sentence for sentence in broken if complaint in sentence] != []
@@ -75,7 +75,7 @@ def test_a_range_without_width_is_allowed() -> None:
 
 
 def test_the_specification_has_one_role_that_is_contender_and_server() -> None:
-    """In Raft those who want to lead are the servers."""
+    """In Raft, the servers themselves contend for the leadership."""
     (role,) = SPEC.roles
 
     assert (SPEC.name, SPEC.term_name, SPEC.exclusive_leadership) == ("raft", "term", False)

@@ -47,7 +47,7 @@ def test_a_session_forgets_what_its_client_has_given_up() -> None:
 
 
 def test_the_service_hears_of_every_entry_on_every_server() -> None:
-    """In order, with what the state machine returned; the no-op has no result."""
+    """Entries arrive in order, with what the state machine returned. The no-op has no result."""
     bench = cluster()
     bench.tell("c1", "n1", add(1, 5))
     bench.settle()

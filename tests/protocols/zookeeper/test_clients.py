@@ -148,7 +148,7 @@ def test_a_client_that_has_seen_more_is_sent_away() -> None:
 
 
 def test_a_client_hears_that_its_session_is_over_when_it_comes_back() -> None:
-    """Until then it is Disconnected, for all it knows; then it begins a new one."""
+    """The client is only Disconnected until a server tells it, and then it opens a new session."""
     bench = Service()
     session = bench.client.session
     bench.propose(session, "close_session")

@@ -198,7 +198,7 @@ def test_a_leader_that_lost_its_followers_looks_again_at_a_full_tick() -> None:
 
 
 def test_a_follower_that_falls_silent_before_it_is_up_to_date_counts_for_init_limit() -> None:
-    """Until then its socket has that timeout; its first deadline is initLimit and syncLimit ticks away."""
+    """The socket times out after initLimit ticks, and the first deadline is syncLimit ticks later."""
     bench = Ensemble(init_limit=4, sync_limit=1)
     bench.elect(*ALL)
     tick = bench.parameters.tick_time
@@ -231,7 +231,7 @@ def test_a_silent_leader_is_given_up_after_sync_limit() -> None:
 
 
 def test_a_leader_that_does_not_listen_yet_is_tried_again() -> None:
-    """After 100 ms: the follower's election may end before the leader's own."""
+    """A follower retries after 100 ms, because its election may end before the leader's own."""
     bench = Ensemble()
     bench.begin(*ALL)
     bench.fire("n1", "finalize")

@@ -68,7 +68,7 @@ def test_a_node_with_children_stays() -> None:
 
 
 def test_closing_a_session_removes_its_ephemeral_nodes_and_no_others() -> None:
-    """In one transaction, with the events that watches wait for."""
+    """One transaction removes them, and reports the events that watches wait for."""
     tree = Tree()
     tree.do(1, "create", "/p", None, False, False)
     tree.do(1, "create", "/p/one", None, True, False)
