@@ -18,11 +18,12 @@ from unittest.mock import patch
 from protocols.api import MS, Entry, Host, NodeId, ProtocolSpec
 from protocols.client_sessions import NOOP
 from protocols.quorum import committed_index, majority
-from protocols.raft import make_spec, server, variants
+from protocols.raft import make_spec, server
 from protocols.raft.log import HardState
 from protocols.raft.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply
 from protocols.raft.server import Raft
 from protocols.raft.timers import ElectionTimer
+from protocols.raft.variants import selection
 from tests.support.raft import TIMEOUT, RaftBench, append, figure_8_d, log_terms, request, storage
 
 Story = Callable[[ProtocolSpec], Any]
@@ -54,7 +55,7 @@ def _process(mutant: type) -> Callable[..., Raft]:
 
     def with_mutated_part(*arguments: Any, **more: Any) -> Raft:
         name = mutant.__bases__[0].__name__
-        with patch.object(server if hasattr(server, name) else variants, name, mutant):
+        with patch.object(server if hasattr(server, name) else selection, name, mutant):
             return Raft(*arguments, **more)
 
     return with_mutated_part

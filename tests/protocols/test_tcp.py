@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Any
 
 import pytest
@@ -43,20 +44,14 @@ class End:
         self.delivered.append(payload)
 
 
-class Nothing:
-    """A disk that nobody uses."""
-
-    def apply(self, record: Any) -> None:
-        """Keep nothing."""
-
-    def copy(self) -> Nothing:
-        """Return itself."""
-        return self
+@dataclass(frozen=True)
+class NoParameters:
+    """The protocol of these tests has no settings."""
 
 
 SPEC = ProtocolSpec(
-    "ends", "Two processes that talk.", object,
-    (Role("contender", "n", lambda _: 2, lambda host, *_: End(host), Nothing),),
+    "ends", "Two processes that talk.", NoParameters,
+    (Role("contender", "n", lambda _: 2, lambda host, *_: End(host)),),
     lambda _: (),
 )  # fmt: skip
 
