@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from protocols.api import Group, Handler, Host, ProtocolSpec, Role
+from protocols.api import Group, Handler, Host, ProtocolSpec, Role, parameter
 from protocols.testing import (
     Effect,
     FollowedNow,
@@ -108,7 +108,7 @@ def test_a_timer_fires_once_per_setting() -> None:
 class Ring:
     """The parameters."""
 
-    nodes: int = 3
+    nodes: int = parameter(3, "count", "Number of nodes.")
 
 
 class Notebook:
