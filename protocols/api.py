@@ -581,6 +581,8 @@ class Role:
         storage: object = self.storage  # users may pass None, which readers then need not handle
         if storage is None:
             object.__setattr__(self, "storage", EmptyStorage)
+        if self.name not in ("contender", "server"):
+            raise ValueError(f'the name of a role is "contender" or "server", not {self.name!r}')
         if not callable(self.count):
             raise TypeError(f"the count of a role is a function, as in count=lambda parameters: {self.count}")
 
@@ -784,6 +786,8 @@ class ProtocolSpec:
     restart: RestartPolicy = "systemd"
 
     def __post_init__(self) -> None:
+        if not self.roles or len({role.name for role in self.roles}) < len(self.roles):
+            raise ValueError("a protocol has a role of contenders, a role of servers, or one of each")
         for declared in fields(self.parameters):
             if "unit" not in declared.metadata:
                 name = f"{self.parameters.__name__}.{declared.name}"

@@ -5,6 +5,8 @@ starts: when a fault impaired the old leader, or it was asked to leave, or else 
 *election time* runs from there until the next leader is elected, and the *failover time* until a new leader
 is effective. Both include the *blocked* time, in which nobody could be elected.
 
+`succession` has found the changes, as `Replacement`s, and when each node was impaired.
+
 This is how Ongaro's dissertation (§9.4) and operators measure, and it does not depend on the workload.
 """
 
@@ -89,7 +91,8 @@ def leader_changes(
         return
     start, campaigns = started(records), Campaigns(records, line)
     history = FaultHistory(start, faults)
-    was_stable = history.has_hit(line.replacements[0].lost_ns)  # whether no leader was lost before any fault
+    # If a leader was lost before the first fault, later losses need not be due to faults either.
+    is_stable_without_faults = history.has_hit(line.replacements[0].lost_ns)
     contacts = {(r.at_ns, r.node): r.contact_ns for r in records if type(r) is LastContact}
     uses_log = not (start.resources or start.replication)
     stalls = [record for record in records if type(record) is Stalled] if uses_log else []
@@ -105,7 +108,7 @@ def leader_changes(
             continue
         # Stopping the servers on which a leader depends is not a handover.
         planned = fault is not None and fault.planned and old.node in fault.targets
-        if fault is None and was_stable:
+        if fault is None and is_stable_without_faults:
             fault = history.suspect(onset_ns, lost_ns)
         from_ns = _last_effective_ns(line, old, onset_ns)
         elected_ns = new.since_ns if new else line.to_ns
@@ -168,7 +171,7 @@ def _known_onset(
     impairment = line.impairments.latest(old.node, lost_ns)
     if impairment and impairment.fault and _still_counts(impairment, replacement, request, start):
         onset = Onset(max(impairment.from_ns, old.since_ns), impairment.fault)
-        return _without_short_prelude(onset, impairment, old, new.since_ns if new else line.to_ns, during)
+        return _among_overlapping_faults(onset, impairment, old, new.since_ns if new else line.to_ns, during)
     if request:
         return Onset(request.at_ns, request)
     # The liveness phase crashes nodes without a fault.
@@ -180,13 +183,14 @@ def _asks_to_leave(fault: FaultStarted, leader: Leader) -> bool:
     return fault.at_once and (fault.planned or fault.category == "daemon") and leader.node in fault.targets
 
 
-def _without_short_prelude(
+def _among_overlapping_faults(
     onset: Onset, impairment: Impairment, old: Leader, elected_ns: int, faults: Sequence[FaultSpan]
 ) -> Onset:
     """Return the onset of an impairment that one fault began, and a second one may have prolonged.
 
-    The first fault explains an election that follows its end by no more than its own duration, as in
-    `_still_counts`. Otherwise the onset is the start of the second fault, if only one qualifies.
+    If a leader is paused for 0.1 s and crashes meanwhile, the crash is what gets it replaced. The first fault
+    explains an election that follows its end by no more than its own duration, as in `_still_counts`.
+    Otherwise the onset is the start of the second fault, if only one qualifies.
     """
     first = next((span for span in faults if span.start is onset.fault), None)
     if first is None or not impairment.lasts_until(first.to_ns + 1):
@@ -202,7 +206,7 @@ def _without_short_prelude(
     if len(candidates) != 1 or candidates[0].start.intermittent:
         return Onset(onset.at_ns, None)
     second = Onset(candidates[0].from_ns, candidates[0].start)
-    return _without_short_prelude(second, impairment, old, elected_ns, faults)
+    return _among_overlapping_faults(second, impairment, old, elected_ns, faults)
 
 
 def _still_counts(
@@ -210,8 +214,9 @@ def _still_counts(
 ) -> bool:
     """Return whether an impairment explains the end of a leadership.
 
-    A lease that was not renewed in time expires later. So an impairment that has ended still counts for as
-    long again as it lasted, but not beyond the recovery bound or a request to leave.
+    A lease that was not renewed during a pause may expire only after the pause. An impairment that lasted
+    4 s therefore also explains a loss in the 4 s after its end, but none after the recovery bound or after a
+    request to leave.
     """
     to_ns = impairment.to_ns
     if to_ns is None:

@@ -1,8 +1,9 @@
 """Replay a trace to find which clients were served, and which nodes considered themselves leader.
 
 `sim.trace.cluster_state` defines an *effective* and an *impaired* leader. A client is *served* while it
-reaches an effective leader, or a lock that was released on purpose is not overdue, and it is not *failing*.
-It is failing from sending a request that does not succeed in time until its next timely success.
+reaches an effective leader and is not *failing*. A client is failing from when it sends a request that does
+not succeed in time until its next timely success. After a holder has released a lock on purpose, clients
+still count as served until the next holder is overdue.
 
 A *stale leader* is any node, paused or running, that still considers itself leader after a successor was
 elected. `split_brain` finds the intervals of split brain in the moments of a timeline.
@@ -89,11 +90,15 @@ class Moment(NamedTuple):
 
 @dataclass(slots=True)
 class Interruption:
-    """A crash or a pause that a custom fault made. `to_ns` is None if it lasted until the run ended."""
+    """A crash or a pause that no built-in fault describes.
+
+    `fault` is a custom one, or None for the crash of the liveness check. `to_ns` is None if the node was
+    still down or paused when the run ended.
+    """
 
     node: str
     is_crash: bool
-    fault: FaultStarted
+    fault: FaultStarted | None
     from_ns: int
     to_ns: int | None = None
 
@@ -108,7 +113,7 @@ class Timeline:
         releases: The times that a lock was released on purpose.
         impairments: When each contender was impaired.
         harmful_faults: The faults that directly left more clients unserved, each with its time.
-        interruptions: The crashes and pauses that custom faults made.
+        interruptions: The crashes and pauses that no built-in fault describes.
         paused_leaders: The leaders that are paused at the end, if they can act alone when they resume.
         blocked_reason: Why nobody can be elected at the end, if the settings are responsible, or else "".
     """
@@ -293,10 +298,12 @@ class _Scan:
         return self._cluster.apply(record)
 
     def _note_interruption(self, record: Crashed | Paused | Started | Resumed) -> None:
-        """End the node's interruption, and begin one if a custom fault has crashed or paused it."""
+        """End the node's interruption, and begin one if a custom fault or the liveness check has hit it."""
         if ended := self._interrupted.pop(record.node, None):
             ended.to_ns = record.at_ns
-        if isinstance(record, Crashed | Paused) and self._cause and self._cause.custom:
+        is_custom = isinstance(record, Crashed | Paused) and self._cause is not None and self._cause.custom
+        is_of_liveness = isinstance(record, Crashed) and record.cause == "crash" and self._cause is None
+        if is_custom or is_of_liveness:
             interruption = Interruption(record.node, isinstance(record, Crashed), self._cause, record.at_ns)
             self._interrupted[record.node] = interruption
             self._line.interruptions.append(interruption)

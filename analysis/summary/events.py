@@ -98,6 +98,9 @@ def events(facts: Facts) -> list[Event]:
         # An effect is shown at the time of its fault, so an outage that began much later is its own event.
         elif outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:
             by_fault[id(outage.fault)].append(_outage(outage))
+        elif outage.fault:
+            name = outage.fault.description or outage.fault.noun
+            found.append(replace(_outage(outage), what=f"an outage began (cause: {name})"))
         else:
             found.append(_outage(outage))
     faults = [_fault(span, by_fault[id(span.start)], facts) for span in facts.faults]

@@ -388,7 +388,7 @@ def _of_metric(name: str) -> Figure:
         label,
         one_run,
         lambda runs: [(label, runs.distribution(name))] if is_measured(runs) else [],
-        lambda compared: [_mean(label, name)] if any(map(is_measured, compared)) else [],
+        lambda compared: [_mean(f"{label}\nmean", name)] if any(map(is_measured, compared)) else [],
     )
 
 

@@ -59,6 +59,11 @@ def _legend(runs: Runs, counts: Sequence[int]) -> Iterator[str]:
         yield f"Each row covers only those of the {runs.runs:,} runs in which it occurred."
     if any(row["blocked_s"] for row in runs.rows("leader_changes")):
         yield '"Blocked" marks the changes that include time in which no election was possible.'
+    if any(row["from_last_contact"] and row["fault"] is not None for row in runs.rows("leader_changes")):
+        yield (
+            '"From last contact" marks the changes in which the leader was not seen to fail, '
+            "as when a node returns after the fault and takes over."
+        )
     if any(observed.censored for row in runs.distributions for observed in row.observations):
         yield '">" marks a time that had not ended when its run did.'
     yield from _on_safety([runs])
@@ -97,7 +102,7 @@ def _comparison_legend(summaries: Sequence[Runs]) -> Iterator[str]:
     if any(map(has_partial_outages, summaries)):
         yield "Downtime is that of the average client; some were not served for longer."
     if any(len(summary.times("election_time")) > 1 for summary in summaries):
-        yield "Several faults caused elections; the times are those of the slowest."
+        yield "Where leaders changed in several ways, the times are those of the slowest."
     if any(row["blocked_s"] for summary in summaries for row in summary.rows("leader_changes")):
         yield "Some election times include time in which no election was possible."
     yield from _on_safety(summaries)

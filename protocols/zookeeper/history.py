@@ -171,7 +171,6 @@ class History:
 
     def report(self) -> None:
         """Record the state that was recovered from disk as trace events."""
-        self._host.note("epoch_seen", self.accepted_epoch)
         if self._snapshot is not None:
             self._host.note("restored", self._snapshot.index, epoch_of(self._snapshot.zxid))
 
@@ -184,7 +183,6 @@ class History:
         """Promise to follow no leader of an older epoch (Zab, discovery: f.a)."""
         self.accepted_epoch = epoch
         self._host.save(AcceptedEpoch(epoch))
-        self._host.note("epoch_seen", epoch)
 
     def enter(self, epoch: int) -> None:
         """Mark the history as that of this epoch's leader (Zab, synchronisation: f.e)."""

@@ -169,7 +169,11 @@ class Kernel(Environment):
             raise Livelock(self._now)
 
     def _process(self, events: int) -> None:
-        """Process up to `events` events. Raise Livelock if time does not advance."""
+        """Process up to `events` events. Raise Livelock if time does not advance.
+
+        The innermost loop is the whole simulation: take the earliest call, set the clock, and make the call.
+        The outer loops only divide the events into batches, so that limits are not checked after each one.
+        """
         queue, pop = self.queue, heappop
         for left in range(events, 0, -self.instant_max):
             before = self._now

@@ -615,6 +615,8 @@ class NodeHost:
 
     def note(self, kind: str, *values: Any) -> None:
         """Call the listeners to `kind`."""
+        if kind not in NOTES:
+            raise ValueError(f"unknown kind of note {kind!r}; expected one of {', '.join(NOTES)}")
         for listener in self._listeners[kind]:
             listener(self.id, *values)
 

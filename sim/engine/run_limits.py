@@ -190,9 +190,12 @@ def _doubled_past_next_event(kernel: Kernel) -> int:
 
 def _refuse(verb: str, expected: int, what: str, duration_ns: int) -> None:
     advice, limit = ("a lower trace level, ", RECORDS_MAX) if what == "records" else ("", EVENTS_MAX)
+    hint = ""
+    if expected > duration_ns // 1000:  # more than one in each microsecond
+        hint = "; in a protocol of your own, check that timers are set in nanoseconds"
     raise UserError(
         f"this run of {duration_ns / 1e9:g} s would {verb} about {expected:,} {what}, "
-        f"more than the limit of {limit:,}; use {advice}a shorter duration or lower event rates"
+        f"more than the limit of {limit:,}; use {advice}a shorter duration or lower event rates{hint}"
     )
 
 

@@ -110,7 +110,7 @@ def test_the_default_wording_comes_from_the_class_name(
     entry = {"at": "1s", "name": f"{__name__}:OomKill", "nodes": "leader"}
 
     assert status(["run", scenario_file(tmp_path, entry), "--trust"]) == 0
-    assert "was targeted by an oom kill" in capsys.readouterr().out
+    assert 'was targeted by the fault "oom kill"' in capsys.readouterr().out
     assert fault_name(entry) == "oom kill of the leader"
 
 

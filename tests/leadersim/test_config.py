@@ -120,7 +120,7 @@ def test_every_scenario_of_the_repository_can_be_built_from_objects_and_written_
 
 
 def test_every_protocol_workload_block_and_fault_has_a_public_class() -> None:
-    """A block that is added to `Scenario` must be added to `leadersim.config` too."""
+    """`leadersim.config` exports each protocol, workload and block, and `leadersim.faults` each fault."""
     public = [getattr(module, name) for module in (config, faults) for name in module.__all__]
     annotations = [info.annotation for info in Scenario.model_fields.values()]
     types = [part for annotation in annotations for part in getattr(annotation, "__args__", [annotation])]

@@ -198,6 +198,17 @@ class SendsAClass(lease.Contender):
         self.host.send(self.server, lease.Acquire)
 
 
+class InSeconds(lease.Contender):
+    """Sets a timer in seconds."""
+
+    def ask(self) -> None:
+        """Ask again after half a nanosecond."""
+        self.request_timer.set(0.5)
+
+    start = ask
+
+
+IN_SECONDS = with_contender(InSeconds)
 NAMES_AS_KEYS, WITHOUT_SOURCE, SENDS_A_CLASS = map(with_contender, (NamesAsKeys, WithoutSource, SendsAClass))
 
 
@@ -211,6 +222,13 @@ def test_a_message_that_cannot_reach_its_handler_is_the_users_error(name: str, c
         leadersim.run("04-lease", protocol=f"{__name__}:{name}")
 
 
+@pytest.mark.slow
+def test_a_run_with_timers_in_seconds_is_refused_with_the_unit() -> None:
+    """It would need an event in every nanosecond."""
+    with pytest.raises(UserError, match="nanoseconds"):
+        leadersim.run("04-lease", protocol=f"{__name__}:IN_SECONDS")
+
+
 def test_a_mistake_in_a_spec_is_raised_where_the_spec_is_made() -> None:
     """The traceback then leads to the user's line."""
 
@@ -222,3 +240,7 @@ def test_a_mistake_in_a_spec_is_raised_where_the_spec_is_made() -> None:
         replace(lease.SPEC, parameters=Undeclared)
     with pytest.raises(TypeError, match="count"):
         replace(lease.SPEC.roles[0], count=1)  # type: ignore[arg-type]
+    with pytest.raises(ValueError, match="replica"):
+        replace(lease.SPEC.roles[0], name="replica")  # type: ignore[arg-type]
+    with pytest.raises(ValueError, match="role"):
+        replace(lease.SPEC, roles=lease.SPEC.roles[:1] * 2)

@@ -174,3 +174,11 @@ def test_a_later_step_of_a_custom_fault_is_the_cause_of_its_outage(scenario: str
 
     assert ("paused" in event.what, len(event.effects)) == (True, 1)
     assert [each.at_ns for each in chain if each.key == "chain-paused"] == [3 * S]
+
+
+def test_the_events_have_the_crash_of_the_liveness_check() -> None:
+    """No entry of `faults:` describes it."""
+    liveness = {"heal_at": "1s", "settle": "1s", "within": "2s", "crash": "leader"}
+    result = run({"duration": "5s", "protocol": "raft", "liveness": liveness})
+
+    assert [(each.at_ns, each.what.split()[1]) for each in events(Facts(result))] == [(2 * S, "crashed")]

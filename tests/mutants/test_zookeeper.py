@@ -63,7 +63,6 @@ class ForgottenPromise(History):
 
     def accept(self, epoch: int) -> None:
         self.accepted_epoch = epoch
-        self._host.note("epoch_seen", epoch)
 
 
 class NotApplied(History):
