@@ -11,6 +11,7 @@ happens. A fault that an event triggers must therefore be applied after the even
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Sequence
+from dataclasses import dataclass, field
 from functools import cache
 from typing import Any, ClassVar, Generic, Protocol, TypeVar
 
@@ -72,21 +73,21 @@ class View(Protocol):
         """Return whether the node would now serve reads locally, under a read lease (`LeaseReader`)."""
 
 
+@dataclass
 class Invariant:
     """A safety property that is checked event by event.
 
     A subclass defines a method for each kind of event in `KINDS` that it needs. The first line of its
     docstring is shown to users, and should state the property and its source. `appended` and `committed`
-    events are filtered by `History`, which forwards only those that its fast path cannot verify.
+    events are filtered by `History`, which forwards only those that its fast path cannot verify. A subclass
+    with state of its own is a dataclass whose fields have defaults.
     """
 
     name: ClassVar[str]
-
-    def __init__(self, history: History, report: Report) -> None:
-        self.history = history
-        self.view = history.view
-        self._report = report
-        self._reported: set[Hashable] = set()
+    history: History
+    view: View
+    _report: Report
+    _reported: set[Hashable] = field(default_factory=set)
 
     def has_checked(self) -> bool:
         """Return whether the run has had an event that could have violated the property.
@@ -134,19 +135,17 @@ commit.
 _UNKNOWN = -1
 
 
+@dataclass
 class Window(Generic[T]):
     """A sliding window of items by log index. Indices below `first` are pruned and cannot be added again.
 
     For speed, checkers may read `items` directly, but they must write through `put`.
     """
 
-    __slots__ = ("first", "items", "last", "prune_at")
-
-    def __init__(self) -> None:
-        self.items: dict[int, T] = {}
-        self.first = 1
-        self.last = 0
-        self.prune_at = RETAINED_MIN + PRUNE_EVERY
+    items: dict[int, T] = field(default_factory=dict)
+    first: int = 1
+    last: int = 0
+    prune_at: int = RETAINED_MIN + PRUNE_EVERY
 
     def put(self, index: int, item: T) -> bool:
         """Remember `item` at `index`; return whether `prune` should be called now."""
@@ -203,8 +202,6 @@ class History:
         self.previous_commit_index = 0
         self.log: ReplicatedLog | None = None
         self.newly_committed = range(0)
-        self._appended_items = self.appends.items
-        self._committed_items = self.commits.items
         self._logs: dict[str, ReplicatedLog] = {}
         self._ended: dict[str, int] = {}  # the last known end of logs that are missing from `ends`
         self._reached: dict[str, int] = {}
@@ -294,7 +291,7 @@ class History:
 
     def appended_at(self, index: int, term: int) -> Appended | None:
         """Return the first append of an entry with this index and term, if it is still retained."""
-        newest = self._appended_items.get(index)
+        newest = self.appends.items.get(index)
         if newest is not None and newest[0].term == term:
             return newest
         return self.older.get((index, term))
@@ -316,7 +313,7 @@ class History:
             del self.older[key]
 
     def _put(self, index: int, record: Appended) -> bool:
-        other = self._appended_items.get(index)
+        other = self.appends.items.get(index)
         if other is not None:
             # Servers converge on the newest term, so that entry goes where the fast path looks.
             other, record = (other, record) if other[0].term < record[0].term else (record, other)
@@ -332,7 +329,7 @@ class History:
         if log is None or not log.first_index <= position <= index <= log.last_index:
             self._committed_slow_path(node, index, term)
             return
-        items, decides = self._committed_items, node in self.leading
+        items, decides = self.commits.items, node in self.leading
         while position <= index:
             entry = log.entry(position)
             known = items.get(position)

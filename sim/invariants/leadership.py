@@ -7,9 +7,12 @@ leader's write (`StaleWrite`).
 
 from __future__ import annotations
 
-from sim.invariants.base import History, Invariant, Report, forget_oldest
+from dataclasses import dataclass, field
+
+from sim.invariants.base import Invariant, forget_oldest
 
 
+@dataclass
 class ElectionSafety(Invariant):
     """At most one node is ever leader in a given term (Raft §5.2, Figure 3).
 
@@ -20,10 +23,8 @@ class ElectionSafety(Invariant):
 
     name = "election_safety"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self.leaders: dict[int, str] = {}
-        self.service_leaders: dict[int, str] = {}
+    leaders: dict[int, str] = field(default_factory=dict)
+    service_leaders: dict[int, str] = field(default_factory=dict)
 
     def led(self, node: str, term: int) -> None:
         """Check that no other node has led this term."""
@@ -41,6 +42,7 @@ class ElectionSafety(Invariant):
         forget_oldest(leaders)
 
 
+@dataclass
 class MajorityVote(Invariant):
     """A server votes at most once per term, and a leader has the votes of a majority (Raft §5.2).
 
@@ -51,11 +53,11 @@ class MajorityVote(Invariant):
 
     name = "majority_vote"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self._ever_voters: set[str] = set()  # with membership changes: all past and present voters
-        self._reported_votes: dict[tuple[int, str], set[str]] = {}  # the voters, by term and candidate
-        self._has_counted = False
+    # With membership changes: all past and present voters.
+    _ever_voters: set[str] = field(default_factory=set)
+    # The voters, by term and candidate.
+    _reported_votes: dict[tuple[int, str], set[str]] = field(default_factory=dict)
+    _has_counted: bool = False
 
     def has_checked(self) -> bool:
         """Return whether the votes of any leader could be counted."""
@@ -102,6 +104,7 @@ class MajorityVote(Invariant):
         return vote[0] > term or vote == (term, candidate)
 
 
+@dataclass
 class TermOrigin(Invariant):
     """A term spreads to other servers only after a server has campaigned in it (Raft §5.1).
 
@@ -111,10 +114,8 @@ class TermOrigin(Invariant):
 
     name = "term_origin"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self._highest = 0  # the highest term of any campaign, or that a server started the run with
-        self._terms: dict[str, int] = {}
+    _highest: int = 0  # the highest term of any campaign, or that a server started the run with
+    _terms: dict[str, int] = field(default_factory=dict)
 
     def has_checked(self) -> bool:
         """Return whether any server has reported its term."""
@@ -139,6 +140,7 @@ class TermOrigin(Invariant):
                 )
 
 
+@dataclass
 class MonotoneTerm(Invariant):
     """A process's current term never decreases, nor does the term that a node leads (Raft §5.1).
 
@@ -150,10 +152,8 @@ class MonotoneTerm(Invariant):
 
     name = "monotone_term"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self._seen: dict[str, int] = {}
-        self._led: dict[str, int] = {}
+    _seen: dict[str, int] = field(default_factory=dict)
+    _led: dict[str, int] = field(default_factory=dict)
 
     def term_seen(self, node: str, term: int) -> None:
         """Check the term against the previous one of this incarnation."""
@@ -177,6 +177,7 @@ class MonotoneTerm(Invariant):
         terms[node] = term
 
 
+@dataclass
 class ExclusiveLeadership(Invariant):
     """No two nodes consider themselves leader at the same time (Gray and Cheriton, "Leases", SOSP 1989).
 
@@ -187,9 +188,7 @@ class ExclusiveLeadership(Invariant):
 
     name = "exclusive_leadership"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self._leading: dict[str, int] = {}
+    _leading: dict[str, int] = field(default_factory=dict)
 
     def led(self, node: str, term: int) -> None:
         """Check that no other node considers itself leader."""
@@ -208,6 +207,7 @@ class ExclusiveLeadership(Invariant):
         self._leading.pop(node, None)
 
 
+@dataclass
 class TokenOrder(Invariant):
     """Each new lease holder gets a higher fencing token than all earlier holders.
 
@@ -217,9 +217,7 @@ class TokenOrder(Invariant):
 
     name = "token_order"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self._newest = (-1, "")
+    _newest: tuple[int, str] = (-1, "")
 
     def led(self, node: str, term: int) -> None:
         """Check the token against the highest one so far."""
@@ -253,6 +251,7 @@ class AnswerOrder(Invariant):
             self.violated((node, term), (node,), evidence)
 
 
+@dataclass
 class AnswerOrigin(Invariant):
     """Only the leader of a term acknowledges client commands in that term (Raft §8).
 
@@ -261,10 +260,8 @@ class AnswerOrigin(Invariant):
 
     name = "answer_origin"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self._led: dict[tuple[str, int], None] = {}
-        self._has_answered = False
+    _led: dict[tuple[str, int], None] = field(default_factory=dict)
+    _has_answered: bool = False
 
     def has_checked(self) -> bool:
         """Return whether any client has had a reply."""
@@ -314,6 +311,7 @@ class ReadLease(Invariant):
     service_led = led
 
 
+@dataclass
 class StaleWrite(Invariant):
     """A resource accepts no write of a lower term after a leader of a higher term has written or read.
 
@@ -324,9 +322,7 @@ class StaleWrite(Invariant):
 
     name = "stale_write"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self._highest: dict[str, tuple[int, str]] = {}
+    _highest: dict[str, tuple[int, str]] = field(default_factory=dict)
 
     def has_checked(self) -> bool:
         """Return whether any resource has served a leader."""
@@ -351,6 +347,7 @@ class StaleWrite(Invariant):
         self._highest[resource] = max((term, node), self._highest.get(resource, (term, node)))
 
 
+@dataclass
 class Fencing(Invariant):
     """The fencing tokens that a fenced resource accepts never decrease, even across its restarts.
 
@@ -361,9 +358,7 @@ class Fencing(Invariant):
 
     name = "fencing"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self._highest: dict[str, int] = {}
+    _highest: dict[str, int] = field(default_factory=dict)
 
     def has_checked(self) -> bool:
         """Return whether a fenced resource has accepted any write."""

@@ -8,9 +8,10 @@ Ousterhout, "In Search of an Understandable Consensus Algorithm", USENIX ATC 201
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass, field
 
 from protocols.api import Entry, ReplicatedLog
-from sim.invariants.base import History, Invariant, Report, Window, same_entry, show
+from sim.invariants.base import Invariant, Window, same_entry, show
 
 
 class LogInvariant(Invariant):
@@ -104,10 +105,8 @@ class LeaderCompleteness(LogInvariant):
         log = self.view.log(node)
         if log is None:
             return
-        # Entries below the log's first one are in the leader's snapshot.
-        first = log.first_index
         for index, (entry, committed_in, committed_by) in self.history.commits.items.items():
-            if committed_in >= term or index < first:
+            if committed_in >= term or index < log.first_index:  # the latter is in its snapshot
                 continue
             if index > log.last_index or not same_entry(log.entry(index), entry):
                 evidence = (
@@ -126,6 +125,7 @@ def _describe_log_at(log: ReplicatedLog, index: int) -> str:
     return f"it has {show(log.entry(index))}"
 
 
+@dataclass
 class StateMachineSafety(LogInvariant):
     """No two nodes apply different entries at the same index, and each applies them in order (Raft §5.4.3).
 
@@ -135,12 +135,9 @@ class StateMachineSafety(LogInvariant):
 
     name = "state_machine_safety"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self.window: Window[tuple[Entry, str]] = Window()
-        self._items = self.window.items
-        self._next: dict[str, int] = {}
-        self._reached: dict[str, int] = {}
+    window: Window[tuple[Entry, str]] = field(default_factory=Window)
+    _next: dict[str, int] = field(default_factory=dict)
+    _reached: dict[str, int] = field(default_factory=dict)
 
     def has_checked(self) -> bool:
         """Return whether any node has applied an entry."""
@@ -148,17 +145,18 @@ class StateMachineSafety(LogInvariant):
 
     def applied(self, node: str, first_index: int, entries: Sequence[Entry]) -> None:
         """Check the entries against those first applied at the same indices."""
-        if first_index != self._next.get(node, 1):
-            self._out_of_order(node, first_index)
-        items = self._items
+        if first_index != (expected := self._next.get(node, 1)):
+            evidence = f"{node} applied index {first_index} when {expected} was next"
+            self.violated((node, first_index, expected), (node,), evidence)
         index = first_index
         for entry in entries:
-            known = items.get(index)
+            known = self.window.items.get(index)
             if known is None:
                 if self.window.put(index, (entry, node)):
                     self.window.prune(min(map(self._progress, self.view.servers)))
-            elif known[0] is not entry:
-                self._compare(node, index, entry)
+            elif known[0] is not entry and not same_entry(known[0], entry):
+                evidence = f"index {index}: {known[1]} applied {show(known[0])}, {node} applied {show(entry)}"
+                self.violated((index, node), (known[1], node), evidence)
             index += 1
         self._next[node] = index
 
@@ -169,17 +167,6 @@ class StateMachineSafety(LogInvariant):
     def crashed(self, node: str) -> None:
         """Expect index 1 next, because the state machine is volatile (Raft Figure 2)."""
         self._reached[node] = max(self._next.pop(node, 1) - 1, self._reached.get(node, 0))
-
-    def _out_of_order(self, node: str, first_index: int) -> None:
-        expected = self._next.get(node, 1)
-        evidence = f"{node} applied index {first_index} when {expected} was next"
-        self.violated((node, first_index, expected), (node,), evidence)
-
-    def _compare(self, node: str, index: int, entry: Entry) -> None:
-        known = self._items[index]
-        if not same_entry(known[0], entry):
-            evidence = f"index {index}: {known[1]} applied {show(known[0])}, {node} applied {show(entry)}"
-            self.violated((index, node), (known[1], node), evidence)
 
     def _progress(self, node: str) -> int:
         return max(self._next.get(node, 1) - 1, self._reached.get(node, 0))
@@ -199,13 +186,10 @@ class CommittedImmutable(LogInvariant):
         log = self.history.log
         if log is None:
             return
-        items = self.history.commits.items
         for i in self.history.newly_committed:
-            known = items.get(i)
-            if known is None:
-                continue
+            known = self.history.commits.items.get(i)
             entry = log.entry(i)
-            if not same_entry(known[0], entry):
+            if known is not None and not same_entry(known[0], entry):
                 evidence = f"index {i}: {known[2]} committed {show(known[0])}, {node} committed {show(entry)}"
                 self.violated((i, node), (known[2], node), evidence)
 
@@ -217,6 +201,7 @@ class CommittedImmutable(LogInvariant):
             self.violated((node, from_index), (node,), evidence)
 
 
+@dataclass
 class NeedlessTruncation(LogInvariant):
     """A follower never removes an entry that its current leader created (Raft §5.3, §7).
 
@@ -227,9 +212,7 @@ class NeedlessTruncation(LogInvariant):
 
     name = "needless_truncation"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self._terms: dict[str, int] = {}
+    _terms: dict[str, int] = field(default_factory=dict)
 
     def term_seen(self, node: str, term: int) -> None:
         """Record the node's current term."""
@@ -260,21 +243,14 @@ class CommitOnQuorum(LogInvariant):
 
     name = "commit_on_quorum"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self._voters, self._leading = history.voters, history.leading
-
     def decided(self, node: str, index: int, entry: Entry) -> None:
         """Check the entry's term, and that a majority of each voter set has the entry on disk."""
-        term = self._leading.get(node, entry.term)
+        term = self.history.leading.get(node, entry.term)
         if entry.term != term and self.view.durable_vote(node) is not None:
             evidence = f"{node}, leader of term {term}, committed index {index} of term {entry.term}"
             self.violated((node, index), (node,), evidence)
-        if self._voters:
-            for voters in self._voters[node]:
-                self._count(node, index, entry, voters)
-        else:
-            self._count(node, index, entry, self.view.servers)
+        for voters in self.history.voters.get(node, (self.view.servers,)):
+            self._count(node, index, entry, voters)
 
     def _count(self, node: str, index: int, entry: Entry, servers: tuple[str, ...]) -> None:
         missing = len(servers) // 2 + 1
@@ -290,7 +266,7 @@ class CommitOnQuorum(LogInvariant):
 
     def _report_no_quorum(self, node: str, index: int, entry: Entry, servers: tuple[str, ...]) -> None:
         holders = tuple(s for s in servers if _holds(self.view.durable_log(s), index, entry))
-        term = self._leading.get(node)
+        term = self.history.leading.get(node)
         committer = f"{node}, which is not a leader," if term is None else f"{node}, leader of term {term},"
         evidence = (
             f"{committer} committed index {index} ({show(entry)}), "

@@ -108,7 +108,7 @@ def attach(
     registration.
     """
     history = History(view)
-    invariants = tuple(cls(history, report) for cls in classes)
+    invariants = tuple(cls(history, view, report) for cls in classes)
     # The history subscribes first, because invariants query it about the event that they are handling.
     for kind in handled_kinds(History):
         listen(kind, getattr(history, kind))

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Sequence
+from dataclasses import dataclass, field
 
 from protocols.api import Entry
-from sim.invariants.base import History, Invariant, Report, forget_oldest, show
+from sim.invariants.base import Invariant, forget_oldest, show
 from sim.invariants.log import LogInvariant
 
 COUNTER_BITS = 32
 
 
+@dataclass
 class PrimaryOrder(LogInvariant):
     """Each process applies epochs in order, and the transactions of an epoch in order and without gaps.
 
@@ -21,9 +23,8 @@ class PrimaryOrder(LogInvariant):
 
     name = "primary_order"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self._last: dict[str, int | None] = {}  # the last applied zxid by node; None after a snapshot
+    # The last applied zxid by node; None after a snapshot.
+    _last: dict[str, int | None] = field(default_factory=dict)
 
     def applied(self, node: str, first_index: int, entries: Sequence[Entry]) -> None:
         """Check each zxid against its entry's epoch and the previous zxid."""
@@ -53,6 +54,7 @@ class PrimaryOrder(LogInvariant):
         self._last.pop(node, None)
 
 
+@dataclass
 class EphemeralLifetime(Invariant):
     """An ephemeral znode exists exactly as long as its session, unless it is deleted explicitly.
 
@@ -62,12 +64,11 @@ class EphemeralLifetime(Invariant):
 
     name = "ephemeral_lifetime"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        self._open: dict[str, set[int]] = {}  # by server
-        self._owners: dict[str, dict[str, int]] = {}  # by server: path -> session
-        self._from_snapshot: set[str] = set()  # servers restored from a snapshot of unknown contents
-        self._has_znodes = False
+    _open: dict[str, set[int]] = field(default_factory=dict)  # by server
+    _owners: dict[str, dict[str, int]] = field(default_factory=dict)  # by server: path -> session
+    # Servers restored from a snapshot of unknown contents.
+    _from_snapshot: set[str] = field(default_factory=set)
+    _has_znodes: bool = False
 
     def has_checked(self) -> bool:
         """Return whether any ephemeral znode has been created."""
@@ -112,6 +113,7 @@ class EphemeralLifetime(Invariant):
         self._from_snapshot.discard(node)
 
 
+@dataclass
 class SessionLifetime(Invariant):
     """No leader ends a session before its deadline, or renews a session that it has expired.
 
@@ -123,11 +125,9 @@ class SessionLifetime(Invariant):
 
     name = "session_lifetime"
 
-    def __init__(self, history: History, report: Report) -> None:
-        super().__init__(history, report)
-        # The deadline of each session, by leader. None means that the session has expired.
-        self._deadlines: defaultdict[str, dict[int, int | None]] = defaultdict(dict)
-        self._newest: tuple[int, str] | None = None  # the term and name of the newest leader
+    # The deadline of each session, by leader. None means that the session has expired.
+    _deadlines: defaultdict[str, dict[int, int | None]] = field(default_factory=lambda: defaultdict(dict))
+    _newest: tuple[int, str] | None = None  # the term and name of the newest leader
 
     def has_checked(self) -> bool:
         """Return whether any leader has kept the deadline of a session."""
