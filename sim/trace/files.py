@@ -189,7 +189,8 @@ def _record(path: Path, number: int, row: Any) -> Record:
         raise TraceError(f"{path}:{number}: {cls.__name__} has fields {sorted(known)}, found {sorted(row)}")
     try:
         for name, hint in tuples.items():
-            row[name] = _tuples(hint, row[name])
+            if name in row:
+                row[name] = _tuples(hint, row[name])
         _check_types(cls, tuple(row), tuple(map(type, row.values())))
     except TypeError as error:
         raise TraceError(f"{path}:{number}: {cls.__name__}: {error}") from None

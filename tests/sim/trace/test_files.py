@@ -213,11 +213,21 @@ CORRUPTIONS = {
         b'{"kind":"paused","at_ns":1}',
         "Paused has fields ['at_ns', 'frozen', 'node'], found ['at_ns']",
     ),
+    "a wrong type": (b'{"kind":"paused","at_ns":"1","node":"n1"}', "Paused: at_ns is str"),
+    "a wrong type in a list": (b'{"kind":"links_cut","at_ns":1,"links":[["n1",2]]}', "LinksCut: found int"),
     "a field too many": (
         b'{"kind":"run_ended","at_ns":1,"reason":"x","so":1}',
         "RunEnded has fields ['at_ns', 'checked', 'reason', 'skipped'], found ['at_ns', 'reason', 'so']",
     ),
 }
+
+
+def test_a_list_that_has_a_default_may_be_left_out(written: Path) -> None:
+    """The last record is read without `checked` and `skipped`."""
+    last = b'{"kind":"run_ended","at_ns":23,"reason":"duration"}\n'
+    written.write_bytes(b"".join([*_lines(written)[:-1], last]))
+
+    assert read(written) == SAMPLE
 
 
 @pytest.mark.parametrize("corruption", CORRUPTIONS)
@@ -308,9 +318,9 @@ def test_a_truncated_parquet_file_is_refused(tmp_path: Path, kept: int) -> None:
 @pytest.mark.parametrize("below", ["", "deeper"])
 def test_a_directory_that_cannot_be_written_is_one_user_error(tmp_path: Path, name: str, below: str) -> None:
     """The path of the directory is taken by a file."""
-    obstacle = tmp_path / "file"
-    obstacle.write_text("I am not a directory")
-    path = obstacle / below / name
+    file = tmp_path / "file"
+    file.write_text("I am not a directory")
+    path = file / below / name
 
     with pytest.raises(UserError) as caught:
         WRITERS[name](path, SAMPLE)
