@@ -28,22 +28,6 @@ class LeaderEvents:
     They all concern the contenders. Elections among the servers of a service appear in a full trace.
     """
 
-    __slots__ = (
-        "_deserted",
-        "_group",
-        "_has_store",
-        "_leader",
-        "_nodes",
-        "_pending",
-        "_replaced",
-        "_served",
-        "_terms",
-        "_timeout_ns",
-        "_trace",
-        "_unconfirmed",
-        "newest_answer",
-    )  # fmt: skip
-
     def __init__(
         self,
         trace: Trace,
@@ -263,8 +247,6 @@ Members = tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]]
 
 class MembershipEvents:
     """Writes MembersChanged for the initial configuration and each change at the newest leader."""
-
-    __slots__ = ("_known", "_leader", "_trace", "_written")
 
     def __init__(self, trace: Trace) -> None:
         self._trace = trace

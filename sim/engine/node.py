@@ -79,8 +79,6 @@ class Terms:
     values, as in Redlock, are numbered from 1 instead, while resources still see the protocol's own value.
     """
 
-    __slots__ = ("_invented", "_numbers", "_ordered")
-
     def __init__(self, ordered: bool) -> None:
         self._ordered = ordered
         self._numbers: dict[int, int] = {}
@@ -660,8 +658,6 @@ _NOTERS = {1: _note_one, 2: _note_two, 3: _note_three}
 
 class Cpu:
     """Serves a node's messages and timers one at a time, in order of arrival."""
-
-    __slots__ = ("_factor", "_generation", "_held", "_node", "_service", "_waiting")
 
     def __init__(self, node: Node, service: Sampler, factor: float) -> None:
         self._node = node

@@ -37,8 +37,6 @@ class Digest:
     the buffer small.
     """
 
-    __slots__ = ("_buffer", "_hash", "add")
-
     def __init__(self) -> None:
         self._hash = blake2b(digest_size=16)
         self._buffer: list[int] = []

@@ -24,8 +24,6 @@ SYSTEMD_START_INTERVAL_NS = 10 * SECOND
 class Supervisor:
     """Applies a restart policy to the exits of one node's process."""
 
-    __slots__ = ("_backoff_ns", "_interval_from_ns", "_policy", "_started_at_ns", "_starts")
-
     def __init__(self, policy: RestartPolicy) -> None:
         self._policy = policy
         self._backoff_ns = self._started_at_ns = 0

@@ -30,8 +30,6 @@ class Sampler:
     5
     """
 
-    __slots__ = ("_block", "_key", "_transform", "drawn")
-
     def __init__(self, distribution: Distribution, key: int, drawn: int = 0) -> None:
         """Start after the first `drawn` draws of the stream `key`."""
         self._transform = transform(distribution)

@@ -50,8 +50,6 @@ def _name_key(name: str) -> int:
 class Seed:
     """The seed of one run, from which the keys of all streams are derived."""
 
-    __slots__ = ("_mixed", "value")
-
     def __init__(self, value: int) -> None:
         self.value = value
         self._mixed = mix((value * _GOLDEN + 1) & _MASK)

@@ -149,8 +149,6 @@ class Sent:
 class _Timer:
     """Implements `protocols.api.Timer`."""
 
-    __slots__ = ("_machine", "_name", "callback")
-
     def __init__(self, machine: StepHost, name: str, callback: Callable[[], None]) -> None:
         self._machine = machine
         self._name = name

@@ -18,8 +18,6 @@ class TimerQueue(Generic[T]):
     are answered in time therefore do not each cost a timer event.
     """
 
-    __slots__ = ("_callback", "_due", "_host", "_is_needed", "_sequence", "_timer")
-
     def __init__(
         self,
         host: Host,

@@ -30,8 +30,6 @@ class LatencyDraws:
     `first` is the first block, if `FirstDraws` has computed it already.
     """
 
-    __slots__ = ("_name", "_seed", "_source", "_spec", "block", "fetched")
-
     def __init__(self, spec: LinkSpec, seed: Seed, link: str, first: Block | None = None) -> None:
         self._spec = spec
         self._seed = seed
@@ -62,8 +60,6 @@ class LatencyDraws:
 class _Source:
     """The random streams of one link, positioned after `drawn` draws."""
 
-    __slots__ = ("_extra", "_latency", "_loss")
-
     def __init__(self, spec: LinkSpec, seed: Seed, link: str, drawn: int) -> None:
         self._latency = Sampler(spec.latency, seed.key(f"link {link} latency"), drawn)
         self._extra: Sampler | None = None
@@ -85,8 +81,6 @@ class _Source:
 
 class _LossChain:
     """Decides which messages are lost. Its arrays are in reverse order, like all blocks."""
-
-    __slots__ = ("_bad", "_drawn", "_enter", "_key", "_leave", "_mean_loss")
 
     def __init__(self, loss: Loss, key: int, drawn: int) -> None:
         self._key = key
