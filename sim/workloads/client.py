@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import MS, Handler, Host, NodeId, Refused, Reply, Request, Storage, parameter
+from protocols.api import MS, Handler, Host, NodeId, Refused, Reply, Request, parameter
 from sim.engine.kernel import Event, Steps
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential
@@ -97,20 +97,18 @@ def clients(
     }
 
 
+@dataclass(slots=True)
 class Command:
     """The state of a command that has not completed yet."""
 
-    __slots__ = ("after", "attempts", "command", "indeterminate", "invoked_at", "serial", "target", "waiting")
-
-    def __init__(self, serial: int, command: tuple[Any, ...], invoked_at: int, after: int) -> None:
-        self.serial = serial
-        self.command = command
-        self.invoked_at = invoked_at  # true time
-        self.after = after  # the highest term in any reply to any client at that time
-        self.attempts = 0
-        self.indeterminate = False  # an attempt may have taken effect
-        self.target = ""
-        self.waiting = False  # whether it is waiting for the retry interval
+    serial: int
+    command: tuple[Any, ...]
+    invoked_at: int  # true time
+    after: int  # the highest term in any reply to any client at that time
+    attempts: int = 0
+    indeterminate: bool = False  # an attempt may have taken effect
+    target: str = ""
+    waiting: bool = False  # whether it is waiting for the retry interval
 
 
 class RetryingClient:
@@ -403,10 +401,8 @@ def workload(does: Does, parameters: type) -> WorkloadSpec:
         if not keeps_log(world.protocol):
             raise UserError(f"{does.__name__}: the nodes of {name} keep no log for clients to write to")
 
-        def client(host: Host, image: Storage) -> Client:
-            return Client(host, world, does, values)
-
-        return {name: ExtraNode(client) for name in world.group.clients}
+        client = ExtraNode(lambda host, image: Client(host, world, does, values))
+        return dict.fromkeys(world.group.clients, client)
 
     return WorkloadSpec(
         name=does.__name__,

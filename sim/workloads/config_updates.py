@@ -15,7 +15,7 @@ wait begins when the first leader reaches the registry, just as the first electi
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import MS, NodeId, parameter, record
@@ -129,21 +129,18 @@ class Configured:
 class ConfigurationImage(ResourceImage):
     """The disk of a subscriber."""
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.newest = Configured(0, "", -1)
+    newest = Configured(0, "", -1)
 
     def apply_own(self, record: Configured) -> None:
         """Replace the current configuration."""
         self.newest = record
 
 
+@dataclass
 class RegistryImage(ConfigurationImage):
     """The disk of the registry, which also knows the last number that each leader has committed."""
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.committed: dict[tuple[NodeId, int], int] = {}  # by node and term
+    committed: dict[tuple[NodeId, int], int] = field(default_factory=dict)  # by node and term
 
     def is_changed_by(self, source: NodeId, write: StoreWrite) -> bool:
         """Return whether the request is not a retry."""
@@ -194,13 +191,6 @@ class ConfigurationChecker(AnomalyChecker):
         self._publishers: dict[int, tuple[NodeId, int]] = {}
         self._newest_at = dict.fromkeys(subscribers(parameters), (0, 0))  # (number, arrival time)
         self._interval_ns = parameters.interval
-        self._has_had_leader = False
-
-    def on_access(self, term: int) -> None:
-        """Begin the subscribers' first wait when the first leader reads the registry."""
-        if not self._has_had_leader:
-            self._has_had_leader = True
-            self._newest_at = dict.fromkeys(self._newest_at, (0, self.world.now))
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
         """Check a commit at the registry, or an update of a subscriber whose previous number was `result`."""
@@ -230,7 +220,8 @@ class ConfigurationChecker(AnomalyChecker):
             self._measure_wait(since)
 
     def _measure_wait(self, since_ns: int) -> None:
-        self.measure("staleness", max(0, self.world.now - since_ns - self._interval_ns))
+        waited_ns = self.world.now - max(since_ns, self.first_read_ns or 0)
+        self.measure("staleness", max(0, waited_ns - self._interval_ns))
 
 
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:

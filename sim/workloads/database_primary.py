@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import NodeId, ProtocolSpec, Request, parameter, record
@@ -191,14 +191,13 @@ class Put:
     request: tuple[NodeId, int]
 
 
+@dataclass
 class StoreImage(ResourceImage):
     """The store's disk: the version and value of each key, and the executed commands and requests."""
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.rows: dict[Any, tuple[int, Any]] = {}
-        self.done: dict[Update, None] = {}
-        self.requests: dict[tuple[NodeId, int], None] = {}
+    rows: dict[Any, tuple[int, Any]] = field(default_factory=dict)
+    done: set[Update] = field(default_factory=set)
+    requests: set[tuple[NodeId, int]] = field(default_factory=set)
 
     def row(self, key: Any) -> tuple[int, Any]:
         """Return the version and value of a key. A key that was never written has version 0."""
@@ -211,8 +210,8 @@ class StoreImage(ResourceImage):
     def apply_own(self, record: Put) -> None:
         """Apply a write, and increment the version of its key."""
         self.rows[record.key] = (self.row(record.key)[0] + 1, record.value)
-        self.done[record.update] = None
-        self.requests[record.request] = None
+        self.done.add(record.update)
+        self.requests.add(record.request)
 
 
 class KeyValueStore(Resource):
@@ -222,12 +221,11 @@ class KeyValueStore(Resource):
 
     def handle_write(self, source: NodeId, write: StoreWrite) -> int | None:
         """Overwrite a row. Return its previous version, or None if the request is a retry."""
-        key, value, _, update = write.action
-        request = source, write.number
         if not self.image.is_changed_by(source, write):
             return None
+        key, value, _, update = write.action
         version = self.image.row(key)[0]
-        self.write(Put(key, value, update, request))
+        self.write(Put(key, value, update, (source, write.number)))
         return version
 
     def handle_read(self, query: Action) -> tuple[int, Any, bool]:
@@ -243,7 +241,7 @@ class UpdateChecker(AnomalyChecker):
         super().__init__(world, SPEC.anomalies)
         self._history: defaultdict[Any, list[Update]] = defaultdict(list)
         self._overwritten: dict[Update, tuple[NodeId, int]] = {}  # the (node, term) that overwrote each
-        self._acknowledged: dict[Update, None] = {}
+        self._acknowledged: set[Update] = set()
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
         """Check a write that replaced version `result`. It overwrites all updates since the version read."""
@@ -261,7 +259,7 @@ class UpdateChecker(AnomalyChecker):
 
     def on_acknowledged(self, client: NodeId, serial: int) -> None:
         """Record that an update was acknowledged to its client."""
-        self._acknowledged[client, serial] = None
+        self._acknowledged.add((client, serial))
         self._count_if_lost((client, serial))
 
     def _count_if_lost(self, update: Update) -> None:

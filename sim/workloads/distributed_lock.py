@@ -14,7 +14,7 @@ learn that.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import MS, RELEASED, NodeId, ProtocolSpec, longest_poll_ns, parameter, record
@@ -147,13 +147,12 @@ class Written:
     visit: int
 
 
+@dataclass
 class SectionImage(ResourceImage):
     """The disk of the resource that the section protects."""
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.version = 0
-        self.left: set[tuple[NodeId, int]] = set()  # the visits that have written, in any order
+    version: int = 0
+    left: set[tuple[NodeId, int]] = field(default_factory=set)  # the visits that have written, in any order
 
     def is_changed_by(self, source: NodeId, write: StoreWrite) -> bool:
         """Return whether the request ends a visit, and is not a retry. Entering only reads."""

@@ -134,24 +134,23 @@ class Claim:
     def __init__(self, node: Node, ask: Callable[[], None]) -> None:
         assert node.host is not None
         self._node = node
-        self._host = node.host
         self._ask = ask  # sends an `OwnerQuery`
         self._known: Admitted | None = None
-        self._attempt: tuple[int, int | None] | None = None  # (token, expected predecessor)
-        self._poll_timer = self._host.timer("ask for the owner", self._on_poll)
+        self._attempt: dict[int, int | None] = {}  # the expected predecessor, by the latest token
+        self._poll_timer = node.host.timer("ask for the owner", self._on_poll)
         self._poll_timer.set(0)
 
     def begin(self, token: int) -> None:
         """Fix the expected predecessor, because the protocol starts to acquire the lock under `token`."""
-        self._attempt = token, None if self._known is None else self._known.token
+        self._attempt = {token: None if self._known is None else self._known.token}
 
     def has_begun(self, token: int) -> bool:
         """Return whether the protocol has announced the attempt to acquire the lock under `token`."""
-        return self._attempt is not None and self._attempt[0] == token
+        return token in self._attempt
 
     def expected(self, token: int) -> int | None:
         """Return the expected predecessor of the leadership with this token, or None if it is unknown."""
-        return self._attempt[1] if self._attempt is not None and self._attempt[0] == token else None
+        return self._attempt.get(token)
 
     def answered(self, term: int, accepted: bool, admitted: Admitted) -> None:
         """Learn the owner from a reply, and resign if the resource rejected the current leadership."""

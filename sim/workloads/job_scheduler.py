@@ -11,7 +11,7 @@ executor are neither late nor missed, just as the first election is not downtime
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import MS, NodeId, parameter, record
@@ -113,21 +113,20 @@ class JobStarted:
     term: int
 
 
+@dataclass
 class ExecutorImage(ResourceImage):
     """The disk of the executor: the jobs that ran, each with the leaders that started it."""
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.ran: dict[int, tuple[tuple[NodeId, int], ...]] = {}
-        self.last = 0
+    started: set[tuple[int, NodeId, int]] = field(default_factory=set)  # by job, node and term
+    last: int = 0
 
     def is_changed_by(self, source: NodeId, write: StoreWrite) -> bool:
         """Return whether the request is not a retry."""
-        return (source, write.term) not in self.ran.get(write.action[0], ())
+        return (write.action[0], source, write.term) not in self.started
 
     def apply_own(self, record: JobStarted) -> None:
         """Record the start of a job."""
-        self.ran[record.job] = (*self.ran.get(record.job, ()), (record.node, record.term))
+        self.started.add((record.job, record.node, record.term))
         self.last = max(self.last, record.job)
 
 
@@ -138,10 +137,9 @@ class Executor(Resource):
 
     def handle_write(self, source: NodeId, write: StoreWrite) -> bool:
         """Start a job. Return False if the request is a retry."""
-        job = write.action[0]
         if not self.image.is_changed_by(source, write):
             return False
-        self.write(JobStarted(job, source, write.term))
+        self.write(JobStarted(write.action[0], source, write.term))
         return True
 
     def handle_read(self, query: Action) -> int:
@@ -156,14 +154,11 @@ class ScheduleChecker(AnomalyChecker):
         super().__init__(world, SPEC.anomalies)
         self._parameters = parameters
         self._ran: dict[int, tuple[NodeId, int]] = {}
-        self._first_job = 1  # the first that can be late or missed
-        self._has_had_leader = False
 
-    def on_access(self, term: int) -> None:
-        """Leave out the jobs that were already due when the first leader asked for the last one."""
-        if not self._has_had_leader:
-            self._has_had_leader = True
-            self._first_job = self.world.now // self._parameters.interval + 1
+    @property
+    def _first_job(self) -> int:
+        """The first job that can be late or missed. Earlier ones were due before there was a leader."""
+        return (self.first_read_ns or 0) // self._parameters.interval + 1
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
         """Check whether a job that started is a duplicate or late."""

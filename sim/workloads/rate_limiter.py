@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import MS, NodeId, Request, parameter, record
@@ -124,13 +124,12 @@ class Spent:
     request: tuple[NodeId, int]
 
 
+@dataclass
 class BackendImage(ResourceImage):
     """The disk of the backend: the requests that it served, and how many in each window."""
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.served: dict[tuple[int, tuple[NodeId, int]], None] = {}
-        self.counts: Counter[int] = Counter()
+    served: set[tuple[int, tuple[NodeId, int]]] = field(default_factory=set)
+    counts: Counter[int] = field(default_factory=Counter)
 
     def is_changed_by(self, source: NodeId, write: StoreWrite) -> bool:
         """Return whether the request is not a retry."""
@@ -138,7 +137,7 @@ class BackendImage(ResourceImage):
 
     def apply_own(self, record: Spent) -> None:
         """Record a served request."""
-        self.served[record.window, record.request] = None
+        self.served.add((record.window, record.request))
         self.counts[record.window] += 1
 
 
@@ -149,10 +148,9 @@ class LimitedBackend(Resource):
 
     def handle_write(self, source: NodeId, write: StoreWrite) -> bool:
         """Serve a request. Return False if it is a retry."""
-        window, request = write.action[0], (source, write.number)
         if not self.image.is_changed_by(source, write):
             return False
-        self.write(Spent(window, request))
+        self.write(Spent(write.action[0], (source, write.number)))
         return True
 
     def handle_read(self, query: Action) -> tuple[tuple[int, int], ...]:
@@ -166,7 +164,6 @@ class WindowChecker(AnomalyChecker):
     def __init__(self, world: World, parameters: Parameters) -> None:
         super().__init__(world, SPEC.anomalies)
         self._parameters = parameters
-        self._limit = parameters.limit
         self._served: Counter[int] = Counter()
         self.refused: Counter[int] = Counter()  # per window; the leaders increment it
 
@@ -176,8 +173,8 @@ class WindowChecker(AnomalyChecker):
             return
         window = action[0]
         self._served[window] += 1
-        if self._served[window] > self._limit:
-            detail = f"{self._served[window]} in one window, of {self._limit}"
+        if self._served[window] > self._parameters.limit:
+            detail = f"{self._served[window]} in one window, of {self._parameters.limit}"
             self.count("admitted_over_limit", resource, node, term, detail)
 
     def close(self) -> None:
@@ -186,9 +183,9 @@ class WindowChecker(AnomalyChecker):
         settled_ns = WALL_EPOCH_NS + self.world.now - self._parameters.work - self._parameters.retry
         first_unsettled = settled_ns // self._parameters.window
         for window, number in sorted(self.refused.items()):
-            room = min(number, self._limit - self._served[window])
+            room = min(number, self._parameters.limit - self._served[window])
             if room > 0 and window < first_unsettled:
-                detail = f"{self._served[window]} served in the window, of {self._limit}"
+                detail = f"{self._served[window]} served in the window, of {self._parameters.limit}"
                 self.count("refused_below_limit", RESOURCE, "", -1, detail, room)
 
 

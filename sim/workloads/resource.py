@@ -94,8 +94,7 @@ class StoreReply:
 class ResourceImage:
     """The state of a resource, both on disk and in memory. Subclasses add their own data."""
 
-    def __init__(self) -> None:
-        self.admitted = NONE_ADMITTED
+    admitted = NONE_ADMITTED
 
     def apply(self, record: Any) -> None:
         """Apply one record to the state."""
@@ -135,6 +134,7 @@ class AnomalyChecker:
         self._counts = {name: 0 for name in self._anomalies if "." not in name}
         self._durations: dict[str, tuple[int, int, int]] = {}  # (count, sum, maximum)
         self._highest_term = -1
+        self.first_read_ns: int | None = None  # when a leader first read the resource
         self.made_at = ""  # the line of the user's code that made the write being checked, if it is known
         world.finalizers.append(self._finish)
 
@@ -143,11 +143,13 @@ class AnomalyChecker:
         if term < self._highest_term:
             detail = f"under term {term} after a write or read under {self._highest_term}"
             self.count("stale_writes", resource, node, term, detail)
-        self.on_access(term)
-
-    def on_access(self, term: int) -> None:
-        """Record that the leader of `term` has written, or has read the data that it will act on."""
         self._highest_term = max(self._highest_term, term)
+
+    def on_read(self, term: int) -> None:
+        """Record that the leader of `term` has read the data that it will act on."""
+        self._highest_term = max(self._highest_term, term)
+        if self.first_read_ns is None:
+            self.first_read_ns = self.world.now
 
     def close(self) -> None:
         """Count the anomalies that can only be detected at the end of the run."""
@@ -300,7 +302,7 @@ class Resource:
         term = self.checker.world.nodes[node].terms.of(read.term)
         self._highest_term = max(self._highest_term, term)
         self.checker.world.trace.emit("answered_leader", self.host.id, node, term)
-        self.checker.on_access(term)
+        self.checker.on_read(term)
 
     def _record_write(self, node: NodeId, write: StoreWrite, accepted: bool, result: Any) -> None:
         world, resource, highest = self.checker.world, self.host.id, self._highest_term
