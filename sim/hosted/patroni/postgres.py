@@ -17,7 +17,14 @@ from protocols.replication import Branch, Commits, Position
 from protocols.tcp import Connection, Connections
 from sim.hosted.patroni.config import milliseconds
 from sim.hosted.patroni.parameters import PatroniParameters
-from sim.hosted.patroni.streaming import SERVICE, Receiver, Senders, StandbyStatus, StartReplication, Wal
+from sim.hosted.patroni.streaming import (
+    SERVICE,
+    StandbyStatus,
+    StartReplication,
+    Wal,
+    WalReceiver,
+    WalSenders,
+)
 
 START_NS = 100 * MS
 """The time until a server that was shut down cleanly accepts connections."""
@@ -125,7 +132,7 @@ class Postgres:
             lambda connection: self._run(self._on_closed, connection),
             lambda service: service == SERVICE and self.phase != "down",
         )
-        self.senders, self.receiver = Senders(self), Receiver(self)
+        self.senders, self.receiver = WalSenders(self), WalReceiver(self)
         self.handlers: dict[type, Handler] = {
             Request: lambda source, request: self._run(self._on_request, request),
         }

@@ -87,7 +87,7 @@ class Delay:
 
 
 @dataclass(slots=True)
-class Sender:
+class WalSender:
     """A walsender, with what its standby has reported."""
 
     connection: Connection
@@ -96,12 +96,12 @@ class Sender:
     replayed: int
 
 
-class Senders:
+class WalSenders:
     """The walsenders of a server. A standby has them too, and keeps them when it is promoted."""
 
     def __init__(self, server: Postgres) -> None:
         self._server = server
-        self.by_name: dict[NodeId, Sender] = {}
+        self.by_name: dict[NodeId, WalSender] = {}
         self._sent = server.position
         self._lag = Delay(server, "walsender", server.parameters.replication_lag, self._send)
 
@@ -134,7 +134,7 @@ class Senders:
         if (old := self.by_name.get(connection.peer)) is not None:
             server.connections.close(old.connection)
         offset = request.position.offset
-        self.by_name[connection.peer] = Sender(connection, request.slot, offset, offset)
+        self.by_name[connection.peer] = WalSender(connection, request.slot, offset, offset)
         connection.send(Wal(self._sent))
 
     def on_status(self, connection: Connection, status: StandbyStatus) -> None:
@@ -178,7 +178,7 @@ class Senders:
         return offsets[-count] if len(offsets) >= count else 0
 
 
-class Receiver:
+class WalReceiver:
     """The walreceiver of a standby, and the replay of what it receives."""
 
     def __init__(self, server: Postgres) -> None:
