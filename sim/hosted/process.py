@@ -297,8 +297,7 @@ class HostedProcess:
         try:
             self._update_leadership()
         except UserError as error:  # the program must not get to catch it
-            stdlib_patches.refusals.append(str(error))
-            self.program.end()
+            stdlib_patches.abort(str(error))
         return Origin(store, self.host.id, self._last_term, stdlib_patches.caller(), self._node.now)
 
     def _on_send(self, peer: str) -> Origin | None:

@@ -38,8 +38,7 @@ def report(error: BaseException, frames: Any = None) -> None:
             report(member)
         return
     if isinstance(error, Unavailable):
-        stdlib_patches.refusals.append(str(error))
-        program().end()
+        stdlib_patches.abort(str(error))
     kind, node = type(error), program().host._node
     name = kind.__qualname__ if kind.__module__ == "builtins" else f"{kind.__module__}.{kind.__qualname__}"
     try:

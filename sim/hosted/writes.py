@@ -17,7 +17,7 @@ import sys
 from collections.abc import Coroutine, Generator
 from importlib.machinery import PathFinder
 from types import CodeType, FunctionType, MethodType, ModuleType
-from typing import Any
+from typing import Any, NoReturn
 from weakref import WeakKeyDictionary
 
 from sim.hosted import isolation, stdlib_patches
@@ -59,9 +59,8 @@ def _exists(module: str) -> bool:
     return spec is not None
 
 
-def _reject(message: str) -> None:
-    stdlib_patches.refusals.append(f"writes: {message}")
-    program().end()
+def _reject(message: str) -> NoReturn:
+    stdlib_patches.abort(f"writes: {message}")
 
 
 def _instrument(path: str, module: ModuleType) -> None:
@@ -70,7 +69,7 @@ def _instrument(path: str, module: ModuleType) -> None:
         owner = functools.reduce(getattr, outer, module)
         declared = inspect.getattr_static(owner, name)
     except AttributeError as error:
-        return _reject(f"{path} does not exist ({error})")
+        _reject(f"{path} does not exist ({error})")
     receiver = None
     if type(declared) is MethodType:
         receiver = declared.__self__
@@ -80,7 +79,7 @@ def _instrument(path: str, module: ModuleType) -> None:
         declared = declared.__func__
     function = _definition(declared, name) or declared
     if type(function) is not FunctionType or inspect.isasyncgenfunction(function):
-        return _reject(f"the calls of {path} cannot be counted; list a Python function that does the write")
+        _reject(f"the calls of {path} cannot be counted; list a Python function that does the write")
     if function not in _counted:
         _counted[function] = []
         _intercept(function, _counted[function])

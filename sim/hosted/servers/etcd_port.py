@@ -14,7 +14,7 @@ from base64 import b64decode, b64encode
 from collections.abc import Callable
 from dataclasses import replace
 from operator import attrgetter
-from typing import Any, NoReturn
+from typing import Any
 
 from protocols.api import SECOND, Entry, Group, Host, NodeId, Process, message
 from protocols.etcd import messages as api
@@ -64,10 +64,6 @@ class EtcdError(Exception):
     """A request is invalid. The argument is a key of `_FAILURES`."""
 
 
-def _refuse(what: str, instead: str = "leave it out in this test") -> NoReturn:
-    refuse("etcd", what, instead)
-
-
 class Fields:
     """The fields of a request, by their names in rpc.proto. A malformed value raises ValueError."""
 
@@ -104,14 +100,14 @@ class Fields:
         if key == end == "\0":
             return "", True
         if end not in ("", key[:-1] + chr(ord(key[-1]) + 1)):
-            _refuse(f"the range from {key!r} to {end!r}", "ask for one key or for a prefix")
+            refuse("etcd", f"the range from {key!r} to {end!r}", "ask for one key or for a prefix")
         return key, bool(end)
 
     def refuse(self, *names: str) -> None:
         """Refuse the request if it sets one of these fields."""
         for name in names:
             if self.body.get(name):
-                _refuse(f"the field {name}")
+                refuse("etcd", f"the field {name}")
 
 
 def _json(**fields: Any) -> Json:
@@ -193,7 +189,7 @@ def _step(fields: Fields) -> tuple[Any, Render]:
             operation, render = parse(Fields(fields.body[f"request_{kind}"]))
             break
     else:
-        _refuse(f"the operation {fields.body} of a transaction")
+        refuse("etcd", f"the operation {fields.body} of a transaction")
 
     def rendered(response: Any) -> Json:
         return {
@@ -375,10 +371,10 @@ class Gateway(EtcdService):
         path = re.sub("^/v3(beta)?/(kv/(?=lease/))?", "", request.target)
         if request.method != "POST" or path not in (*_KEY_VALUE, *self._METHODS):
             what = "gRPC" if request.method == "PRI" else f"{request.method} {request.target}"
-            _refuse(what, "use the keys, leases and watches of the JSON gateway at /v3/")
+            refuse("etcd", what, "use the keys, leases and watches of the JSON gateway at /v3/")
         for name in request.headers:
             if name.startswith("grpc-"):
-                _refuse(f"the header {name}")
+                refuse("etcd", f"the header {name}")
         try:
             fields = Fields(json.loads(request.body or b"{}"))
             if path in _KEY_VALUE:

@@ -13,8 +13,9 @@ import socket
 import uuid  # noqa: TID251  the hosted version, which draws from the seed
 from collections import defaultdict
 from datetime import UTC, datetime
+from functools import cache, partial
 from itertools import count
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, urlsplit
 
 import jsonpatch
@@ -27,8 +28,15 @@ Object = dict[str, Any]
 _PATH = re.compile(r"/apis?/(?P<version>.+)/namespaces/(?P<space>[^/]+)/(?P<plural>[^/]+)/?(?P<name>[^/]*)")
 _NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*")
 _MICRO_TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}(Z|[+-]\d\d:\d\d)")
-_CODES = {"BadRequest": 400, "NotFound": 404, "Conflict": 409, "AlreadyExists": 409}
-_CODES |= {"UnsupportedMediaType": 415, "Invalid": 422, "": 500}
+_CODES = {
+    "BadRequest": 400,
+    "NotFound": 404,
+    "Conflict": 409,
+    "AlreadyExists": 409,
+    "UnsupportedMediaType": 415,
+    "Invalid": 422,
+    "": 500,
+}
 _WITHOUT_EFFECT = (
     "pretty",
     "fieldManager",
@@ -45,8 +53,10 @@ _METADATA = {
     **dict.fromkeys(("labels", "annotations"), dict),
     **dict.fromkeys(("generateName", "finalizers", "ownerReferences", "deletionTimestamp")),
 }
-_LEASE = {"holderIdentity": str, "leaseDurationSeconds": int, "leaseTransitions": int}
-_LEASE_SPEC = _LEASE | {
+_LEASE_SPEC = {
+    "holderIdentity": str,
+    "leaseDurationSeconds": int,
+    "leaseTransitions": int,
     "acquireTime": datetime,
     "renewTime": datetime,
     "strategy": None,
@@ -77,10 +87,6 @@ class StatusError(Exception):
     """A request failed. The arguments are the reason and the message of its Status."""
 
 
-def _refuse(what: str, instead: str = "leave it out in this test") -> NoReturn:
-    refuse("kubernetes", what, instead)
-
-
 def _decoded(value: Any, schema: Any, name: str) -> Any:
     """Return `value` as the server stores it. Raise ValueError if it has the wrong type."""
     if isinstance(schema, dict) and isinstance(value, dict):
@@ -88,7 +94,7 @@ def _decoded(value: Any, schema: Any, name: str) -> Any:
         fields = {key: _decoded(value[key], schema[key], key) for key in known}
         return {key: field for key, field in fields.items() if field != {}}
     if schema is None:
-        return _refuse(f"the field {name}") if value else {}
+        return refuse("kubernetes", f"the field {name}") if value else {}
     if schema is datetime and _MICRO_TIME.fullmatch(str(value)):
         return f"{datetime.fromisoformat(value).astimezone(UTC):%Y-%m-%dT%H:%M:%S.%fZ}"
     if type(value) is not schema or (schema is int and not -(1 << 31) <= value < 1 << 31):
@@ -106,7 +112,7 @@ def _merged(old: Any, new: Any) -> Any:
     if not isinstance(new, dict):
         return new
     if directives := [name for name in new if name.startswith("$")]:
-        _refuse(f"the patch directive {directives[0]}")
+        refuse("kubernetes", f"the patch directive {directives[0]}")
     old = old if isinstance(old, dict) else {}
     merged = old | {name: _merged(old.get(name), value) for name, value in new.items()}
     return {name: value for name, value in merged.items() if value is not None}
@@ -115,7 +121,7 @@ def _merged(old: Any, new: Any) -> Any:
 def _patched(stored: Object, patch: Any, media_type: str) -> Any:
     form = media_type.partition(";")[0].removeprefix("application/")
     if form.startswith("apply-patch"):
-        _refuse("server-side apply", "use a merge patch or a JSON patch")
+        refuse("kubernetes", "server-side apply", "use a merge patch or a JSON patch")
     if form not in ("json-patch+json", "merge-patch+json", "strategic-merge-patch+json"):
         raise StatusError("UnsupportedMediaType", "415: Unsupported Media Type")
     patch = json.loads(patch)
@@ -268,29 +274,32 @@ class ObjectStore:
     """All objects of a cluster."""
 
     def __init__(self) -> None:
-        self._collections: dict[tuple[str, str], Collection] = {}
-        self._versions = count(1)
+        self._collection = cache(partial(Collection, versions=count(1)))  # all share one counter
 
     def handle(self, request: HttpRequest) -> tuple[int, Object]:
         """Execute a request, and return the status code and the body of the response."""
         url, method = urlsplit(request.target), request.method
         for option, value in parse_qsl(url.query):
             if option == "watch" and value.lower() not in ("false", "0"):
-                _refuse(f"watches ({method} {request.target})", "read the object periodically")
+                refuse("kubernetes", f"watches ({method} {request.target})", "read the object periodically")
             if option not in ("watch", *_WITHOUT_EFFECT):
-                _refuse(f"the option {option} ({method} {request.target})")
+                refuse("kubernetes", f"the option {option} ({method} {request.target})")
         match = _PATH.fullmatch(url.path)
         if not match or match["plural"] not in _KINDS or match["version"] != _KINDS[match["plural"]].version:
-            _refuse(f"{method} {url.path}", "it has the Leases, ConfigMaps and Endpoints of a namespace")
-        if method not in (("GET", "PUT", "PATCH", "DELETE") if match["name"] else ("GET", "POST")):
-            _refuse(f"{method} {url.path}", "create, read, replace, patch or delete one object at a time")
-        key = match["plural"], match["space"]
-        if key not in self._collections:
-            self._collections[key] = Collection(*key, self._versions)
-        try:
-            response: tuple[int, Object] = getattr(self._collections[key], method.lower())(
-                match["name"], request
+            refuse(
+                "kubernetes",
+                f"{method} {url.path}",
+                "it has the Leases, ConfigMaps and Endpoints of a namespace",
             )
+        if method not in (("GET", "PUT", "PATCH", "DELETE") if match["name"] else ("GET", "POST")):
+            refuse(
+                "kubernetes",
+                f"{method} {url.path}",
+                "create, read, replace, patch or delete one object at a time",
+            )
+        collection = self._collection(match["plural"], match["space"])
+        try:
+            response: tuple[int, Object] = getattr(collection, method.lower())(match["name"], request)
         except (StatusError, ValueError) as error:
             reason, message = error.args if isinstance(error, StatusError) else ("BadRequest", str(error))
             return _CODES[reason], _status("Failure", message=message, reason=reason, code=_CODES[reason])

@@ -8,7 +8,7 @@ from sim.errors import NotSimulated
 from sim.hosted import stdlib_patches
 
 
-def refuse(server: str, what: str, instead: str) -> NoReturn:
+def refuse(server: str, what: str, instead: str = "leave it out in this test") -> NoReturn:
     """Abort the run because a client asked `server` for something that it does not implement.
 
     An error reply would not do: clients retry or log errors, and the run would show an outage that the real

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable
+from io import BytesIO
 from typing import Any
 
 from protocols.api import MS, Group, Host
@@ -46,23 +47,17 @@ WRITES = ("create", "delete", "set_data")
 EPHEMERAL, SEQUENTIAL = 1, 2
 
 
-class Reader:
+class Reader(BytesIO):
     """Decodes the fields of a jute packet in order."""
-
-    def __init__(self, data: bytes) -> None:
-        self._data, self._at = data, 0
 
     def take(self, form: str) -> Any:
         """Unpack the `struct` format `form`, and return a tuple, or the value if there is only one."""
-        values = struct.unpack_from(f"!{form}", self._data, self._at)
-        self._at += struct.calcsize(f"!{form}")
+        values = struct.unpack(f"!{form}", self.read(struct.calcsize(f"!{form}")))
         return values if len(values) > 1 else values[0]
 
     def buffer(self) -> bytes:
         """Return the next length-prefixed byte string."""
-        size = max(0, self.take("i"))
-        self._at += size
-        return self._data[self._at - size : self._at]
+        return self.read(max(0, self.take("i")))
 
     def path(self) -> str:
         """Return the next path in the model's form, in which the root is the empty string."""

@@ -143,8 +143,10 @@ class Backend:
         return True
 
     def _serve(self) -> None:
-        handlers: dict[bytes, Any] = {b"Q": self._query, b"P": self._parse, b"B": self._bind}
-        handlers |= {
+        handlers: dict[bytes, Any] = {
+            b"Q": self._query,
+            b"P": self._parse,
+            b"B": self._bind,
             b"D": self._describe,
             b"E": self._execute,
             b"C": self._close,
