@@ -35,7 +35,7 @@ class RunEnd:
         self._faults = faults
         self._extension_ns = extension_ns
         self._is_stalled = is_stalled  # whether that leader has a write pending beyond the client timeout
-        self._state: State | None = None
+        self._state = State(world.trace.events[0])
         self._seen = 0
         self._random_faults: Counter[int] = Counter()  # the occurrences in progress, by index
         self._was_released = False  # whether a lock was held and released again during the extension
@@ -63,8 +63,6 @@ class RunEnd:
 
     def _current_state(self) -> State:
         events = self._world.trace.events
-        if self._state is None:
-            self._state = State(events[0])
         for record in events[self._seen :]:
             if type(record) in (Led, Followed):
                 self._was_released = self._is_late_release(record, self._state)

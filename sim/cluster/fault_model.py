@@ -209,17 +209,16 @@ class FaultModel:
             listen(kind, lambda node, *values: self._down.discard(node))
 
     def _paused(self, node: str) -> None:
-        self._paused_at[node] = self._world.now
+        if node in self._world.roles:
+            self._paused_at[node] = self._world.now
 
     def _resumed(self, node: str) -> None:
         if node in self._paused_at:
             pause_ns = self._world.now - self._paused_at.pop(node)
-            if node in self._world.roles:
-                self._pause = max(self._pause, (pause_ns, node))
+            self._pause = max(self._pause, (pause_ns, node))
 
     def _longest_pause(self) -> Measured:
-        now, roles = self._world.now, self._world.roles
-        lasting = [(now - since, node) for node, since in self._paused_at.items() if node in roles]
+        lasting = [(self._world.now - since, node) for node, since in self._paused_at.items()]
         return max([self._pause, *lasting])
 
     def _close(self) -> None:

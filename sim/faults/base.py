@@ -17,7 +17,7 @@ from sim.rng.distributions import Distribution
 from sim.schema.base import Context, Duration, Model, PositiveDuration, constructor, keys_of
 from sim.schema.distributions import FaultDuration
 from sim.schema.quantities import ObservedCountField, Rate, Syntax
-from sim.schema.selectors import EACH, Nodes, Selector, SelectorSyntax, words_of
+from sim.schema.selectors import EACH, Nodes, Selector, SelectorSyntax
 from sim.schema.times import TIME_PATTERN, Time, is_time_of_day, read_time
 from sim.trace.records import FaultStarted, kind_of
 
@@ -375,7 +375,7 @@ class Fault(Model):
             group: The nodes by role. `each contender` and `each server` multiply the rate by their number.
         """
         rate = self.seen.rate if self.seen else self.rate
-        named = set[str]().union(*map(words_of, self.selectors))
+        named = {part for selector in self.selectors for part in selector.parts}
         nodes = prod(len(getattr(group, role)) for word, role in EACH.items() if word in named)
         return rate and Rate(rate.per_second * nodes, max(1, rate.period_ns // nodes))
 

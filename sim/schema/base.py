@@ -338,18 +338,17 @@ _EXPECTED = {
 # Annotations ------------------------------------------------------------------------------------
 
 
+@dataclass(frozen=True)
 class Read:
     """Annotation metadata: validate a value as `annotation`, then replace it by `convert(value, context)`."""
 
-    def __init__(self, annotation: Any, convert: Callable[[Any, Context], Any]) -> None:
-        self._annotation = annotation
-        self._convert = convert
+    annotation: Any
+    convert: Callable[[Any, Context], Any]
 
     def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
         """Return the schema of `annotation`, followed by the conversion."""
-        convert = self._convert
         return core_schema.with_info_after_validator_function(
-            lambda value, info: convert(value, info.context), handler.generate_schema(self._annotation)
+            lambda value, info: self.convert(value, info.context), handler.generate_schema(self.annotation)
         )
 
 

@@ -85,8 +85,9 @@ class Syntax:
 
     def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
         """Return a core schema that calls the parser."""
-        read = self._read
-        return core_schema.with_info_plain_validator_function(lambda value, info: read(value, info.context))
+        return core_schema.with_info_plain_validator_function(
+            lambda value, info: self._read(value, info.context)
+        )
 
     def __get_pydantic_json_schema__(self, schema: CoreSchema, handler: Any) -> dict[str, Any]:
         """Return the JSON Schema, marked as shared if it has a name."""

@@ -118,7 +118,7 @@ WORDS: dict[str, Callable[[SelectorContext], Nodes]] = {
     # The node of the event that triggered the fault; with `when:` only.
     "that node": lambda context: (context.event_node,) if context.event_node else (),
 }
-_RESOLVED_LAST = ("others", "another follower")
+_RESOLVED_LAST = {"others", "another follower"}
 EACH = {"each contender": "contenders", "each server": "servers"}
 """The words that make a fault's rate apply per node, and the role of those nodes."""
 ROLE_OF_WORD = {
@@ -172,16 +172,11 @@ def resolve_all(selectors: tuple[Selector, ...], context: SelectorContext) -> tu
     first = {
         i: resolve(selector, context)
         for i, selector in enumerate(selectors)
-        if not words_of(selector) & {*_RESOLVED_LAST}
+        if _RESOLVED_LAST.isdisjoint(selector.parts)
     }
     named = tuple(dict.fromkeys(node for nodes in first.values() for node in nodes))
     later = replace(context, named=named)
     return tuple(first[i] if i in first else resolve(selector, later) for i, selector in enumerate(selectors))
-
-
-def words_of(selector: Selector) -> set[str]:
-    """Return the parts of a selector as a set."""
-    return set(selector.parts)
 
 
 # Parsing ----------------------------------------------------------------------------------------
@@ -274,27 +269,21 @@ def per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any],
 
 
 class SelectorSyntax(Syntax):
-    """Annotation metadata for a selector that may use only the given words."""
+    """Annotation metadata for a selector that may use only the given words. `name` is as in `Syntax`."""
 
-    def __init__(self, words: Iterable[str] = tuple(WORDS)) -> None:
-        words = tuple(words)
-        if "leader" not in words:
-            name = "fixedNodes"
-        elif "that node" in words:
-            name = "nodes"
-        else:
-            name = "triggerNodes"
+    def __init__(self, name: str, words: tuple[str, ...]) -> None:
         super().__init__(
             lambda value, context: parse(value, context.names, words), lambda: _schema(words), name
         )
 
 
-Targets = Annotated[Selector, SelectorSyntax()]
+Targets = Annotated[Selector, SelectorSyntax("nodes", tuple(WORDS))]
 TriggerTargets = Annotated[
-    Selector, SelectorSyntax(word for word in WORDS if word not in ("that node", *EACH))
+    Selector,
+    SelectorSyntax("triggerNodes", tuple(word for word in WORDS if word not in ("that node", *EACH))),
 ]
 """A selector in a trigger or in `liveness:`. It cannot use `that node`, `each contender` or `each server`."""
-FixedTargets = Annotated[Selector, SelectorSyntax(("all",))]
+FixedTargets = Annotated[Selector, SelectorSyntax("fixedNodes", ("all",))]
 """A selector that does not depend on the run: node names, roles, regions or `all`."""
 
 

@@ -14,6 +14,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import MISSING, fields
 from functools import lru_cache
+from itertools import islice
 from pathlib import Path
 from types import UnionType
 from typing import Any, BinaryIO, Literal, Union, get_args, get_origin, get_type_hints
@@ -114,14 +115,9 @@ def _json_rows(path: Path, leave_out: Collection[str]) -> Iterator[tuple[int, An
     # Read bytes, so that invalid UTF-8 is reported with its line number.
     with open_file(path) as lines:
         _check_header(path, _parse(path, 1, lines.readline()))
-        batch: list[tuple[int, bytes]] = []
-        for number, line in enumerate(lines, start=2):
-            if not line.startswith(begins):
-                batch.append((number, line))
-                if len(batch) == _BATCH:
-                    yield from _parsed(path, batch)
-                    batch = []
-        yield from _parsed(path, batch)
+        wanted = ((number, line) for number, line in enumerate(lines, start=2) if not line.startswith(begins))
+        while batch := list(islice(wanted, _BATCH)):
+            yield from _parsed(path, batch)
 
 
 def _parsed(path: Path, batch: list[tuple[int, bytes]]) -> Iterator[tuple[int, Any]]:
