@@ -45,7 +45,7 @@ def test_drift_and_offset_are_drawn_per_node_and_reported() -> None:
 
 
 def test_pieces_change_the_rate_at_their_times() -> None:
-    """From each time on, the rate error is this."""
+    """Each piece sets the rate error of the clock from its time on."""
     pieces = ((0, 100 * PPM), (2 * S, -300 * PPM))
     model = tuple(Piece.model_construct(at_ns=at_ns, rate_ppb=rate_ppb) for at_ns, rate_ppb in pieces)
     world = _world(drift_model=DriftModel.model_construct(piecewise=model)).run(3 * S)

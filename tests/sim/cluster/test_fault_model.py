@@ -1,4 +1,4 @@
-"""Which assumptions a run exceeded, by how much, and which violations that does not excuse.
+"""Which assumptions a run exceeded, by how much, and which violations count nevertheless.
 
 The bounds are those of a lock server whose clients tolerate clocks that are 1% off, and pauses of 200 ms.
 """
@@ -58,14 +58,14 @@ def test_pause_of_a_node(length: int, excess: str) -> None:
     assert not excess or "n1 was paused" in outside
 
 
-def test_two_leaders_in_one_term_are_never_excused() -> None:
+def test_two_leaders_in_one_term_count_whatever_assumption_is_broken() -> None:
     """Another violation after too long a pause is outside; this one says what was broken, and is not."""
     cluster = at(lock({"at": "5s", "pause": "n1", "for": "1500ms"}), 9000)
     for name in ("exclusive_leadership", "election_safety"):
         cluster.report(name, ("n1", "n2"), "found")
-    excused, other = (record for record in cluster.trace.events if type(record) is Violated)
+    beyond, other = (record for record in cluster.trace.events if type(record) is Violated)
 
-    assert "exceeded by 1.3s" in excused.broken_assumption
+    assert "exceeded by 1.3s" in beyond.broken_assumption
     assert other.broken_assumption == ""
     assert "not excused by the broken assumption: pause: n1 was paused" in other.evidence
 
@@ -96,7 +96,7 @@ def test_clock_that_is_too_fast_or_too_slow(rate: str, is_outside: bool) -> None
     assert not is_outside or outside.startswith("clock_rate: the clock of s1 had a rate error of")
 
 
-def test_clocks_and_pauses_of_others_are_no_excuse() -> None:
+def test_clocks_and_pauses_of_others_break_no_assumption() -> None:
     """The protocol does not run on clients and resources."""
     cluster = lock(
         {"at": "5s", "clock": {"of": "r1", "rate": "10%"}},
@@ -107,7 +107,7 @@ def test_clocks_and_pauses_of_others_are_no_excuse() -> None:
     assert judged(cluster, 9000) == ("", "")
 
 
-def test_what_the_scenario_grants_is_no_excuse() -> None:
+def test_what_the_scenario_must_tolerate_is_within_the_assumptions() -> None:
     """A protocol that tolerates less than its scenario grants does not fit: the verdict is to say so."""
     pause = {"at": "5s", "pause": "n1", "for": "1s"}
     outside, tolerated = judged(lock(pause, must_tolerate={"pause": "1s"}), 9000)
@@ -118,7 +118,7 @@ def test_what_the_scenario_grants_is_no_excuse() -> None:
     assert beyond.endswith("lock-server tolerates 200ms, must_tolerate is 900ms (exceeded by 800ms)")
 
 
-def test_protocol_that_assumes_nothing_has_no_excuse() -> None:
+def test_protocol_that_assumes_nothing_has_no_assumption_to_break() -> None:
     """Raft needs no clocks: whatever they do, a violation is a bug."""
     faults: list[dict[str, Any]] = [
         {"at": "5s", "clock": {"of": "n1", "rate": "50%"}},
@@ -199,14 +199,14 @@ def test_wall_clock_that_is_wrong() -> None:
     )
 
 
-def test_lying_disk_excuses_only_a_protocol_that_needs_it() -> None:
+def test_lying_disk_breaks_only_the_assumption_of_stable_storage() -> None:
     lies = {"at": "3s", "disk": {"of": "all", "lying": True}}
 
     assert judged(assuming(Assumptions(), lies), 9000)[0].startswith("stable storage")
     assert judged(assuming(Assumptions(stable_storage=False), lies), 9000) == ("", "")
 
 
-def test_parameters_that_break_a_rule_are_an_excuse() -> None:
+def test_parameters_that_break_a_rule_are_beyond_the_assumptions() -> None:
     """Counting a lease from the reply is refused, and with `unsafe: true` it is outside."""
     cluster = lock(protocol={**LOCK, "validity_from": "reply", "unsafe": True})
 
@@ -255,17 +255,17 @@ def test_examples_in_the_docstrings() -> None:
 @pytest.mark.parametrize("stable_storage", [True, False])
 @pytest.mark.parametrize("crashed", [["n1"], ["n1", "n2"]])
 def test_more_nodes_down_than_the_protocol_tolerates(crashed: list[str], stable_storage: bool) -> None:
-    """The excuse for a violation says how many there were."""
+    """The broken assumption says how many nodes were down."""
     assumptions = Assumptions(stable_storage=stable_storage, down_at_once=1)
     crash = {"at": "2s", "crash": crashed, "restart_after": "100ms"}
-    excuse = "2 nodes were down at once; raft tolerates 1" if len(crashed) == 2 else ""
+    broken = "2 nodes were down at once; raft tolerates 1" if len(crashed) == 2 else ""
 
-    assert judged(assuming(assumptions, crash), 9000) == (excuse, "")
+    assert judged(assuming(assumptions, crash), 9000) == (broken, "")
 
 
-@pytest.mark.parametrize(("stable_storage", "is_excused"), [(True, False), (False, True)])
+@pytest.mark.parametrize(("stable_storage", "is_beyond"), [(True, False), (False, True)])
 def test_without_stable_storage_a_node_is_down_until_it_knows_a_leader(
-    stable_storage: bool, is_excused: bool
+    stable_storage: bool, is_beyond: bool
 ) -> None:
     """n1 has restarted when n2 crashes, but is isolated and has not heard of a leader."""
     faults = (
@@ -273,9 +273,9 @@ def test_without_stable_storage_a_node_is_down_until_it_knows_a_leader(
         {"at": "2s", "isolate": "n1", "for": "3s"},
         {"at": "3s", "crash": "n2", "restart_after": "100ms"},
     )
-    excuse, _ = judged(assuming(Assumptions(stable_storage=stable_storage, down_at_once=1), *faults), 9000)
+    broken, _ = judged(assuming(Assumptions(stable_storage=stable_storage, down_at_once=1), *faults), 9000)
 
-    assert bool(excuse) is is_excused
+    assert bool(broken) is is_beyond
 
 
 @pytest.mark.parametrize(("pause", "violated"), [("100ms", {"exclusive_leadership"}), ("300ms", set())])

@@ -85,7 +85,7 @@ def test_a_command_that_commits_late_is_a_stall() -> None:
 
 
 def test_a_commit_of_several_commands_is_one_stall() -> None:
-    """From when the oldest of them was issued."""
+    """The stall begins when the oldest of the commands was issued."""
     play = Play()
     play.at(0, "n1", "lead", 1)
     for ms in (10, 20, 30):
@@ -105,7 +105,7 @@ def test_what_waits_at_the_end_of_the_run_is_a_stall_if_it_waited_long_enough() 
 
 
 def test_what_an_old_leader_never_committed_is_a_stall() -> None:
-    """However short: since the oldest write was issued, nothing was served. The next leader is watched."""
+    """Even a short wait counts, from the oldest pending write on. The next leader is watched afresh."""
     play = Play()
     play.at(0, "n1", "lead", 1)
     play.at(10, "n1", "append", 0)

@@ -293,7 +293,7 @@ class NeedsWitness(QuorumRules):
         (NeedsWitness(), "n3", []),
     ],
 )
-def test_a_protocol_that_never_elects_is_excused_only_by_its_own_rules(
+def test_a_protocol_that_never_elects_passes_only_if_its_own_rules_allow_it(
     rules: QuorumRules, dead: str, violated: list[str]
 ) -> None:
     """The trace has the same answer as the check."""

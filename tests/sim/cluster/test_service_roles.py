@@ -35,7 +35,7 @@ class Idle:
         """Nothing."""
 
 
-class Doubtful(Idle):
+class DeniesLeading(Idle):
     """A process that knows better than what it said last."""
 
     def leads(self) -> int | None:
@@ -159,9 +159,9 @@ def test_acquisition_order() -> None:
     assert (order.of(7), order.of(99)) == (2, 3)
 
 
-@pytest.mark.parametrize(("process", "expected"), [(Idle, 3), (Doubtful, None)])
+@pytest.mark.parametrize(("process", "expected"), [(Idle, 3), (DeniesLeading, None)])
 def test_a_process_is_asked_for_its_own_predicate(process: type[Idle], expected: int | None) -> None:
-    """Without one, what it said last counts; the recorded belief is what it said in any case."""
+    """A process without `leads` leads as it last declared. The trace always has what it declared."""
     cluster = play(world(process), (1, "n1", "lead", 3))
 
     assert cluster.nodes["n1"].leads() == expected

@@ -223,7 +223,7 @@ def test_500_resets_of_a_drifting_clock_leave_two_entries_at_most() -> None:
 
 
 def test_a_frozen_clock_fires_nothing_until_it_thaws() -> None:
-    """What was left is left still, however long it stood; the wall clock stands too."""
+    """A timer keeps its remaining time while the clock is frozen, and the wall clock stands still."""
     bench = Bench()
     bench.timer("before").set(S)
     bench.at(S // 4, bench.clock.freeze)

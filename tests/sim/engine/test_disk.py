@@ -92,7 +92,7 @@ def test_a_crash_loses_what_is_not_durable() -> None:
 
 
 def test_a_crash_leaves_nobody_to_tell() -> None:
-    """Until a new process listens."""
+    """After a crash, a completed fsync is reported to nobody until a new process listens."""
     bench = Bench()
     bench.at(0, bench.disk.crash)
     bench.save(1, 1)

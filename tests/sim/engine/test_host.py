@@ -38,7 +38,7 @@ def test_each_message_waits_for_the_saves_before_it_and_no_longer() -> None:
 
 
 def test_a_message_sent_later_waits_for_a_save_under_way() -> None:
-    """Until it is durable; from then on messages leave at once again."""
+    """The message leaves when the save is durable, and later messages leave at once."""
     world = World(disk=SLOW)
     world.at(MS, lambda: world.probes["n1"].host.save(Kept(1)))
     for at, number in ((3 * MS, 1), (6 * MS, 2), (7 * MS, 3)):

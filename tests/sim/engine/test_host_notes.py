@@ -13,7 +13,7 @@ from tests.support.world import World
 
 @pytest.mark.parametrize("kind", sorted(NOTES))
 def test_a_noter_says_what_a_note_says(kind: str) -> None:
-    """For every kind, to those who listened before it was made and to those who began later."""
+    """A noter of any kind reaches the listeners that subscribed before and after it was made."""
     world = World().start()
     host, heard = world.probes["n1"].host, []
 

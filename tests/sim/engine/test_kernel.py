@@ -69,7 +69,7 @@ def test_run_until_a_failed_event_raises_its_failure() -> None:
 
 
 def test_run_refuses_times_that_are_not_in_the_future() -> None:
-    """Now is too late already, as on SimPy."""
+    """As in SimPy, `run` refuses the present time as its end."""
     kernel = Kernel()
     kernel.run(5)
 
@@ -230,7 +230,7 @@ def test_seeded_keys_are_fair_between_two() -> None:
 
 @pytest.mark.parametrize("key", [0, 1, 2**61 - 1, 2**64 - 1])
 def test_seeded_keys_never_collide_and_stay_below_the_urgent_step(key: int) -> None:
-    """Distinct integers in [0, 2**61), across the wrap of the counter too."""
+    """The keys are distinct integers in [0, 2**61), even when the counter wraps around."""
     next_key = seeded_keys(count(key).__next__)
     keys = [next_key() for _ in range(20_000)]
 

@@ -40,7 +40,7 @@ def test_repetitions_are_queued_one_at_a_time(parts: dict[str, Any]) -> None:
 
 
 def test_jitter_beyond_the_period_loses_no_occurrence() -> None:
-    """From 10 ms to 990 ms there are 99; they overtake each other, and time must not run backwards."""
+    """All 99 occurrences from 10 ms to 990 ms begin in order of time, although jitter reorders them."""
     cluster = at(world([{"every": "10ms", "until": "1s", "jitter": "3s", **STEP}]), 5000)
     times = [record.at_ns for record in of(cluster, FaultStarted)]
 

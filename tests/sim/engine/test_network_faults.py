@@ -98,7 +98,7 @@ def test_overlapping_cuts_open_the_link_when_the_last_one_ends() -> None:
 
 
 def test_a_drop_upon_a_hold_drops_and_the_hold_goes_on_when_it_ends() -> None:
-    """1 held, 2 dropped, 3 and 4 held again."""
+    """Message 1 is held, message 2 is dropped, and messages 3 and 4 are held again."""
     steps = [(5, "hold", "a"), (15, "drop", "b"), (25, "heal", "b"), (45, "heal", "a")]
 
     assert [*USUAL[:1], (46, 1), (46, 3), (46, 4), *USUAL[5:]] == _arrivals_ms(steps)
@@ -181,7 +181,7 @@ def test_cut_messages_are_counted_and_recorded() -> None:
 
 
 def test_a_degraded_link_behaves_differently_until_it_is_restored() -> None:
-    """From 5 to 45 ms it takes 3 ms instead of 1."""
+    """From 5 ms to 45 ms, a message takes 3 ms instead of 1 ms."""
     expected = [*USUAL[:1], (13, 1), (23, 2), (33, 3), (43, 4), *USUAL[5:]]
 
     assert expected == _arrivals_ms([(5, "slow", "a"), (45, "restore", "a")])

@@ -27,7 +27,7 @@ def _pause(world: World, start: int, end: int, timers_first: bool, name: str = "
 @pytest.mark.parametrize("timers_first", [True, False])
 @pytest.mark.parametrize("seeded_ties", [True, False])
 def test_a_pause_queues_arrivals_and_delays_timers_to_its_end(timers_first: bool, seeded_ties: bool) -> None:
-    """Nothing runs; on resume everything at once, the timers before or after the messages, each in order."""
+    """A resumed process handles its timers before or after its messages, and each of them in order."""
     world = World(seeded_ties=seeded_ties).start()
     probe, seen = world.probes["n2"], []
     world.on_message = lambda probe, source, message: seen.append((world.now, message.number))
@@ -71,7 +71,7 @@ def test_a_late_timer_that_a_message_read_first_resets_or_cancels_does_not_fire(
 
 
 def test_a_timer_first_fires_although_a_message_would_have_reset_it() -> None:
-    """The other order: the node campaigns although a heartbeat waits in its buffer."""
+    """If timers come first, the node campaigns although a heartbeat waits in its buffer."""
     world = World().start()
     timer = world.probes["n2"].alarm("election")
     timer.set(20 * MS)

@@ -140,7 +140,7 @@ def test_a_codec_takes_the_integer_fields_of_a_message() -> None:
 
 
 def test_listeners_are_called_in_order_of_subscription() -> None:
-    """Those to all nodes, also subscribed later, and those to one node."""
+    """Listeners to all nodes and listeners to one node share one order."""
     trace = Trace(Kernel(), "digest")
     told: list[tuple[Any, ...]] = []
 

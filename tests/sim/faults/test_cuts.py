@@ -46,7 +46,7 @@ def test_node_in_no_group_keeps_all_links() -> None:
 
 
 def test_a_partition_with_thousands_of_sides() -> None:
-    """From a corrupt file. To compare each side with each other one takes minutes."""
+    """A corrupt file may have this many sides, and comparing them in pairs would take minutes."""
     cut = cuts.between_groups([["n1", "n2"]] * 20_000 + [["n3"]])
 
     assert set(FIVE) - neighbours(cut, "n1") == {"n3"}

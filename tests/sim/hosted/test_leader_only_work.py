@@ -187,7 +187,7 @@ def test_an_election_on_a_listed_server_is_refused() -> None:
 
 
 def test_an_unknown_server_is_refused() -> None:
-    """Nothing would be checked."""
+    """A name in `writes` that is not a server would leave every request unchecked."""
     with pytest.raises(UserError, match="nor a key of `servers`"):
         leadersim.service(jobs.main, writes=["store"])
 

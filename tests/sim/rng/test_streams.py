@@ -145,7 +145,7 @@ def test_randrange_is_uniform(start: int, stop: int) -> None:
 
 @given(U64, st.integers(-(2**62), 2**62), st.integers(1, 2**62))
 def test_randrange_stays_within(key: int, start: int, width: int) -> None:
-    """start <= draw < stop, for the widest ranges too."""
+    """Every draw is at least `start` and below `stop`, even in the widest ranges."""
     stream = Stream(key)
     assert all(start <= stream.randrange(start, start + width) < start + width for _ in range(6))
 

@@ -58,7 +58,7 @@ def test_preset_sets_what_it_names() -> None:
 
 
 def test_preset_yields_to_explicit_keys() -> None:
-    """Whatever the order in which they are written."""
+    """A key of the block overrides the preset, whether it is written before or after it."""
     choice = from_dict(scenario(ttl="2s", preset="product-1", tries=5)).protocol
 
     assert choice.parameters == Parameters(ttl=2000 * MS, tries=5)
@@ -80,7 +80,7 @@ def test_preset_is_an_unknown_key_where_there_are_none() -> None:
 
 
 def test_rules_are_checked_on_what_results() -> None:
-    """A preset does not excuse what is broken beside it."""
+    """The other keys of a block with a preset must still keep the protocol's rules."""
     assert "tries must not be 13" in message(preset="product-1", tries=13)
 
 
@@ -101,7 +101,7 @@ def test_presets_of_all_protocols_are_sound() -> None:
 
 
 def test_the_preset_of_a_replaced_protocol_is_dropped() -> None:
-    """Like its other settings, even if the new protocol has presets of its own."""
+    """The preset is dropped like an unknown setting, even if the new protocol has presets of its own."""
     values = {"duration": "1min", "protocol": {"name": "etcd-cluster", "preset": "etcd-3.5"}}
 
     assert from_dict(values, protocol="kubernetes").dropped == ("preset",)

@@ -121,6 +121,6 @@ def test_instants_groups_by_time() -> None:
 
 
 def test_records_must_begin_with_the_start_of_the_run() -> None:
-    """Without it nobody knows who takes part."""
+    """Only `RunStarted` says which nodes take part."""
     with pytest.raises(ValueError, match="begin with RunStarted"):
         started(recorded()[1:])

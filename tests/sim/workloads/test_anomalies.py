@@ -135,7 +135,7 @@ def test_job_is_late_only_beyond_its_work() -> None:
     assert (found["late_starts"], found["late_start.max"], found["jobs_missed"]) == (1, 150 * MS, 0)
 
 
-def test_only_the_first_election_excuses_jobs() -> None:
+def test_only_jobs_before_the_first_election_are_left_out() -> None:
     """Jobs 1 and 2 are due before the first leader. Jobs 3 and 4 are due before the second."""
     bench = executor(fenced=False)
     bench.read(2500, "n1", 1, "last job")

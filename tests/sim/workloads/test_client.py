@@ -117,7 +117,7 @@ def test_clients_find_the_majority_whoever_is_cut_off_with_the_leader(companion:
 
 
 def test_loyal_client_asks_the_same_server_again() -> None:
-    """Whatever that says of the leader: so a leader that was deposed keeps being asked."""
+    """A loyal client ignores redirects, so it keeps asking a leader that was deposed."""
     bench = Bench(loyal=True)
     bench.answer(110, "n1", "not_leader", "n3")
     at(bench.cluster, 500)
@@ -229,7 +229,7 @@ def test_unanswered_command_may_have_been_done() -> None:
 
 
 @pytest.mark.parametrize("outcome", ["unknown", "refused"])
-def test_doubt_stays_even_if_everybody_declines_afterwards(outcome: str) -> None:
+def test_an_outcome_stays_unknown_even_if_everybody_declines_afterwards(outcome: str) -> None:
     """A deposed leader cannot tell; a machine without process does not say which attempt it refused."""
     bench = Bench(rate="1/s")
     if outcome == "refused":

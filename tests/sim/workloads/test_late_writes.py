@@ -143,7 +143,7 @@ def test_explanation_tells_that_the_write_was_sent_in_time_and_arrived_late(prot
 @pytest.mark.parametrize(
     ("protocol", "status"), [("zookeeper-election", "unsafe_as_expected"), ("lock-server", "fail")]
 )
-def test_an_example_does_not_excuse_the_protocol_that_replaces_its_own(protocol: str, status: str) -> None:
+def test_another_protocol_does_not_inherit_the_allowances_of_an_example(protocol: str, status: str) -> None:
     assert run(load("killed-and-cut-off", protocol=protocol)).verdict.status == status
 
 
