@@ -109,7 +109,7 @@ class NodeTimer:
     due before the deadline requeues itself, so 500 resets leave one entry instead of 500.
     """
 
-    __slots__ = ("_clock", "_deadline", "_entry", "_held", "_kernel", "callback", "divert", "name")
+    __slots__ = ("_clock", "_entry", "_held", "_kernel", "callback", "deadline", "divert", "name")
 
     def __init__(self, name: str, kernel: Kernel, clock: Clock, callback: Callable[[], None]) -> None:
         self.name = name
@@ -117,7 +117,7 @@ class NodeTimer:
         self.divert: Callable[[NodeTimer], None] | None = None  # if set, called instead of the callback
         self._kernel = kernel
         self._clock = clock
-        self._deadline = -1  # -1: not set
+        self.deadline = -1  # the true time at which it fires; negative if it is not set
         self._entry = _NEVER  # the time of the live queue entry
         self._held = 0  # the remaining time while the clock is frozen
         clock.timers.append(self)
@@ -132,48 +132,43 @@ class NodeTimer:
             else:  # rounded up: no timer may fire before its time
                 after_ns = -(-after_ns * BILLION // (BILLION + rate_ppb))
         kernel = self._kernel
-        self._deadline = deadline = kernel._now + after_ns
+        self.deadline = deadline = kernel._now + after_ns
         if deadline < self._entry:
             self._entry = deadline
             heappush(kernel.queue, (deadline, kernel.next_key(), self._due, deadline))
 
     def cancel(self) -> None:
         """Stop the timer."""
-        self._deadline = -1
-
-    @property
-    def deadline(self) -> int:
-        """The true time at which the timer fires, in nanoseconds. It is negative if the timer is not set."""
-        return self._deadline
+        self.deadline = -1
 
     def local_left(self) -> int | None:
         """Return the remaining local nanoseconds, or None if the timer is not set."""
-        if self._deadline < 0:
+        if self.deadline < 0:
             return None
         if self._clock.rate_ppb == STOPPED_PPB:
             return self._held
-        left = self._deadline - self._kernel._now
+        left = self.deadline - self._kernel._now
         # Rounded up, as in `set`: no change of rate may make a timer fire before its time.
         return -(-left * (BILLION + self._clock.rate_ppb) // BILLION)
 
     def postpone(self) -> None:
         """Mark the timer as overdue. Setting or cancelling it clears the mark."""
-        self._deadline = _OVERDUE
+        self.deadline = _OVERDUE
 
     def take_overdue(self) -> bool:
         """Return whether the timer is marked as overdue, and clear the mark."""
-        overdue = self._deadline == _OVERDUE
+        overdue = self.deadline == _OVERDUE
         if overdue:
-            self._deadline = -1
+            self.deadline = -1
         return overdue
 
     def _due(self, entry: int) -> None:
         if entry != self._entry:
             return
         self._entry = _NEVER
-        deadline = self._deadline
+        deadline = self.deadline
         if deadline == entry:
-            self._deadline = -1
+            self.deadline = -1
             if self.divert is None:
                 self.callback()
             else:

@@ -305,17 +305,14 @@ def _run_once(channel: Connection) -> NoReturn:
 def _outcome(request: _RunRequest[Any]) -> Any:
     """Return the result of a run, or the exception that the client is to raise."""
     from sim.hosted import stdlib_patches
-    from sim.hosted.process import HostedProcess
 
     sys.dont_write_bytecode = True
-    scenario = request.scenario
     stdlib_patches.ServiceOutput.shown = request.echo
-    HostedProcess.fenced = scenario.is_fenced
     _start_watchdog()
     gc.disable()  # else a killed program's `finally` blocks could run during another program's turn
     try:
         with run_limits.time_limit(request.time_left_s):
-            return request.run(scenario, request.seed)
+            return request.run(request.scenario, request.seed)
     except OutOfTime as error:
         return error
     except Exception as error:

@@ -47,8 +47,6 @@ class HostedProcess:
     leaderships = 0
     """The highest term of this run. It numbers the leaderships of a service without fencing tokens."""
     instances: list[HostedProcess] = []  # noqa: RUF012  keeps finalizers of killed programs from running
-    fenced = False
-    """Whether the external store of this run checks fencing tokens."""
     uses_leading = False
     """Whether any copy has called `leading`. Until then, the calls of listed functions show who leads."""
 
@@ -256,7 +254,7 @@ class HostedProcess:
             self._expiry.set(belief.remaining_ns)
         if belief.token is not None:
             return belief.token
-        if HostedProcess.fenced:
+        if self._node.trace.events[0].fenced:
             raise UserError(
                 "workload.fenced: this service has no fencing tokens; name them with `leading(token=...)`"
             )
