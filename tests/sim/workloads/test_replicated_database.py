@@ -38,7 +38,7 @@ def test_clients_that_stay_with_the_old_primary_lose_all_its_writes() -> None:
     assert result.metrics["election_time"] == 5
     assert result.metrics["failover_time"] == pytest.approx(10.1, abs=0.1)  # the first write after 20 s
     assert result.metrics["downtime"] == pytest.approx(0.1, abs=0.1)
-    assert format_seconds(result.metrics["lost_write_period"]) in writes[1]
+    assert format_seconds(result.metrics["lost_write_period"] or 0) in writes[1]
     assert "no-health-check" in codes(result.summary)
 
 
