@@ -786,8 +786,6 @@ class ProtocolSpec:
     restart: RestartPolicy = "systemd"
 
     def __post_init__(self) -> None:
-        if not self.roles or len({role.name for role in self.roles}) < len(self.roles):
-            raise ValueError("a protocol has a role of contenders, a role of servers, or one of each")
         for declared in fields(self.parameters):
             if "unit" not in declared.metadata:
                 name = f"{self.parameters.__name__}.{declared.name}"

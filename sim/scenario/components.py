@@ -255,6 +255,8 @@ def _protocol(written: Any, context: Context) -> Component:
         if not 1 <= count <= NODES_MAX:
             raise ValueError(f"found {count} {role.name}s, expected 1 to {NODES_MAX}")
         roles[f"{role.name}s"] = tuple(f"{role.prefix}{i}" for i in range(1, count + 1))
+    if not roles or len(roles) < len(component.spec.roles):
+        raise ValueError("a protocol needs a role of contenders, a role of servers, or one of each")
     # If a protocol declares only one of the two roles, the same nodes play both.
     contenders = roles.get("contenders") or roles["servers"]
     servers = roles.get("servers") or contenders

@@ -242,5 +242,12 @@ def test_a_mistake_in_a_spec_is_raised_where_the_spec_is_made() -> None:
         replace(lease.SPEC.roles[0], count=1)  # type: ignore[arg-type]
     with pytest.raises(ValueError, match="replica"):
         replace(lease.SPEC.roles[0], name="replica")  # type: ignore[arg-type]
-    with pytest.raises(ValueError, match="role"):
-        replace(lease.SPEC, roles=lease.SPEC.roles[:1] * 2)
+
+
+ONE_ROLE_TWICE = replace(lease.SPEC, roles=lease.SPEC.roles[:1] * 2)
+
+
+def test_two_roles_of_one_name_are_refused() -> None:
+    """The nodes of the first would be missing from the group."""
+    with pytest.raises(UserError, match="one of each"):
+        leadersim.run("04-lease", protocol=f"{__name__}:ONE_ROLE_TWICE")
