@@ -352,7 +352,8 @@ class SingleRuns:
             self.kept.append(result)
         try:
             if (folder := self.request.folder) is not None:
-                name = f"{result.name}-{result.protocol}-{seed}".replace(":", "-")  # Windows allows no colon
+                name = f"{scenario.name}-{scenario.protocol.name}-{seed}"
+                name = name.replace(":", "-")  # Windows allows no colon
                 result.write(folder / name if len(self.scenarios) > 1 else folder)
                 self.saved += 1
         finally:  # print the result even if the disk is full
