@@ -11,7 +11,6 @@ from operator import attrgetter
 from sim.trace.cluster_state import State
 from sim.trace.records import (
     Campaigned,
-    ClockChanged,
     Crashed,
     FaultEnded,
     FaultStarted,
@@ -194,12 +193,9 @@ def fault_spans(records: Sequence[Record]) -> list[FaultSpan]:
     """Return every occurrence of a fault, ordered by its start. An instantaneous fault has no duration."""
     occurrences: list[FaultSpan] = []
     active: dict[tuple[int, tuple[str, ...]], list[FaultStarted]] = {}
-    # A clock step has no FaultEnded event.
-    steps = {(r.at_ns, r.node) for r in records if type(r) is ClockChanged and r.step_ns}
     for record in records:
         if type(record) is FaultStarted:
-            is_step = record.category == "clock" and any((record.at_ns, n) in steps for n in record.targets)
-            if record.at_once or is_step:
+            if record.at_once:
                 occurrences.append(FaultSpan(record, record.at_ns))
             else:
                 active.setdefault((record.fault, record.targets), []).append(record)

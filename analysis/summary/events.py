@@ -92,8 +92,9 @@ def events(facts: Facts) -> list[Event]:
         else:
             found.append(event)
     for outage in outages:
-        if nodes := [node for node, from_ns in interruptions if from_ns == outage.from_ns]:
-            interruption = interruptions.pop((nodes[-1], outage.from_ns))
+        simultaneous = [key for key in interruptions if key[1] == outage.from_ns]
+        if simultaneous:  # of several, the outage is listed after the last
+            interruption = interruptions.pop(simultaneous[-1])
             found.append(replace(_outage(outage), what=_interruption(interruption).what))
         # An effect is shown at the time of its fault, so an outage that began much later is its own event.
         elif outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:

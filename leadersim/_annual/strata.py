@@ -227,11 +227,11 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
         return measure(incidents, number, ANYONE[0])
     figures = dict.fromkeys(incidents.anomalies, 0) | figures_of(metrics, first_ns)
     row: Row = {
+        "cause": stratum.cause,
+        "who": who or stratum.who,
         "seed": number,
         "recovery_factor": recovery_factor,
         "missed": missed,
-        "cause": stratum.cause,
-        "who": who or stratum.who,
         **_judged(metrics, figures),
         **figures,
     }

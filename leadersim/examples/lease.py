@@ -122,6 +122,7 @@ class Contender:
         self.parameters = parameters
 
         self.token: int | None = None  # while it leads
+        self.expires_at = host.now()
         self.incarnation = host.random.randrange(1_000_000_000)
 
         self.request_timer = host.timer("request", self.ask)
@@ -145,9 +146,13 @@ class Contender:
         """Lead until the lease may have expired at the server."""
         # In the worst case, this node's clock is slow and the server's is fast.
         margin = 2 * self.parameters.ttl * MAX_DRIFT_PPM // 1_000_000
-        remaining = reply.asked_at + self.parameters.ttl - margin - self.host.now()
+        expires_at = reply.asked_at + self.parameters.ttl - margin
+        remaining = expires_at - self.host.now()
         if reply.incarnation != self.incarnation or remaining <= 0:
             return
+        if expires_at < self.expires_at:  # the grant for a later request has overtaken this one
+            return
+        self.expires_at = expires_at
         self.expiry_timer.set(remaining)
         if self.token != reply.token:
             self.token = reply.token

@@ -15,11 +15,10 @@ from protocols.api import NOTES, Handler, Process, RestartPolicy, Storage
 from protocols.tcp import Stack
 from sim.engine.clock import Clock, NodeTimer
 from sim.engine.disk import Disk, DiskFull
-from sim.engine.handlers import check_handlers, on_class
+from sim.engine.handlers import check_handlers, on_class, unknown_note
 from sim.engine.kernel import Call
 from sim.engine.network.network import loopback
 from sim.engine.supervisor import Supervisor
-from sim.errors import is_our_module
 from sim.rng.sampling import Sampler
 from sim.trace.records import (
     Crashed,
@@ -208,8 +207,7 @@ class Node:
         routes[self.name] = loopback(self, self.kernel)
         self.host = host = NodeHost(self, routes, self._random)
         self.process = process = self._create(host, self.disk.image.copy())
-        if not is_our_module(type(process).__module__):
-            check_handlers(process)
+        check_handlers(process)
         self._table = {**process.handlers, **self.tcp.handlers, _Wakeup: _on_wakeup, type: on_class}
         self.handlers = self._running_table()
         self.trace.happened(Started(self.now, self.name, self.incarnation), self.incarnation)
@@ -614,7 +612,7 @@ class NodeHost:
     def note(self, kind: str, *values: Any) -> None:
         """Call the listeners to `kind`."""
         if kind not in NOTES:
-            raise ValueError(f"unknown kind of note {kind!r}; expected one of {', '.join(NOTES)}")
+            raise unknown_note(kind)
         for listener in self._listeners[kind]:
             listener(self.id, *values)
 

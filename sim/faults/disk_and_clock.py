@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, Self
 
@@ -14,7 +15,7 @@ from sim.rng.distributions import Distribution
 from sim.schema.base import Model, RateError, SignedDuration, validation_error
 from sim.schema.distributions import DurationDistribution, FsyncDistribution
 from sim.schema.selectors import Nodes, Targets
-from sim.trace.records import ClockChanged
+from sim.trace.records import ClockChanged, FaultStarted
 
 if TYPE_CHECKING:
     from sim.engine.disk import Disk
@@ -190,6 +191,10 @@ class ClockFault(Fault):
             speed = "slow" if rate < 0 else "fast"
             return f"{clocks} began to run {amount} {speed}"
         return f"{clocks} stopped"
+
+    def record(self, on: ActiveFault) -> FaultStarted:
+        """Return the trace event, which for a step says that it is instantaneous."""
+        return replace(super().record(on), at_once=not self.lasts)
 
     def begin(self, on: ActiveFault) -> None:
         """Apply the fault to the clocks of each target."""

@@ -20,6 +20,7 @@ from typing import Any, Literal, NamedTuple
 
 from protocols import tcp
 from protocols.api import (
+    NOTES,
     ChangeMembers,
     NodeId,
     ProtocolSpec,
@@ -32,6 +33,7 @@ from protocols.api import (
 from protocols.testing import group_of
 from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
 from sim.engine.clock import BILLION, WALL_EPOCH_NS
+from sim.engine.handlers import unknown_note
 from sim.engine.run_limits import check_time
 from sim.rng.streams import Seed
 from sim.steps.world import CALLS_MAX, EndlessStep, StepWorld
@@ -200,7 +202,6 @@ class StepHost:
         self.exit = partial(world.exit, node)
         self.lead = partial(world.lead, node)
         self.follow = partial(world.follow, node)
-        self.note = partial(world.note, node)
         self.after_saves = partial(world.after_saves, node)
         self.transmit = partial(execution.transmit, node)
         self.tcp = tcp.Stack(self, self.now, lambda name, callback: _NeverFires())
@@ -216,6 +217,12 @@ class StepHost:
     def timer(self, name: str, callback: Callable[[], None]) -> _Timer:
         """Return the timer with this name. An existing timer keeps its callback."""
         return self.timers.setdefault(name, _Timer(self, name, callback))
+
+    def note(self, kind: str, *values: Any) -> None:
+        """Report an event of the protocol."""
+        if kind not in NOTES:
+            raise unknown_note(kind)
+        self.execution.world.note(self.id, kind, *values)
 
     def noter(self, kind: str) -> Callable[..., None]:
         """Return a function that reports events of one kind."""
@@ -444,7 +451,7 @@ class Execution:
                 raise EndlessStep(f"the timer '{name}' of {machine.id} keeps firing")
             self.now_ns = max(self.now_ns, machine.due.pop(name))
             self._count_event()
-            machine.note("fired", name)
+            self.world.note(machine.id, "fired", name)
             machine.timers[name].callback()
             self.world.finish_step()
             if timer == last:

@@ -10,6 +10,7 @@ from typing import Any
 
 from protocols.api import Group, Handler, Host, NodeId, Process, ProtocolSpec, ReplicatedLog
 from sim import invariants
+from sim.engine.handlers import check_handlers, on_class
 from sim.engine.kernel import Livelock
 from sim.engine.node import Terms
 
@@ -110,6 +111,7 @@ class StepWorld:
         node = host.id
         self._hosts[node] = host
         process = self.roles[node].create(host, self.group, self.parameters, self.storages[node].copy())
+        check_handlers(process)
         self.processes[node], self.handlers[node] = process, process.handlers
         self.note(node, "started", self._starts[node])
         self._starts[node] += 1
@@ -143,6 +145,8 @@ class StepWorld:
         handler = self.handlers[node].get(type(message))
         if handler is not None:
             handler(source, message)
+        elif type(message) is type:
+            on_class(source, message)
 
     def finish_step(self) -> None:
         """Make the calls that were waiting for a handler to return. Raise `EndlessStep` in a loop."""

@@ -136,21 +136,23 @@ class Claim:
         self._node = node
         self._ask = ask  # sends an `OwnerQuery`
         self._known: Admitted | None = None
-        self._attempt: dict[int, int | None] = {}  # the expected predecessor, by the latest token
+        self._token: int | None = None  # of the latest attempt
+        self._predecessor: int | None = None  # that this attempt expects
         self._poll_timer = node.host.timer("ask for the owner", self._on_poll)
         self._poll_timer.set(0)
 
     def begin(self, token: int) -> None:
         """Fix the expected predecessor, because the protocol starts to acquire the lock under `token`."""
-        self._attempt = {token: None if self._known is None else self._known.token}
+        self._token = token
+        self._predecessor = None if self._known is None else self._known.token
 
     def has_begun(self, token: int) -> bool:
         """Return whether the protocol has announced the attempt to acquire the lock under `token`."""
-        return token in self._attempt
+        return token == self._token
 
     def expected(self, token: int) -> int | None:
         """Return the expected predecessor of the leadership with this token, or None if it is unknown."""
-        return self._attempt.get(token)
+        return self._predecessor if self.has_begun(token) else None
 
     def answered(self, term: int, accepted: bool, admitted: Admitted) -> None:
         """Learn the owner from a reply, and resign if the resource rejected the current leadership."""

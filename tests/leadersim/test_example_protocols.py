@@ -16,7 +16,8 @@ import pytest
 import leadersim
 from leadersim.errors import UserError
 from leadersim.examples import lease, raft, zookeeper
-from leadersim.protocol import MS, NodeId, ProtocolSpec
+from leadersim.protocol import MS, EmptyStorage, Group, NodeId, ProtocolSpec
+from leadersim.testing import RecordingHost
 from sim.trace.records import Led
 
 SEEDS = 100
@@ -57,6 +58,17 @@ def test_the_lease_is_acquired_although_replies_are_slower_than_the_polling() ->
     scenario = {"duration": "5s", "protocol": name_of(lease), "network": {"latency": "600ms"}}
 
     assert leadersim.run(scenario).metrics["detail.leaderships"] == 1
+
+
+def test_a_late_grant_does_not_shorten_the_lease() -> None:
+    """The second grant answers the earlier request."""
+    host = RecordingHost("n1")
+    contender = lease.Contender(host, Group(("n1",), ("s1",)), lease.Parameters(), EmptyStorage())
+    contender.on_granted("s1", lease.Granted(contender.incarnation, host.now(), token=1))
+    assert host.take()
+
+    contender.on_granted("s1", lease.Granted(contender.incarnation, host.now() - MS, token=1))
+    assert host.take() == []
 
 
 def election_times(protocol: dict[str, Any]) -> list[float]:
@@ -220,6 +232,15 @@ def test_a_message_that_cannot_reach_its_handler_is_the_users_error(name: str, c
     """It is neither ignored nor reported as a bug in leadersim."""
     with pytest.raises(UserError, match=culprit):
         leadersim.run("04-lease", protocol=f"{__name__}:{name}")
+
+
+def test_a_step_file_finds_these_mistakes_too(tmp_path: Path) -> None:
+    """Steps run the processes in another engine."""
+    path = tmp_path / "steps.yaml"
+    path.write_text(f"protocol: {__name__}:WITHOUT_SOURCE\nsteps: [{{node: n1, timer: request}}]", "utf-8")
+    replayed = leadersim.replay(path)
+
+    assert (replayed.status, "on_granted" in str(replayed)) == ("fail", True)
 
 
 @pytest.mark.slow
