@@ -100,7 +100,9 @@ def leader_changes(
         old, new, lost_ns = replacement
         contact_ns = contacts.get((lost_ns, old.node), lost_ns)  # missing only if an exception ended the run
         silent_ns = min(contact_ns, _stalled_since(stalls, old, lost_ns))
-        if silent_ns <= old.since_ns:  # some leaders need no contact, so the lack of any says nothing
+        # A leader that has heard from nobody since its election may not need to, as in Bully. Its last
+        # contact then does not tell when it failed, and the latest fault is the best estimate.
+        if silent_ns <= old.since_ns:
             silent_ns = _latest_fault_ns(history, old.since_ns, lost_ns)
         known = _known_onset(start, line, history, replacement)
         onset_ns, fault = known or Onset(silent_ns, None)

@@ -3,6 +3,9 @@
 To add a metric, write one function in this module and decorate it with `metric`. It then appears in
 `leadersim show metrics`, `expect:`, sweeps, tables and reports, in the order of declaration.
 
+`facts.of(Led)` gives the trace events of a class. Messages, timers and client operations are not among them,
+because a metric must be the same at every trace level; `facts.run.costs` and `facts.run.tally` count those.
+
 Headline metrics have short names. All other names start with `detail.` and are shown with `--verbose`. A
 metric is None if the run had nothing to measure, such as `failover_time` in a run without a leader change.
 
@@ -16,7 +19,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from math import inf
-from typing import TypeVar
+from typing import TypeVar, get_args
 
 from analysis import linearizability
 from analysis.formatting import format_value
@@ -84,8 +87,10 @@ def metric(
         label: A name under which the main table of a run, of many runs and of a comparison shows it.
 
     Raises:
-        ValueError: A metric of that name already exists.
+        ValueError: The unit is unknown, or a metric of that name already exists.
     """
+    if unit not in get_args(MetricUnit):
+        raise ValueError(f"the unit of {name} must be one of {', '.join(get_args(MetricUnit))}")
 
     def register(compute: _Compute) -> _Compute:
         if name in METRICS:
@@ -309,8 +314,8 @@ def recoveries_timed_out(facts: Facts) -> Value:
 @metric("leadership_lost", unit="count")
 def leadership_lost(facts: Facts) -> Value:
     """Times that a leader lost its leadership, even if it regained it; releasing a lock does not count."""
-    led = facts.leaderships
-    ended = sum(leadership.ended_by != "end" for leadership in led)
+    # A leader that enters a new term without stepping down, as some leases do to renew, has lost nothing.
+    ended = sum(leadership.ended_by not in ("end", "new term") for leadership in facts.leaderships)
     stale_at_end = (
         bool(facts.timeline.stale_leader) and facts.timeline.stale_leader[-1][1] == facts.duration_ns
     )

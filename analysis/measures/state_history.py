@@ -181,6 +181,8 @@ class FaultSpan:
     @property
     def is_visible_without_requests(self) -> bool:
         """Whether it harms clients only through processes, links and leaders, which every run records."""
+        if self.start.custom:  # it can do anything, whatever its category says
+            return False
         return self.can_impair or self.start.category in ("clock", "admin", "heal", "restart")
 
     @property

@@ -496,6 +496,8 @@ class Node:
             if self.token is not None:
                 return  # it has renewed its lease
             token = self.terms.invent_token()
+        elif not hasattr(token, "__index__"):
+            raise TypeError(f"a term is an integer, not {token!r}; encode a ballot as round * nodes + index")
         self.token = token
         self.leading_term = term = self.terms.begin(token)
         led = Led if self.contends else ServiceLed

@@ -555,5 +555,7 @@ class ActiveFault:
             pairs: The links, as (source, target) names.
             mode: "drop" loses their messages; "hold" delivers them when the links are healed.
         """
+        if mode not in ("drop", "hold"):
+            raise ValueError(f'the mode of a cut is "drop" or "hold", not {mode!r}')
         self.world.network.cut(self, pairs, mode)
         self.at_end(lambda: self.world.network.heal(self))

@@ -9,7 +9,7 @@ from pydantic import GetCoreSchemaHandler, GetJsonSchemaHandler
 from pydantic_core import CoreSchema, core_schema
 
 from sim.faults.base import TIMING_OPTIONS, TIMINGS, Fault
-from sim.faults.registry import FAULTS, NAME, imported_fault
+from sim.faults.registry import FAULTS, NAME, imported_fault, redefinition
 from sim.schema.base import SHARED, Context, ErrorAt, nearest, validation_error
 from sim.schema.quantities import DURATION_MAX_NS, describe, written_duration
 from sim.schema.selectors import EACH
@@ -80,11 +80,8 @@ def _named(target: Any, context: Context) -> type[Fault]:
         kind = imported_fault(target)
     except (LookupError, ImportError) as error:
         raise validation_error([((NAME,), f"unknown fault '{target}': {error.args[0]}")]) from None
-    common = {name: info for name, info in Fault.model_fields.items() if name != "for_"}
-    taken = [name for name in common if kind.model_fields[name].description != common[name].description]
-    if taken:
-        text = f"{target} redefines {', '.join(taken)}, which every fault has; choose another name"
-        raise validation_error([((NAME,), text)])
+    if problem := redefinition(kind):
+        raise validation_error([((NAME,), f"{target} {problem}")])
     return kind
 
 

@@ -9,8 +9,25 @@ from protocols.registry import imported
 from sim.faults import admin, disk_and_clock, network, process
 from sim.faults.base import Fault
 
+
+def redefinition(kind: type[Fault]) -> str:
+    """Return a clause that says which of the keys of all faults a class has redefined, or ""."""
+    common = {name: info for name, info in Fault.model_fields.items() if name != "for_"}
+    taken = [name for name in common if kind.model_fields[name].description != common[name].description]
+    return f"redefines {', '.join(taken)}, which every fault has; choose another name" if taken else ""
+
+
+def _key_of(kind: type[Fault]) -> str:
+    """Return the key that selects a built-in fault. Raise TypeError if no scenario could use the class."""
+    if problem := redefinition(kind):
+        raise TypeError(f"{kind.__name__} {problem}")
+    if kind.main_key() != kind.name:
+        raise TypeError(f"the first field of {kind.__name__} must be `{kind.name}`, its key in `faults:`")
+    return kind.name
+
+
 FAULTS: dict[str, type[Fault]] = {
-    kind.name: kind
+    _key_of(kind): kind
     for module in (process, admin, network, disk_and_clock)
     for kind in vars(module).values()
     if isinstance(kind, type) and issubclass(kind, Fault) and kind.begin is not Fault.begin

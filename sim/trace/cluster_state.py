@@ -7,6 +7,9 @@ Two questions about a leader are kept apart:
 - Is it *effective*, that is, does a client reach it, and would its writes be accepted? This decides
   availability.
 
+Only a leader that is *ready* can be effective. It is ready from its election on or, if it has a replicated
+log, from its first commit. The record `Served` marks that instant.
+
 An isolated leader is impaired and not effective. The holder of a lease that is cut off only from the lock
 server is impaired, and remains effective until it steps down.
 """
@@ -135,7 +138,7 @@ class State:
         ]
 
     def is_change_due(self) -> bool:
-        """Return whether no running leader is ready, or only an impaired one without a successor."""
+        """Return whether an election is still to come: no ready leader runs, or the only one is impaired."""
         ready = [node for node, term in self.leader_terms.items() if (node, term) in self._ready]
         running = [node for node in ready if node in self.running]
         return len(running) < 2 and all(map(self.is_impaired, running))

@@ -12,6 +12,7 @@ from analysis.measures.facts import Facts
 from analysis.summary.events import events
 from leadersim import run
 from leadersim._diagnosis.chain import causal_chain
+from leadersim.faults import ActiveFault, Fault
 from sim.errors import ScenarioError, UserError
 from sim.trace.records import Crashed, FaultEnded, FaultStarted, Started
 from tests.support.paths import ROOT
@@ -182,3 +183,32 @@ def test_the_events_have_the_crash_of_the_liveness_check() -> None:
     result = run({"duration": "5s", "protocol": "raft", "liveness": liveness})
 
     assert [(each.at_ns, each.what.split()[1]) for each in events(Facts(result))] == [(2 * S, "crashed")]
+
+
+class Mislabelled(Fault):
+    """Calls itself a partition, but cuts no link unless it is given a mode."""
+
+    category = "partition"
+    mode: str = ""
+
+    def begin(self, on: ActiveFault) -> None:
+        """Cut one link, or do what no record shows."""
+        if self.mode:
+            on.cut([("n1", "n2")], self.mode)  # type: ignore[arg-type]
+
+
+def with_mislabelled(**keys: str) -> dict[str, object]:
+    """Return a scenario with that fault, a limit on downtime, and no workload."""
+    fault = {"at": "1s", "name": f"{__name__}:Mislabelled", **keys}
+    return {"duration": "2s", "protocol": "raft", "faults": [fault], "expect": {"downtime": "< 1s"}}
+
+
+def test_the_category_of_a_custom_fault_is_no_evidence_for_a_limit_on_downtime() -> None:
+    """Only requests would show what it did to clients."""
+    assert run(with_mislabelled()).verdict.reasons == ("needs-workload",)
+
+
+def test_a_cut_with_an_unknown_mode_is_refused() -> None:
+    """It would hold the messages, whatever was meant."""
+    with pytest.raises(ValueError, match="lose"):
+        run(with_mislabelled(mode="lose"))
