@@ -198,7 +198,6 @@ def test_without_a_budget_each_fault_is_left_out_once_and_then_all() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("hasty")
 def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
     """Three leaderships need both crashes of the leader."""
     faults = "faults=[{at: 20s, crash: leader}, {at: 80s, crash: leader}]"
