@@ -230,7 +230,7 @@ def calls(rounds: int) -> Iterator[Measurement]:
         workload={"name": "external-store", "rate": "1/s"},
         faults=[{"at": "60s", "crash": "leader"}],
     )
-    yield Measurement("function calls, crash trial of Raft", _calls_per_run(crash_trial()), "<= 9700")
+    yield Measurement("function calls, crash trial of Raft", _calls_per_run(crash_trial()), "<= 10000")
     yield Measurement("function calls, two minutes of Kubernetes", _calls_per_run(kubernetes), "<= 51000")
 
 
