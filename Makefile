@@ -26,10 +26,10 @@ demo: .venv/.installed-user ## run a leader crash, print what happened, leave th
 	$(BIN)/leadersim run scenarios/basics/leader-crash.yaml --trace summary --out out
 	@echo "Now break it yourself, in the browser: $(BIN)/leadersim play"
 
-test: .venv/.installed-dev ## run the tests that take less than a second each (a few minutes)
+test: .venv/.installed-dev ## run the tests that take less than a second each (three minutes)
 	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal -m "not slow and not soak and not browser"
 
-slow: .venv/.installed-dev ## run the tests that take longer, except those of pages and the soak (a quarter of an hour)
+slow: .venv/.installed-dev ## run the tests that take longer, except those of pages and the soak (ten minutes)
 	@[ "$$(uname)" != Linux ] || command -v strace >/dev/null || { apt-get update -qq && apt-get install --yes -qq strace; } \
 	  || { echo "The tests in a hostile checkout need strace: apt install strace" >&2; exit 1; }
 	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal -m "slow and not soak and not browser"
@@ -62,8 +62,15 @@ notebook: .venv/.installed-dev ## open the notebooks in JupyterLab
 bench: .venv/.installed-dev ## measure the speed, as ratios within one process
 	$(BIN)/python -m tools.benchmarks
 
-soak: .venv/.installed-dev ## run the long random tests (hours)
-	$(PYTEST) --numprocesses $(WORKERS) --hypothesis-profile=explore -m soak
+# Independent parts of the soak. Each takes less than ten minutes on two cores.
+SOAK_results := tests/property
+SOAK_models := tests/conformance tests/repository tests/sim
+SOAK_commands := tests/leadersim
+SOAK_rest := tests $(addprefix --ignore=,$(SOAK_results) $(SOAK_models) $(SOAK_commands))
+
+soak: .venv/.installed-dev ## run the long random tests (half an hour), or only PART=results, models, commands or rest
+	$(if $(PART),$(if $(SOAK_$(PART)),,$(error PART must be results, models, commands or rest)))
+	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal --hypothesis-profile=explore -m soak $(SOAK_$(PART))
 
 # mutmut calls a mutant of a method `module.xǁClassǁmethod`. The patterns leave out the constructors.
 mutate: .venv/.installed-dev ## plant bugs in a protocol, such as PROTOCOL=bully, and list those that its fast tests miss

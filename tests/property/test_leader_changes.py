@@ -37,6 +37,22 @@ def election_times(metrics: Metrics, since_ns: int = 0) -> list[float]:
     return [change.election.value for change in changes]
 
 
+def comparable_times(ours: Metrics, theirs: Metrics) -> tuple[list[float], list[float]]:
+    """Return the election times of two runs, without the changes that both time from the last contact.
+
+    That estimate moves with a single message, with the latest fault if the leader needs no contact, and with
+    whether the workload shows that its log has stalled. docs/measure.md lists these limits.
+    """
+    changes = [[each for each in run.facts.leader_changes if each.new] for run in (ours, theirs)]
+    pairs = enumerate(zip(*changes, strict=False))
+    estimated = {index for index, pair in pairs if all(each.from_last_contact for each in pair)}
+    first, second = (
+        [each.election.value for index, each in enumerate(of_run) if index not in estimated]
+        for of_run in changes
+    )
+    return first, second
+
+
 def leaderships(metrics: Metrics) -> list[Record]:
     """Return the events with which a leadership began or ended."""
     return [record for record in metrics.facts.run.records if type(record) in (Led, Followed)]
@@ -158,11 +174,11 @@ def test_workload_does_not_change_the_election_time(protocol: str, is_whole: boo
         faults = faults[: len(matrix.leader_faults(protocol))]  # each of these is sure to cause a change
 
     for seed, fault in enumerate(coverage.choose(faults, sample=1)):
-        expected = election_times(measured(scenario(protocol, [fault]), seed))
+        without = measured(scenario(protocol, [fault]), seed)
         for workload in coverage.choose(workloads, sample=2):
             written = scenario(protocol, [fault], workload)
             metrics = measured(written, seed)
-            found = election_times(metrics)
+            found, expected = comparable_times(metrics, without)
             if metrics.facts.start.resources and (found or expected):
                 coverage.compare(found, expected, written, seed)
 
@@ -264,9 +280,8 @@ def test_harmless_second_fault_changes_no_election_time(protocol: str, is_whole:
             both = measured(written, seed)
             if leaderships(both) != leaderships(alone):
                 continue
-            for found, expected in zip(election_times(both), election_times(alone), strict=True):
-                if found is not None:
-                    coverage.compare(found, expected, written, seed)
+            for found, expected in zip(*comparable_times(both, alone), strict=True):
+                coverage.compare(found, expected, written, seed)
 
     coverage.conclude(sample=1, whole=30)
 
@@ -276,7 +291,11 @@ def test_harmless_second_fault_changes_no_election_time(protocol: str, is_whole:
 
 @over_protocols()
 def test_longer_lease_gives_a_longer_election_and_more_downtime(protocol: str, is_whole: bool) -> None:
-    """Where there is no lease, the timeout of the failure detector takes its place."""
+    """Where there is no lease, the timeout of the failure detector takes its place.
+
+    A client whose request has failed counts as unserved until its next success. If that is the same request
+    with both leases, so is the downtime.
+    """
     coverage = Coverage(protocol, is_whole)
     kinds = ["crash", "power_off", "isolate"]
     if protocol == "zookeeper-ensemble":
@@ -293,6 +312,8 @@ def test_longer_lease_gives_a_longer_election_and_more_downtime(protocol: str, i
         for name in ("election_time", "downtime"):
             before, after = short[name], long[name]
             holds = before is not None and after is not None and after > before
+            if name == "downtime" and before and before == after:
+                holds = long.facts.outages[-1].to_ns > long.facts.leader_changes[-1].to_ns
             coverage.require(holds, f"{name} {after} is not above {before}", written, seed)
 
     coverage.conclude(sample=2, whole=30)
