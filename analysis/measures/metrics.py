@@ -314,8 +314,7 @@ def recoveries_timed_out(facts: Facts) -> Value:
 @metric("leadership_lost", unit="count")
 def leadership_lost(facts: Facts) -> Value:
     """Times that a leader lost its leadership, even if it regained it; releasing a lock does not count."""
-    # A leader that enters a new term without stepping down, as some leases do to renew, has lost nothing.
-    ended = sum(leadership.ended_by not in ("end", "new term") for leadership in facts.leaderships)
+    ended = sum(leadership.ended_by != "end" for leadership in facts.leaderships)
     stale_at_end = (
         bool(facts.timeline.stale_leader) and facts.timeline.stale_leader[-1][1] == facts.duration_ns
     )

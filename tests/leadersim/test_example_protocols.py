@@ -184,28 +184,6 @@ def test_a_lease_without_terms_is_fuzzed(name: str, status: str) -> None:
     assert leadersim.fuzz(f"{__name__}:{name}", cases=100).status == status
 
 
-class NewTermForEachRenewal(WithoutTerms):
-    """Leads under a higher term after each grant, as PaxosLease does."""
-
-    def on_granted(self, server: NodeId, reply: lease.Granted) -> None:
-        """Lead under the time as the term."""
-        super().on_granted(server, reply)
-        self.host.lead(self.host.wall())
-
-
-NEW_TERMS = with_contender(NewTermForEachRenewal)
-
-
-def test_a_renewal_under_a_new_term_loses_no_leadership() -> None:
-    """The holder renews three times in each second, and no fault strikes."""
-    metrics = leadersim.run(
-        {"duration": "4s", "protocol": {"name": f"{__name__}:NEW_TERMS", "ttl": "1s"}}
-    ).metrics
-
-    assert (metrics["detail.leaderships"] or 0) > 3
-    assert metrics["leadership_lost"] == metrics["leader_changes"] == 0
-
-
 # Common mistakes in a first protocol ----------------------------------------------------------------
 
 
