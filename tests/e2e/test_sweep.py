@@ -114,6 +114,14 @@ def workers(client: int) -> list[int]:
     return found
 
 
+def is_running(pid: int) -> bool:
+    """Return whether a process has not ended. An orphan that has ended is a zombie until init reaps it."""
+    try:
+        return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
+    except psutil.NoSuchProcess:
+        return False
+
+
 def wait_until(holds: Any, what: str, process: subprocess.Popen[Any], patience_s: float = 120) -> None:
     """Wait until something holds, or the process is over."""
     deadline = time.monotonic() + patience_s
@@ -188,7 +196,7 @@ def test_killed_client_is_resumed(toy: Path, tmp_path: Path) -> None:
     assert 2 <= len(finished) < parts(folder)
     assert finished == {name: (folder / "runs" / name).stat().st_mtime_ns for name in finished}
     assert content(folder) == content(tmp_path / "serial")
-    assert [pid for pid in left if Path(f"/proc/{pid}").exists()] == []
+    assert [pid for pid in left if is_running(pid)] == []
 
 
 @pytest.mark.slow

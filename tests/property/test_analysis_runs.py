@@ -205,7 +205,7 @@ def test_outages_are_the_gaps_after_the_first_leader(records: list[Record]) -> N
 @settings(max_examples=150, deadline=None)
 @given(records=runs())
 def test_leaderships_are_the_beliefs_at_every_moment(records: list[Record]) -> None:
-    """And each lies within the run."""
+    """The leaderships agree with the records at each instant, and each lies within the run."""
     found = leaderships(records)
 
     for moment in moments(records):
