@@ -195,7 +195,7 @@ needs-workload:
   title: limits that need a workload
   one: >-
     Whether {name} is {expected} cannot be decided, because only frequent requests or writes show what packet
-    loss, latency and slow machines do to clients.
+    loss, latency, slow machines and custom faults do to clients.
   about: >-
     Without them, downtime counts only the time without a leader, and the true figure may be worse. Add a
     `workload:` such as `database-primary`, raise its rate, or put the limit on `no_leader_share`. The writes of a hosted
@@ -542,7 +542,8 @@ only-leadership-measured:
   severity: note
   title: only leadership was measured
   one: >-
-    Downtime may miss what packet loss, latency or slow machines do to clients. To see that, use a workload
+    Downtime may miss what packet loss, latency, slow machines or custom faults do to clients.
+    To see that, use a workload
     with frequent requests, such as database-primary.
   about: >-
     A leader can keep its role while no request succeeds. Only the requests or writes of a `workload:` show that.
