@@ -90,7 +90,11 @@ class Terms:
 
     def begin(self, token: int) -> int:
         """Return the term of a leadership that begins, and assign the next number to a new random token."""
-        return token if self._ordered else self._numbers.setdefault(token, len(self._numbers) + 1)
+        if not self._ordered:
+            return self._numbers.setdefault(token, len(self._numbers) + 1)
+        if not hasattr(token, "__index__"):
+            raise TypeError(f"a term is an integer, not {token!r}; encode a ballot as round * nodes + index")
+        return token
 
     def of(self, token: int) -> int:
         """Return the term of a token, or the one that it would get next, without assigning it."""
@@ -496,8 +500,6 @@ class Node:
             if self.token is not None:
                 return  # it has renewed its lease
             token = self.terms.invent_token()
-        elif not hasattr(token, "__index__"):
-            raise TypeError(f"a term is an integer, not {token!r}; encode a ballot as round * nodes + index")
         self.token = token
         self.leading_term = term = self.terms.begin(token)
         led = Led if self.contends else ServiceLed
@@ -620,6 +622,8 @@ class NodeHost:
 
     def noter(self, kind: str) -> Callable[..., None]:
         """Return a function that calls the listeners to `kind`, including those added later."""
+        if kind not in NOTES:
+            raise unknown_note(kind)
         return _NOTERS[len(NOTES[kind])](self.id, self._listeners[kind])
 
 

@@ -243,6 +243,48 @@ def test_a_step_file_finds_these_mistakes_too(tmp_path: Path) -> None:
     assert (replayed.status, "on_granted" in str(replayed)) == ("fail", True)
 
 
+class TupleAsTerm(lease.Contender):
+    """Leads under a ballot that is no integer."""
+
+    def ask(self) -> None:
+        """Lead at once."""
+        self.host.lead((1, self.host.id))  # type: ignore[arg-type]
+
+
+class UnknownNote(lease.Contender):
+    """Reports an event to which nothing listens."""
+
+    def ask(self) -> None:
+        """Report it."""
+        self.host.note("elected", 1)
+
+
+class UnknownNoter(lease.Contender):
+    """Reports such an event in the faster way."""
+
+    def ask(self) -> None:
+        """Report it."""
+        self.host.noter("elected")(1)
+
+
+TUPLE_AS_TERM, UNKNOWN_NOTE, UNKNOWN_NOTER = map(with_contender, (TupleAsTerm, UnknownNote, UnknownNoter))
+
+
+@pytest.mark.parametrize(
+    ("name", "hint"),
+    [("TUPLE_AS_TERM", "integer"), ("UNKNOWN_NOTE", "campaigned"), ("UNKNOWN_NOTER", "campaigned")],
+)
+def test_both_engines_say_what_a_host_expects(name: str, hint: str) -> None:
+    """A term is an integer, and a note is of a known kind."""
+    protocol = f"{__name__}:{name}"
+    with pytest.raises((TypeError, ValueError), match=hint):
+        leadersim.run("04-lease", protocol=protocol)
+
+    assert hint in str(
+        leadersim.replay({"protocol": protocol, "steps": [{"node": "n1", "timer": "request"}]})
+    )
+
+
 @pytest.mark.slow
 def test_a_run_with_timers_in_seconds_is_refused_with_the_unit() -> None:
     """It would need an event in every nanosecond."""
