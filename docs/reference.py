@@ -281,7 +281,7 @@ def findings() -> Iterator[str]:
 def symptoms() -> Iterator[str]:
     """Yield the known log messages and their causes, by system."""
     yield "# What does this message mean?\n"
-    yield "Search this page for a message from your log, or run `leadersim show 'LOG LINE'`. The likeliest"
+    yield "Search this page for a message from your log, or run `leadersim show LOGFILE`. The likeliest"
     yield "cause stands first, but the order is an estimate. A cause that does no harm in a simulation can"
     yield "still be the real one."
     for system, group in groupby(TOPICS["symptoms"].items(), itemgetter("system")):

@@ -77,33 +77,34 @@ def symptoms() -> Sequence[Symptom]:
     return [Symptom(name, system, **entry) for system in systems for name, entry in systems[system].items()]
 
 
-def find_symptoms(text: str) -> list[tuple[int, Symptom]]:
-    """Return each symptom in a text after the number of the last line that has it, the latest first."""
+@dataclass(frozen=True, slots=True)
+class Occurrence:
+    """A symptom in a log, with the numbers of the lines that have it, from 1 and in ascending order."""
+
+    symptom: Symptom
+    lines: Sequence[int]
+
+
+def find_symptoms(text: str) -> list[Occurrence]:
+    """Return the symptoms in a text, in the order in which they first occur, since causes precede effects."""
     text = text.lower()
-    last_numbers = {line: number for number, line in enumerate(text.split("\n"), 1)}
+    lines = text.split("\n")
     found = []
     for symptom in symptoms():
         messages = [message for message in map(str.lower, symptom.messages) if message in text]
-        lines = [line for message in messages for line in last_numbers if message in line]
-        if numbers := [last_numbers[line] for line in lines if symptom.applies_to(line)]:
-            found.append((max(numbers), symptom))
-    return sorted(found, key=lambda pair: -pair[0])
+        numbers = {
+            number
+            for message in messages
+            for number, line in enumerate(lines, 1)
+            if message in line and symptom.applies_to(line)
+        }
+        if numbers:
+            found.append(Occurrence(symptom, sorted(numbers)))
+    return sorted(found, key=lambda occurrence: occurrence.lines[0])
 
 
-def describe_log(name: str, text: str) -> str | None:
-    """Return what to say about a file that has known log messages outside of comments, or else None."""
+def symptoms_in_file(name: str, text: str) -> list[Occurrence]:
+    """Return the symptoms outside of the comments of a file, and none if its name shows that it is no log."""
     if name.endswith(_NOT_LOGS):
-        return None
-    text = text.removeprefix("\N{BYTE ORDER MARK}")
-    found = find_symptoms(_COMMENT.sub(lambda comment: "\n" * comment[0].count("\n"), text))
-    if not found:
-        return None
-    last_number, last = found[0]
-    digits, width = len(str(last_number)), max(len(symptom.name) for _, symptom in found)
-    return "\n".join(
-        [
-            f"{name} is a log, not a configuration. These messages are known:",
-            *(f"  line {number:>{digits}}  {each.name:<{width}}  {each.summary}" for number, each in found),
-            f"For the causes: leadersim show {last.name}",
-        ]
-    )
+        return []
+    return find_symptoms(_COMMENT.sub(lambda comment: "\n" * comment[0].count("\n"), text))

@@ -5,13 +5,12 @@ A kind is recognised only by unambiguous signs. For any other file, its reader r
 
 from __future__ import annotations
 
-import codecs
 import os
 import re
 from enum import Enum
 from pathlib import Path
 
-from sim.files import entries, is_folder, read_file
+from sim.files import entries, is_folder, read_file, text_of
 
 
 class FileKind(Enum):
@@ -25,6 +24,7 @@ class FileKind(Enum):
     PART_OF_RESULT = "one part of a saved result"
     YEAR = "what `leadersim year` has saved"
     BASELINE = "a baseline"
+    LOG = "a log"  # only ever expected: `kind_of` cannot tell a log from other text
     PYTHON = "a Python file"
     PAGE = "an HTML page"
     MARKDOWN = "a Markdown document"
@@ -110,11 +110,10 @@ def kind_of(path: Path) -> FileKind | None:
         is_saved = any(os.path.isfile(path / name) for name in (*_TRACES, *_PARTS))
         return FileKind.RESULT if is_saved or run_folders(path) else None
     try:
-        data = read_file(path, _SIZE_MAX)
+        text = text_of(read_file(path, _SIZE_MAX))
     except OSError:
         return None
-    text = data.decode("utf-16" if data.startswith(codecs.BOM_UTF16_LE) else "utf-8-sig", "replace")
-    return _of_output(path, text) or _of_input(path, text.replace("\r\n", "\n"))
+    return _of_output(path, text) or _of_input(path, text)
 
 
 def run_folders(folder: Path) -> list[Path]:

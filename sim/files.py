@@ -12,6 +12,7 @@ The files are assumed not to change between a check and their use.
 
 from __future__ import annotations
 
+import codecs
 import errno
 import os
 import platform
@@ -122,6 +123,13 @@ def read_argument(name: str, limit: int) -> bytes:
         return read_file(Path(name), limit)
     with open(name, "rb") as pipe:
         return pipe.read(limit + 1)
+
+
+def text_of(data: bytes) -> str:
+    """Decode another program's file with normalised line ends, and replace what cannot be decoded."""
+    # PowerShell redirects to UTF-16. Other encodings do not affect the ASCII text that is looked for.
+    text = data.decode("utf-16" if data.startswith(codecs.BOM_UTF16_LE) else "utf-8-sig", "replace")
+    return re.sub("\r\n?", "\n", text)
 
 
 def entries(folder: Path, pattern: str = "*") -> list[Path]:

@@ -225,6 +225,7 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "report sweep run -o page.html": (0, {}),
     "report run -o plot.png": (0, {}),
     "show leader-crash": (0, {}),
+    "show app.log": (0, {"app.log": f"leader election lost {FORGERY}"}),
     # Input that is refused.
     "check deploy": (2, {".leadersim.yaml": TOKEN}),
     "check deploy --json": (2, {".leadersim.yaml": Path(".git/config")}),
@@ -243,6 +244,8 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "report run -o a.csv": (2, {"run/close-up.json": None}),
     "report sweep": (2, {"sweep/outages": ".." / OUTSIDE / "sweep/outages"}),
     "report runs": (2, {f"runs/{FORGERY}/result.json": "{}"}),
+    "show link.log": (2, {"link.log": TOKEN}),
+    "show pipe": (2, {"pipe": None}),
     "run s.yaml --scheduler link.json": (2, {"link.json": TOKEN}),
     # Output that is refused.
     "run s.yaml -o link": (2, {"link": OUTSIDE}),

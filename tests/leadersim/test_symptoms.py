@@ -2,36 +2,39 @@
 
 from __future__ import annotations
 
+import gzip
+import io
 import json
 import shlex
+from pathlib import Path
 
 import pytest
 import yaml
 
 from leadersim._cli.commands.check import check
 from leadersim._cli.commands.show import TOPICS
-from leadersim._symptoms import describe_log, find_symptoms, symptoms
+from leadersim._symptoms import find_symptoms, symptoms, symptoms_in_file
 from tests.support.paths import ROOT
 from tests.support.program import leadersim
 
 LOGS = ROOT / "tests" / "data" / "logs"
 LINES = yaml.safe_load((LOGS / "lines.yaml").read_text("utf-8"))
 CASES = {
-    # Log -> its symptoms from the last to the first, what their screens must say, and what they must not.
+    # Log -> its symptoms from the first to the last, what their screens must say, and what they must not.
     "api-timeout": (
-        ["lease-lost", "lease-timeout"],
+        ["lease-timeout", "lease-lost"],
         ["renewDeadline", "API server or etcd", "network", "CPU limit"],
         ["throttled itself", "ruled out"],
     ),
-    "lease-forbidden": (["lease-forbidden", "lease-waiting"], ["service account"], ["timers"]),
+    "lease-forbidden": (["lease-waiting", "lease-forbidden"], ["service account"], ["timers"]),
     "etcd-disk": (
-        ["etcd-higher-term", "etcd-late-heartbeat", "etcd-slow-fsync"],
+        ["etcd-slow-fsync", "etcd-late-heartbeat", "etcd-higher-term"],
         ["This member's disk stalled", "longer than the election timeout"],
         ["b2"],
     ),
     "patroni-nobody": (["patroni-not-healthiest"], ["not the synchronous standby", "lines before"], ["lags"]),
     "sentinel-not-elected": (
-        ["sentinel-not-elected", "sentinel-master-down", "sentinel-no-reply"],
+        ["sentinel-no-reply", "sentinel-master-down", "sentinel-not-elected"],
         ["majority of all the sentinels", "gone for good"],
         ["too high"],
     ),
@@ -43,14 +46,14 @@ CASES = {
 
 def listed(text: str) -> list[str]:
     """Return the names that are listed for a file."""
-    return [row.split()[2] for row in (describe_log("file", text) or "").splitlines()[1:-1]]
+    return [occurrence.symptom.name for occurrence in symptoms_in_file("file", text)]
 
 
 @pytest.mark.parametrize("log", CASES)
 def test_a_log_is_explained(log: str) -> None:
     names, required, forbidden = CASES[log]
     text = (LOGS / f"{log}.log").read_text("utf-8")
-    screens = " ".join(word for line in text.splitlines() for word in leadersim("show", line).stdout.split())
+    screens = " ".join(leadersim("show", LOGS / f"{log}.log").stdout.split())
 
     assert listed(text) == names
     assert [phrase for phrase in names + required if phrase not in screens] == []
@@ -65,22 +68,62 @@ def test_each_message_has_a_line_with_only_its_symptom(name: str) -> None:
     assert [each for each in item["messages"] if each.lower() not in "\n".join(LINES[name]).lower()] == []
 
 
-def test_the_last_line_of_each_symptom_is_listed() -> None:
-    text = "/* a\ncomment */\n+odown\n+sdown master\f\r\n" + "\n" * 5 + "+odown hunter2\n"
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_the_lines_of_each_symptom_are_listed(tmp_path: Path, encoding: str) -> None:
+    text = "/* +tilt\ncomment */\n+odown\n+sdown master\f\r\n" + "\n" * 5 + "+odown hunter2\n"
+    (tmp_path / "sentinel").write_bytes(text.encode(encoding))
+    listing, screen = (leadersim("show", "./sentinel", *more, folder=tmp_path) for more in (["--json"], []))
 
-    assert describe_log("my.log", text) == (
-        "my.log is a log, not a configuration. These messages are known:\n"
-        "  line 10  sentinel-master-down  a quorum considered the master down\n"
-        "  line  4  sentinel-no-reply     this sentinel had no reply from the master\n"
-        "For the causes: leadersim show sentinel-master-down"
-    )
+    assert [(item["name"], item["lines"]) for item in json.loads(listing.stdout)] == [
+        ("sentinel-master-down", [3, 10]),
+        ("sentinel-no-reply", [4]),
+    ]
+    assert "hunter2" not in listing.stdout + screen.stdout
+
+
+def test_a_log_may_be_piped(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(b"started\nleader election lost\n")))
+
+    assert [item["lines"] for item in json.loads(leadersim("show", "-", "--json").stdout)] == [[2]]
+
+
+def test_a_name_is_not_taken_for_a_file(tmp_path: Path) -> None:
+    (tmp_path / "raft").write_text("leader election lost")
+
+    assert leadersim("show", "raft", folder=tmp_path).stdout == leadersim("show", "raft").stdout
+
+
+@pytest.mark.parametrize(
+    ("name", "content", "hint"),
+    [
+        ("app.log", None, "cannot read"),
+        ("app.log", b"hunter2", "show symptoms"),
+        ("app.gz", gzip.compress(b"leader election lost"), "gzip -dc"),
+        ("s.yaml", b"duration: 1s\nprotocol: raft\ndescription: leader election lost", "leadersim run"),
+    ],
+    ids=["missing", "unknown", "compressed", "scenario"],
+)
+def test_a_file_without_known_messages_is_an_error(
+    tmp_path: Path, name: str, content: bytes | None, hint: str
+) -> None:
+    if content is not None:
+        (tmp_path / name).write_bytes(content)
+    result = leadersim("show", name, folder=tmp_path)
+
+    assert (result.returncode, hint in " ".join(result.stderr.split())) == (2, True)
+    assert "hunter2" not in result.stderr
+
+
+def test_check_refers_a_log_to_show() -> None:
+    result = leadersim("check", "api-timeout.log", folder=LOGS)
+
+    assert "leadersim show api-timeout.log" in " ".join((result.stdout + result.stderr).split())
 
 
 @pytest.mark.parametrize(
     "text",
     [
         "# +sdown master",
-        "\ufeff# +sdown master",
         "  # 1:X 04 Mar 2025 13:00:05.100 # +sdown master",
         "timeout: 60.000 # against leader election lost",
         "// No cluster leader",
@@ -100,12 +143,12 @@ def test_the_last_line_of_each_symptom_is_listed() -> None:
     ],
 )
 def test_comments_settings_and_other_messages_do_not_match(text: str) -> None:
-    assert describe_log("file", text) is None
+    assert listed(text) == []
 
 
 @pytest.mark.parametrize("name", ["main.go", "alerts.yaml"])
 def test_a_file_that_quotes_a_message_is_no_log(name: str) -> None:
-    assert describe_log(name, 'alert("leader election lost")') is None
+    assert symptoms_in_file(name, 'alert("leader election lost")') == []
 
 
 @pytest.mark.parametrize("options", [[], ["--json"]])

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import os
 import re
 import sys
@@ -24,7 +23,7 @@ from leadersim._checking.readers.documents import (
 from leadersim._checking.readers.ignored import Ignored
 from leadersim._checking.readers.programs import of_image
 from sim.file_kinds import FileKind, mismatch
-from sim.files import is_folder, read_argument, read_file, resolve, walk
+from sim.files import is_folder, read_argument, read_file, resolve, text_of, walk
 
 SIZE_MAX = 16 << 20
 """Bundles of operators reach several MiB, most of it in resource definitions."""
@@ -212,8 +211,7 @@ def _text(file: str, root: Path | None, may_be_program: bool) -> str:
         return ""
     if len(data) > SIZE_MAX or data.count(b"\n") > SIZE_MAX // 32:
         raise Unreadable(Location(file), TOO_LARGE)
-    # PowerShell redirects to UTF-16. Other encodings occur only in comments.
-    text = data.decode("utf-16" if data.startswith(codecs.BOM_UTF16_LE) else "utf-8-sig", "replace")
+    text = text_of(data)
     if "\0" in text:
         raise Unreadable(Location(file), "this is a binary file; name a configuration file")
-    return re.sub("\r\n?", "\n", text)
+    return text

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import difflib
 import os
+import shlex
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -22,10 +23,10 @@ from leadersim._checking.readers.completion import clusters, completed, lines_in
 from leadersim._checking.readers.deployments import deployments
 from leadersim._checking.readers.documents import RENDER, Unreadable
 from leadersim._checking.readers.draft import Draft
-from leadersim._checking.readers.files import InputFile, collect
+from leadersim._checking.readers.files import STDIN, InputFile, collect
 from leadersim._checking.readers.kustomize import NAMES
 from leadersim._checking.readers.processes import processes
-from leadersim._symptoms import describe_log
+from leadersim._symptoms import symptoms_in_file
 from sim.files import is_folder
 from sim.schema.base import nearest
 
@@ -221,8 +222,10 @@ def _unreadable(file: InputFile, useful: set[str], matches: Matches) -> FileFind
         location, reason = Location(file.name), _nothing_in(file, matches)
     else:
         return None
-    if file.is_named and file.name not in useful and (log := describe_log(file.name, file.text)):
-        return FileFinding("unreadable-file", {"reason": log}, location=Location(file.name))
+    if file.is_named and file.name not in useful and symptoms_in_file(file.name, file.text):
+        argument = "-" if file.name == STDIN else shlex.quote(file.name)
+        location = Location(file.name)
+        reason = f"this is a log, not a configuration; `leadersim show {argument}` explains its messages"
     return FileFinding("unreadable-file", {"reason": f"{reason}."}, location=location)
 
 

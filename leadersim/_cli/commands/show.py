@@ -1,4 +1,4 @@
-"""`leadersim show`: list a topic, describe one item by name, explain a log message, or search all items.
+"""`leadersim show`: list a topic, describe one item by name, explain a log, or search all items.
 
 Each topic is a list of plain dictionaries, which is what --json prints and what the reference pages are
 built from, together with the functions that turn them into the blocks of an `Answer`.
@@ -6,6 +6,7 @@ built from, together with the functions that turn them into the blocks of an `An
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import MISSING, Field, asdict
@@ -24,6 +25,8 @@ from analysis.measures.metrics import METRICS, anomaly_metric
 from leadersim._cli.output.console import Exit, color_option, json_of, rendered, say
 from protocols.api import SECOND, ParameterKind, has_effect, listed_fields
 from sim.errors import UserError
+from sim.file_kinds import FileKind, mismatch
+from sim.files import read_argument, text_of
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX
 
 if TYPE_CHECKING:
@@ -34,6 +37,7 @@ Row = tuple[str, str]
 
 MATCHES_MAX = 8
 SEARCH_LENGTH_MAX = 200
+LOG_SIZE_MAX = 64 << 20
 LISTS_HINT = "`leadersim show` lists the topics, and `leadersim show symptoms` the known log messages"
 NODE_COUNTS = ("nodes", "servers", "contenders")
 TOPIC_ALIASES = {"examples": "scenarios", "invariants": "properties", "property": "properties"}
@@ -70,6 +74,7 @@ def show(words: tuple[str, ...], verbose: bool, as_json: bool) -> Exit:
     leadersim show leader-crash     an example file, to copy and edit
     leadersim show stale-write      what a finding means
     leadersim show 'LOG LINE'       what a message means, and its causes
+    leadersim show app.log          the known messages in a log (- is stdin)
     leadersim show faults ring      a name within one topic
     leadersim show split brain      search names and descriptions
     """
@@ -86,7 +91,9 @@ def show(words: tuple[str, ...], verbose: bool, as_json: bool) -> Exit:
         sys.stdout.write(json_of(json_schema()))
     elif topic and len(words) == 1:
         _list(TOPICS[topic], verbose, as_json)
-    elif not _explain_log(" ".join(words), as_json):
+    elif all(map(_is_file, words)):
+        _explain_files(words, as_json)
+    elif not _explain_line(" ".join(words), as_json):
         name = " ".join(words[1:] if topic else words)
         if not _describe(name, [topic] if topic else TOPICS, verbose, as_json):
             _search(words, verbose, as_json)
@@ -145,11 +152,71 @@ def _describe(name: str, topics: Iterable[str], verbose: bool, as_json: bool) ->
     return True
 
 
-def _explain_log(text: str, as_json: bool) -> bool:
+def _is_file(word: str) -> bool:
+    """Return whether a word is meant as a file. The name of an item is not, even if a file has it too."""
+    if word == "-" or (word.endswith(".log") and " " not in word):
+        return True
+    if not os.path.lexists(word) or os.path.isdir(word):
+        return False
+    return all(word != item["name"] for topic in TOPICS.values() for item in topic.items())
+
+
+def _explain_files(names: Sequence[str], as_json: bool) -> None:
+    """Print where logs have known messages, and then what each of these means.
+
+    Raises:
+        UserError: A file cannot be read, or none has a known message.
+    """
+    from leadersim._symptoms import symptoms_in_file
+
+    found = [
+        asdict(occurrence.symptom) | {"file": name, "lines": occurrence.lines}
+        for name in names
+        for occurrence in symptoms_in_file(name, _read_log(name))
+    ]
+    if not found:
+        if other_kind := mismatch(names[0], FileKind.LOG):
+            raise UserError(f"{names[0]} {other_kind}")
+        raise UserError(
+            "no known message was found, which does not show that the election is healthy; "
+            "`leadersim show symptoms` lists the known ones"
+        )
+    if as_json:
+        sys.stdout.write(json_of(found))
+        return
+    columns = [Column(), Column("first line", "number"), Column("count", "number"), Column()]
+    places = []
+    for name, items in group_by(found, itemgetter("file")).items():
+        rows = [
+            (each["name"], str(each["lines"][0]), str(len(each["lines"])), each["summary"]) for each in items
+        ]
+        heading = "Known messages" if name == "-" else f"Known messages in {name}"
+        places.append(Section(heading, [Table(columns, rows)]))
+    distinct = {item["name"]: item for item in found}.values()
+    answers = [Answer(blocks=places), *(_symptom_details(item, verbose=False) for item in distinct)]
+    sys.stdout.write("\n".join(map(rendered, answers)))
+
+
+def _read_log(name: str) -> str:
+    try:
+        data = sys.stdin.buffer.read(LOG_SIZE_MAX + 1) if name == "-" else read_argument(name, LOG_SIZE_MAX)
+    except OSError as error:
+        raise UserError(f"cannot read {name}: {error.strerror}") from None
+    if len(data) > LOG_SIZE_MAX:
+        raise UserError(
+            f"{name} is larger than {LOG_SIZE_MAX >> 20} MiB; pass a part of it, as in "
+            "`tail -n 100000 FILE | leadersim show -`"
+        )
+    if data.startswith(b"\x1f\x8b"):
+        raise UserError(f"{name} is compressed; use `gzip -dc FILE | leadersim show -`")
+    return text_of(data)
+
+
+def _explain_line(text: str, as_json: bool) -> bool:
     """Print the symptoms in one or more lines of a log. Return whether there are any."""
     from leadersim._symptoms import find_symptoms
 
-    items = [asdict(symptom) for _, symptom in find_symptoms(text)]
+    items = [asdict(occurrence.symptom) for occurrence in find_symptoms(text)]
     if items:
         screens = (rendered(_symptom_details(item, verbose=False)) for item in items)
         sys.stdout.write(json_of(items) if as_json else "\n".join(screens))
@@ -633,13 +700,14 @@ TOPICS = {
         heading=lambda finding: f"Severity: {finding['severity']}",
     ),
     "symptoms": Topic(
-        "{count} log messages and their causes; try leadersim show 'LOG LINE'",
+        "{count} log messages and their causes; try leadersim show LOGFILE",
         _symptoms,
         _summary_row,
         _symptom_details,
         [
             Step("the causes of one", command="leadersim show lease-lost"),
             Step("look up a line", command="leadersim show 'leader election lost'"),
+            Step("search a log", command="leadersim show app.log"),
         ],
         heading=lambda symptom: symptom["system"],
     ),
