@@ -651,7 +651,7 @@ class Nodes(_Nodes):
         """
 
 class Trigger(_Trigger):
-    def __init__(self, *, event: Literal['leader_elected', 'leader_lost', 'leader_serves', 'service_leader_elected', 'service_leader_lost', 'crashed', 'restarted', 'paused', 'resumed', 'saving', 'saved', 'received', 'campaigned', 'vote_granted', 'vote_refused', 'acquiring', 'leader_known', 'term_seen', 'followed_by_quorum', 'appended', 'truncated', 'acknowledged', 'committed', 'applied', 'restored', 'membership', 'written', 'session_opened', 'session_closed', 'znode_created', 'znode_removed', 'session_renewed', 'session_inherited', 'session_expired', 'notifying', 'suspecting', 'promoting', 'condition_broken'], node: _triggerNodes | None = None, term: int | str | None = None, nth: int | None = None, record: str | None = None, message: str | None = None, lasting: str | None = None) -> None:
+    def __init__(self, *, event: Literal['leader_elected', 'leader_lost', 'leader_serves', 'service_leader_elected', 'service_leader_lost', 'crashed', 'restarted', 'paused', 'resumed', 'saving', 'saved', 'received', 'campaigned', 'vote_granted', 'vote_refused', 'acquiring', 'leader_known', 'term_seen', 'followed_by_quorum', 'appended', 'truncated', 'acknowledged', 'committed', 'applied', 'restored', 'membership', 'written', 'session_granted', 'session_opened', 'session_closed', 'znode_created', 'znode_removed', 'session_renewed', 'session_inherited', 'session_expired', 'condition_broken'], node: _triggerNodes | None = None, term: int | str | None = None, nth: int | None = None, record: str | None = None, message: str | None = None, lasting: str | None = None) -> None:
         r"""An event in the run. Only events that match every given key count.
 
         Args:

@@ -213,6 +213,22 @@ class Host(Protocol):
             kind: A key of `NOTES`.
         """
 
+    def narrate(self, sentence: str, /, **values: Any) -> None:
+        """Record a step that this process takes now, and why, for `leadersim explain` to tell.
+
+        Only a full trace keeps it, and it changes nothing in the run. Call it before the `lead` or `follow`
+        that it explains. Steps that differ only in their node or in numbers are told once, with their count.
+
+        Args:
+            sentence: A constant text in the past tense, without the node as its subject, and with a slot
+                for each value to show: "heard nothing from {leader} for {silence_ns}".
+            **values: Texts, such as the names of nodes, numbers, or lists of texts. A name that ends in
+                `_ns` is a duration in nanoseconds. `lasts_ns` is how long the effect of the step lasts, as
+                with a back-off, or None for until the next election. A step from before an incident is told
+                if its effect reaches into it. `session` fills the slot `{client}` with the client that the
+                note "session_granted" names.
+        """
+
 
 @record
 class Entry:
@@ -918,6 +934,7 @@ NOTES: dict[str, tuple[str, ...]] = {
     # A primary with replicas executed a client's write; reported by `protocols.replication.Commits`.
     "written": ("client", "serial", "position"),
     # Client sessions, reported by each server.
+    "session_granted": ("session", "client"),  # that client opens it through this server
     "session_opened": ("session",),  # the transaction that opens it was applied here
     "session_closed": ("session",),  # the transaction that closes it was applied here
     "znode_created": ("path", "session"),  # an ephemeral node of that session
@@ -925,10 +942,6 @@ NOTES: dict[str, tuple[str, ...]] = {
     "session_renewed": ("session", "length"),  # the leader extended it to `length` ns from now
     "session_inherited": ("session", "length"),  # a new leader lets it last for `length` ns from now
     "session_expired": ("session",),  # the leader found it expired, and will close it
-    # What a message means, for `explain`. A server reports this before it sends the message with that label.
-    "notifying": ("label",),  # it tells a waiting contender to try again
-    "suspecting": ("label", "leader", "agreed"),  # that leader seems down; agreed: to enough servers
-    "promoting": ("label",),  # it makes its receiver the leader
     # The process detected that the condition of a guarantee (`ProtocolSpec.conditions`) no longer holds.
     "condition_broken": ("property",),
 }

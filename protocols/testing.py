@@ -334,6 +334,14 @@ class RecordingHost:
         """
         return partial(self.note, kind)
 
+    def narrate(self, sentence: str, /, **values: Any) -> None:
+        """Ignore a step for `explain`, so that no test of a protocol depends on its wording.
+
+        Args:
+            sentence: What the process did.
+            **values: The values of its slots.
+        """
+
     def take(self) -> list[Effect]:
         """Return the effects since the last call, in order, and clear `effects`."""
         effects = self.effects.copy()

@@ -1,24 +1,23 @@
 """The causal chain of an incident: about ten steps that an operator of the system would recognise.
 
-A chain is read from the full trace of one run. It has the faults (`circumstances`), how the old leader lost
-its role and how its successor got it (`narration`), and the harm. The messages behind these are raw steps
-(`raw_steps`). Every step is a fact about the run. That a fault is needed for the harm is shown by the
+A chain is read from the full trace of one run. It has the faults (`circumstances`), the steps that the nodes
+recorded (`narration`), and the harm. The messages behind these are raw steps (`raw_steps`).
+Every step is a fact about the run. That a fault is needed for the harm is shown by the
 ablation, and not here.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from operator import attrgetter
 
-from analysis.formatting import counted, format_seconds, listed
 from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.outages import Outage
 from analysis.measures.split_brain import SplitBrain
 from leadersim._diagnosis.circumstances import fault_steps, quorum_steps, unlisted_steps
-from leadersim._diagnosis.narration import Narrator, became_leader
+from leadersim._diagnosis.narration import is_minor, leaders_at, narration
 from leadersim._diagnosis.raw_steps import late_messages, leading_to
 from leadersim._diagnosis.step import ChainStep, chain_step
 from leadersim._diagnosis.traffic import Traffic, between
@@ -37,10 +36,8 @@ MIN_NARRATED = 7
 """How many steps of the protocol stay, however many faults there are."""
 MAX_TRACED = 4
 """For how many changes of role the raw steps are given. They are the latest ones."""
-_MINOR = ("chain-campaign-failed", "chain-campaigns-failed", "chain-notified")
-"""The steps that a long chain loses first."""
 _ROLES = (records.Led, records.Followed, records.ServiceLed, records.ServiceFollowed)
-_AT = attrgetter("at_ns")
+_ORDER = attrgetter("at_ns", "position")
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +48,7 @@ class _Incident:
         harm: The steps that state the subject itself.
         faults_from_ns: Faults that had ended before this time are left out if the chain is too long.
         nodes: The nodes whose raw steps at `to_ns` are wanted.
+        culprit: The replaced leader that did the harm, or "".
     """
 
     from_ns: int
@@ -58,34 +56,39 @@ class _Incident:
     harm: Sequence[ChainStep]
     faults_from_ns: int = 0
     nodes: Sequence[str] = ()
+    culprit: str = ""
 
 
-def causal_chain(run: Run, subject: Subject) -> list[ChainStep]:
+def causal_chain(run: Run, subject: Subject, irrelevant: Collection[int] = ()) -> list[ChainStep]:
     """Return the steps that led to `subject` in time order, including the raw ones.
 
     `run` must have a full trace. `subject` may come from a run of the same scenario and seed at any level.
+    The entries of `faults:` with the indexes in `irrelevant` are told only if they last into the incident.
     """
     if run.level != "full":
         raise ValueError(f"a causal chain needs a full trace, and this run has the level {run.level}")
     facts, traffic = Facts(run), Traffic(run.details)
     incident = _incident(facts, traffic, subject)
     period = incident.from_ns, incident.to_ns
-    narrator = Narrator(facts, traffic, *period)
-    events = [*unlisted_steps(facts, *period), *quorum_steps(facts, *period), *narrator.steps()]
-    narrated = _without_repeats(sorted(events, key=_AT))
-    leaders = list(_leaders_before(facts, incident))
+    events = [*unlisted_steps(facts, *period), *quorum_steps(facts, *period), *narration(facts, *period)]
+    events.sort(key=_ORDER)
+    if incident.culprit:
+        events = _without_bystanders(events, incident.culprit)
+    leaders = list(leaders_at(facts, incident.from_ns))
     room = MAX_STEPS - len(leaders) - len(incident.harm)
-    faults = list(fault_steps(facts, 0, *period))
-    if len(faults) + len(narrated) > room:
-        faults = list(fault_steps(facts, incident.faults_from_ns, *period))
-    narrated = _shortened(narrated, max(room - len(faults), MIN_NARRATED))
-    # The narrator has the better sentence for a leader that resumes.
-    told = {(each.at_ns, each.fields["node"]) for each in narrated if each.key == "chain-resumed-unaware"}
+    faults = list(fault_steps(facts, irrelevant, 0, *period))
+    if len(faults) + len(events) > room:
+        since_ns = min(incident.faults_from_ns, *(each.at_ns for each in events[:1]), incident.from_ns)
+        faults = list(fault_steps(facts, irrelevant, since_ns, *period))
+    events = _shortened(events, max(room - len(faults), MIN_NARRATED))
+    # The narration has the better sentence for a leader that resumes.
+    told = {(each.at_ns, each.fields["node"]) for each in events if each.key == "chain-resumed-unaware"}
     faults = [s for s in faults if s.key != "chain-resumed" or (s.at_ns, s.fields["node"]) not in told]
+    # Raw steps have no place among the trace events. They come just before the events of their instant.
+    first = {each.at_ns: each.position for each in reversed(events)}
     raw = _distinct(_raw_steps(facts, traffic, incident))
-    # The sort is stable, so within an instant a cause stays before its effect.
-    steps = [*leaders, *_distinct(faults), *raw, *narrated, *incident.harm]
-    return sorted(steps, key=_AT)
+    raw = [replace(each, position=first.get(each.at_ns, each.position)) for each in raw]
+    return sorted([*leaders, *_distinct(faults), *raw, *events, *incident.harm], key=_ORDER)
 
 
 def _incident(facts: Facts, traffic: Traffic, subject: Subject) -> _Incident:
@@ -111,21 +114,24 @@ def _incident(facts: Facts, traffic: Traffic, subject: Subject) -> _Incident:
 
 
 def _violation(violation: Violated) -> ChainStep:
-    key, text = "chain-violation", f"{violation.property} was violated: {violation.evidence}"
+    key, sentence = "chain-violation", "{property} was violated: {evidence}"
     if violation.property == EXCEPTION:
-        key, text = "chain-exception", f"an exception was raised: {violation.evidence}"
-    return chain_step(violation.at_ns, key, text, property=violation.property, evidence=violation.evidence)
+        key, sentence = "chain-exception", "an exception was raised: {evidence}"
+    return chain_step(
+        violation.at_ns, key, sentence, property=violation.property, evidence=violation.evidence
+    )
 
 
 def _outage(facts: Facts, outage: Outage) -> _Incident:
-    duration = outage.duration_ns / SECOND
-    key, text = "chain-outage-ended", f"the outage ended after {format_seconds(duration)}"
+    key, sentence = "chain-outage-ended", "the outage ended after {duration:seconds}"
     if not outage.recovered:
-        key = "chain-outage-lasted"
-        text = f"the run ended, and the outage had lasted for {format_seconds(duration)}"
+        key, sentence = (
+            "chain-outage-lasted",
+            "the run ended, and the outage had lasted for {duration:seconds}",
+        )
     harm = [
         chain_step(outage.from_ns, "chain-outage-began", "the outage began"),
-        chain_step(outage.to_ns, key, text, duration=duration),
+        chain_step(outage.to_ns, key, sentence, duration=outage.duration_ns / SECOND),
     ]
     # The leader may have been impaired for some time before its clients noticed.
     during = (each for each in facts.leader_changes if each.from_ns <= outage.from_ns <= each.to_ns)
@@ -145,29 +151,31 @@ def _split_brain(facts: Facts, incident: SplitBrain) -> _Incident:
     leading = (each.node for each in facts.leaderships if each.from_ns <= at_ns < each.to_ns)
     nodes = [node for node in leading if node in incident.nodes]  # others may join later
     duration = (incident.to_ns - at_ns) / SECOND
-    text = f"split brain began between {listed(nodes)}, and lasted for {format_seconds(duration)}"
-    return _harm(facts, [chain_step(at_ns, "chain-split-brain", text, nodes=nodes, duration=duration)], nodes)
+    sentence = "split brain began between {nodes:and}, and lasted for {duration:seconds}"
+    began = chain_step(at_ns, "chain-split-brain", sentence, nodes=nodes, duration=duration)
+    return _harm(facts, [began], nodes)
 
 
 def _stale_write(traffic: Traffic, write: WriteJudged) -> Iterator[ChainStep]:
-    node, term, highest = write.node, write.term, write.highest
+    fields = {"node": write.node, "term": write.term}
     if arrived := traffic.last_write(write):
         sent_ns, resent_ns = traffic.first_sent_ns(arrived), arrived.sent_at_ns
-        text = f"{node} sent a write that it had decided on as leader of term {term}"
-        yield chain_step(sent_ns, "chain-write-sent", text, node=node, term=term)
+        sentence = "{node} sent a write that it had decided on as leader"
+        yield chain_step(sent_ns, "chain-write-sent", sentence, **fields)
         if sent_ns < resent_ns:
             delay = (resent_ns - sent_ns) / SECOND
-            later = format_seconds(delay)
-            text = f"the kernel of {node} retransmitted that write {later} after it was first sent"
-            yield chain_step(resent_ns, "chain-write-retransmitted", text, delay=delay, node=node, term=term)
-    text = f"the store accepted a write of term {term} from {node}, although it had seen term {highest}"
-    yield chain_step(write.at_ns, "chain-stale-write", text, highest=highest, node=node, term=term)
+            sentence = "the kernel of {node} retransmitted that write {delay:seconds} after it was first sent"
+            yield chain_step(resent_ns, "chain-write-retransmitted", sentence, delay=delay, **fields)
+    sentence = "{store} accepted a write from {node}, although it had already served a later leader"
+    yield chain_step(
+        write.at_ns, "chain-stale-write", sentence, store=write.resource, highest=write.highest, **fields
+    )
 
 
 def _lost_by_primary(lost: AnomalyDetected) -> list[ChainStep]:
     """Return when the first lost write was confirmed, and the end of the run, at which they are counted."""
-    confirmed = f"{lost.node} confirmed the first of the writes that were later lost"
-    lacked = f"the run ended, and the primary lacked {counted(lost.amount, 'confirmed write')}"
+    confirmed = "{node} confirmed the first of the writes that were later lost"
+    lacked = "the run ended, and the primary lacked {count:confirmed write|confirmed writes}"
     return [
         chain_step(lost.since_ns, "chain-confirmed-then-lost", confirmed, node=lost.node),
         chain_step(lost.at_ns, "chain-primary-lacks", lacked, count=lost.amount),
@@ -179,22 +187,24 @@ def _anomaly(facts: Facts, anomaly: AnomalyDetected) -> ChainStep:
     is_backdated = facts.start.schedule_ns and anomaly.since_ns >= 0
     at_ns = anomaly.since_ns if is_backdated else anomaly.at_ns
     name, node, detail = anomaly.anomaly, anomaly.node, anomaly.detail
-    writes = counted(anomaly.amount, "write was", "writes were")
     sentences = {
-        "updates_lost": ("chain-lost-writes", f"{writes} lost at this point, through {node} ({detail})"),
+        "updates_lost": (
+            "chain-lost-writes",
+            "{count:write was|writes were} lost at this point, through {node} ({detail})",
+        ),
         "updates_overwritten": (
             "chain-overwritten-update",
-            f"{node} overwrote an update that it had not read ({detail})",
+            "{node} overwrote an update that it had not read ({detail})",
         ),
         "two_in_critical_section": (
             "chain-sections-overlap",
-            f"{node} entered the critical section while another node was in it ({detail})",
+            "{node} entered the critical section while another node was in it ({detail})",
         ),
-        "jobs_run_twice": ("chain-duplicate-job", f"{node} started a job that had already run ({detail})"),
-        "jobs_missed": ("chain-missed-job", f"a job was missed ({detail})"),
+        "jobs_run_twice": ("chain-duplicate-job", "{node} started a job that had already run ({detail})"),
+        "jobs_missed": ("chain-missed-job", "a job was missed ({detail})"),
     }
-    key, text = sentences.get(name, ("chain-anomaly", f"the workload detected the anomaly {name}: {detail}"))
-    return chain_step(at_ns, key, text, anomaly=name, node=node, count=anomaly.amount, detail=detail)
+    key, sentence = sentences.get(name, ("chain-anomaly", "the workload detected {anomaly}: {detail}"))
+    return chain_step(at_ns, key, sentence, anomaly=name, node=node, count=anomaly.amount, detail=detail)
 
 
 def _harm(facts: Facts, harm: Sequence[ChainStep], nodes: Sequence[str], culprit: str = "") -> _Incident:
@@ -203,9 +213,10 @@ def _harm(facts: Facts, harm: Sequence[ChainStep], nodes: Sequence[str], culprit
     changes = [change for change in facts.leader_changes if change.from_ns <= at_ns]
     involved = [change for change in changes if change.old.node in (*nodes, culprit)] or changes
     if involved:
-        return _Incident(involved[-1].from_ns, at_ns, harm, nodes=nodes)
-    elected_ns = max((each.from_ns for each in facts.leaderships if each.from_ns <= at_ns), default=0)
-    return _Incident(elected_ns, at_ns, harm, nodes=nodes)
+        return _Incident(involved[-1].from_ns, at_ns, harm, nodes=nodes, culprit=culprit)
+    # The harm may itself be an election, so the period begins after the one before it.
+    after_ns = max((each.from_ns + 1 for each in facts.leaderships if each.from_ns < at_ns), default=0)
+    return _Incident(after_ns, at_ns, harm, nodes=nodes)
 
 
 def _last_active(run: Run, at_ns: int) -> list[str]:
@@ -216,13 +227,6 @@ def _last_active(run: Run, at_ns: int) -> list[str]:
         if record.at_ns == at_ns and isinstance(record, records.TimerFired):
             return [record.node]
     return []
-
-
-def _leaders_before(facts: Facts, incident: _Incident) -> Iterator[ChainStep]:
-    """Yield who was leading when the incident began."""
-    for each in facts.leaderships:
-        if each.from_ns < incident.from_ns <= each.to_ns:
-            yield became_leader(each.from_ns, each.node, each.term)
 
 
 def _raw_steps(facts: Facts, traffic: Traffic, incident: _Incident) -> Iterator[ChainStep]:
@@ -238,22 +242,26 @@ def _distinct(steps: Iterable[ChainStep]) -> list[ChainStep]:
     return list({repr(each): each for each in steps}.values())
 
 
-def _without_repeats(steps: Iterable[ChainStep]) -> list[ChainStep]:
-    """Keep only the first of the steps that differ in nothing but their time."""
-    first: dict[tuple[str, str], ChainStep] = {}
-    for each in steps:
-        first.setdefault((each.key, repr(each.fields)), each)
-    return list(first.values())
+def _without_bystanders(steps: list[ChainStep], culprit: str) -> list[ChainStep]:
+    """Leave out the routine of the other nodes after the last election, which no longer leads to the harm."""
+    elected = max((n for n, step in enumerate(steps) if step.key == "chain-led"), default=len(steps))
+    later = [
+        step
+        for step in steps[elected:]
+        if not is_minor(step) or culprit in (step.fields["node"], *step.fields["repeated_by"])
+    ]
+    return [*steps[:elected], *later]
 
 
 def _shortened(steps: list[ChainStep], room: int) -> list[ChainStep]:
-    """Keep how the incident began and how it ended, and say how many steps between them are left out."""
-    if len(steps) > room:
-        steps = [each for each in steps if each.key not in _MINOR]
+    """Leave out steps from the middle outwards, the minor ones first, and say how many."""
     if len(steps) <= room:
         return steps
-    half = (room - 1) // 2
-    omitted = steps[half:-half]
-    text = f"({counted(len(omitted), 'step is', 'steps are')} left out here)"
-    gap = chain_step(omitted[0].at_ns, "chain-omitted", text, count=len(omitted))
-    return [*steps[:half], gap, *steps[-half:]]
+    middle = (len(steps) - 1) / 2
+    inner = sorted(range(2, len(steps) - 2), key=lambda n: (not is_minor(steps[n]), abs(n - middle)))
+    omitted = sorted(inner[: len(steps) - room + 1])
+    first, span = steps[omitted[0]], (steps[omitted[-1]].at_ns - steps[omitted[0]].at_ns) / SECOND
+    sentence = "({count:,} steps of the next {span:seconds} are left out)"
+    gap = chain_step(first.at_ns, "chain-omitted", sentence, count=len(omitted), span=span)
+    kept = [step for n, step in enumerate(steps) if n not in omitted]
+    return sorted([*kept, replace(gap, position=first.position)], key=_ORDER)

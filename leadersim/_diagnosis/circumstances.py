@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator
-from typing import Any
+from collections.abc import Collection, Iterator
+from dataclasses import replace
 
-from analysis.answers.catalogue import fill
-from analysis.formatting import counted, format_seconds, listed
+from analysis.formatting import listed
 from analysis.measures.facts import Facts
 from analysis.measures.state_history import FaultSpan, instants
 from leadersim._diagnosis.step import ChainStep, chain_step
@@ -18,31 +17,30 @@ from sim.trace.records import Crashed, FaultContinued, FaultEnded, FaultStarted,
 
 MAX_OCCURRENCES = 2
 """How many occurrences of one entry of `faults:` are shown. They are the latest ones."""
-_CRASHES = {
-    "crash": ("chain-crashed", "{node} crashed"),
-    "watchdog": ("chain-watchdog", "{node} was reset by its watchdog"),
-    "disk full": ("chain-disk-full", "{node} ended because its disk was full"),
+_EVENTS = {
+    "crashed": "{node} crashed",
+    "paused": "{node} was paused",
+    "restarted": "{node} restarted",
+    "resumed": "{node} resumed",
+    "watchdog": "{node} was reset by its watchdog",
+    "out-of-space": "{node} ended because its disk was full",
 }
-"""The key and sentence for each cause of a crash. An exit has its own record, and a stop is a fault."""
-_FAULT_STEPS = {
-    "chain-crashed": "{node} crashed",
-    "chain-paused": "{node} was paused",
-    "chain-restarted": "{node} restarted",
-    "chain-resumed": "{node} resumed",
-    "chain-described-fault-ended": "the {noun} ended ({description})",
-    "chain-fault-ended": "the {noun} that began at {since:seconds} ended",
-}
+_CRASHES = {"crash": "crashed", "watchdog": "watchdog", "disk full": "out-of-space"}
+"""The event for each cause of a crash. An exit has its own record, and a stop is a fault."""
 
 
-def fault_steps(facts: Facts, since_ns: int, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
+def fault_steps(
+    facts: Facts, irrelevant: Collection[int], since_ns: int, from_ns: int, to_ns: int
+) -> Iterator[ChainStep]:
     """Yield the start and the end of the faults that bear on the period from `from_ns` to `to_ns`.
 
-    Of each entry of `faults:`, these are the occurrences in that period, or else the last one before it.
-    Occurrences that had ended before `since_ns` are left out.
+    Of each entry of `faults:`, these are the occurrences in that period, or else the last one before it,
+    unless the entry is `irrelevant`. Occurrences that had ended before `since_ns` are left out.
     """
     by_entry: defaultdict[int, list[FaultSpan]] = defaultdict(list)
     for span in facts.faults:
-        if not span.start.missed and span.from_ns <= to_ns and span.to_ns >= since_ns:
+        earliest_ns = from_ns if span.start.fault in irrelevant else since_ns
+        if not span.start.missed and span.from_ns <= to_ns and span.to_ns >= earliest_ns:
             by_entry[span.start.fault].append(span)
     for spans in by_entry.values():
         during = [span for span in spans if span.to_ns >= from_ns] or spans[-1:]
@@ -50,26 +48,27 @@ def fault_steps(facts: Facts, since_ns: int, from_ns: int, to_ns: int) -> Iterat
         if earlier := [span for span in spans if span.from_ns < shown[0].from_ns]:
             first = earlier[0].start
             name = first.description or first.noun
-            occurrences = counted(len(earlier), "occurrence is", "occurrences are")
-            text = f"a recurring fault first struck ({name}); {occurrences} left out"
-            yield chain_step(first.at_ns, "chain-fault-recurred", text, name=name, count=len(earlier))
+            sentence = (
+                "a recurring fault first struck ({name}); {count:occurrence is|occurrences are} left out"
+            )
+            yield chain_step(first.at_ns, "chain-fault-recurred", sentence, name=name, count=len(earlier))
         for span in shown:
-            yield _fault_started(span.start)
             later = [*_interruptions(facts, span.start, from_ns, to_ns), *_fault_ended(facts, span)]
-            yield from (each for each in later if each.at_ns <= to_ns)
+            position = facts.run.records.index(span.start)  # so its end comes first in a later instant
+            for step in (_fault_started(span.start), *later):
+                if step.at_ns <= to_ns:
+                    yield replace(step, position=position)
 
 
 def _fault_started(fault: FaultStarted) -> ChainStep:
-    event, description = fault.event, fault.description
-    if description:
-        text = f"{event} ({description})"
-        return chain_step(fault.at_ns, "chain-described-fault", text, event=event, description=description)
-    return chain_step(fault.at_ns, "chain-fault", event, event=event)
+    if fault.description:
+        fields = {"event": fault.event, "description": fault.description}
+        return chain_step(fault.at_ns, "chain-described-fault", "{event} ({description})", **fields)
+    return chain_step(fault.at_ns, "chain-fault", "{event}", event=fault.event)
 
 
-def step(at_ns: int, key: str, /, **fields: Any) -> ChainStep:
-    """Return the step for a later part of a fault, with its sentence in `_FAULT_STEPS`."""
-    return chain_step(at_ns, key, fill(_FAULT_STEPS[key], fields), **fields)
+def _node_step(at_ns: int, event: str, node: str) -> ChainStep:
+    return chain_step(at_ns, f"chain-{event}", _EVENTS[event], node=node)
 
 
 def _interruptions(facts: Facts, fault: FaultStarted, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
@@ -77,27 +76,35 @@ def _interruptions(facts: Facts, fault: FaultStarted, from_ns: int, to_ns: int) 
     made = [each for each in facts.timeline.interruptions if each.fault == fault and each.from_ns <= to_ns]
     during = [each for each in made if each.to_ns is None or each.to_ns >= from_ns]
     for each in during or made[-1:]:
-        yield step(each.from_ns, "chain-crashed" if each.is_crash else "chain-paused", node=each.node)
+        yield _node_step(each.from_ns, "crashed" if each.is_crash else "paused", each.node)
         if each.to_ns is not None:
-            yield step(each.to_ns, "chain-restarted" if each.is_crash else "chain-resumed", node=each.node)
+            yield _node_step(each.to_ns, "restarted" if each.is_crash else "resumed", each.node)
 
 
 def _fault_ended(facts: Facts, span: FaultSpan) -> Iterator[ChainStep]:
     fault, at_ns = span.start, span.to_ns
     if fault.category == "crash" and not fault.custom:
+        restarted: defaultdict[int, list[str]] = defaultdict(list)
         for node in fault.targets:
             starts = (each for each in facts.of(Started) if each.node == node and each.incarnation)
             if restart := next((each for each in starts if each.at_ns >= fault.at_ns), None):
-                yield step(restart.at_ns, "chain-restarted", node=node)
+                restarted[restart.at_ns].append(node)
+        for restart_ns, nodes in restarted.items():
+            yield _node_step(restart_ns, "restarted", listed(nodes))
     elif fault.category == "pause" and not fault.custom:
         for resumed in between(facts.of(Resumed), at_ns, at_ns):
             if resumed.node in fault.targets:
-                yield step(at_ns, "chain-resumed", node=resumed.node)
+                yield _node_step(at_ns, "resumed", resumed.node)
     elif FaultEnded(at_ns, fault.fault, fault.action, fault.targets) in facts.of(FaultEnded):
         if fault.description:
-            yield step(at_ns, "chain-described-fault-ended", noun=fault.noun, description=fault.description)
+            fields = {"noun": fault.noun, "description": fault.description}
+            yield chain_step(
+                at_ns, "chain-described-fault-ended", "the {noun} ended ({description})", **fields
+            )
         else:
-            yield step(at_ns, "chain-fault-ended", noun=fault.noun, since=fault.at_ns / SECOND)
+            duration = (at_ns - fault.at_ns) / SECOND
+            sentence = "the {noun} ended after {duration:seconds}"
+            yield chain_step(at_ns, "chain-fault-ended", sentence, noun=fault.noun, duration=duration)
 
 
 def unlisted_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
@@ -105,17 +112,17 @@ def unlisted_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep
     listed_ns = {record.at_ns for kind in (FaultStarted, FaultContinued) for record in facts.of(kind)}
     for crash in between(facts.of(Crashed), from_ns, to_ns):
         if crash.cause in _CRASHES and crash.at_ns not in listed_ns:
-            key, sentence = _CRASHES[crash.cause]
-            yield chain_step(crash.at_ns, key, sentence.format(node=crash.node), node=crash.node)
+            step = _node_step(crash.at_ns, _CRASHES[crash.cause], crash.node)
+            yield replace(step, position=facts.run.records.index(crash))
     for cut in between(facts.of(LinksCut), from_ns, to_ns):
         if cut.at_ns not in listed_ns:
             ends = Counter(node for link in cut.links for node in link)
             nodes = [node for node, count in ends.items() if count == len(cut.links)]
             if len(nodes) == 1:
-                yield chain_step(cut.at_ns, "chain-cut-off", f"links of {nodes[0]} were cut", node=nodes[0])
+                yield chain_step(cut.at_ns, "chain-cut-off", "links of {node} were cut", node=nodes[0])
             else:
-                text = f"links between {listed(sorted(ends))} were cut"
-                yield chain_step(cut.at_ns, "chain-links-cut", text, nodes=sorted(ends))
+                sentence = "links between {nodes:and} were cut"
+                yield chain_step(cut.at_ns, "chain-links-cut", sentence, nodes=sorted(ends))
 
 
 def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
@@ -141,18 +148,17 @@ def _blocked_step(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
             is_cut = is_cut and any(state.nodes[node].is_partitioned for node in start.servers)
             if not any(map(running.issuperset, state.cut)):
                 down_without_cuts.append(set(start.servers) - running)
-    duration = (to_ns - from_ns) / SECOND
-    period, names = format_seconds(duration), listed(sorted(down))
     if not (needs_quorum and lacks_quorum):
-        key, text = "chain-unelectable", f"no node could be elected for {period}"
+        key, sentence = "chain-unelectable", "no node could be elected for {duration:seconds}"
     elif down and down in down_without_cuts:  # their absence alone has cost the quorum
-        key, text = "chain-no-quorum-down", f"with {names} not running, there was no quorum for {period}"
+        key = "chain-no-quorum-down"
+        sentence = "with {down:and} not running, there was no quorum for {duration:seconds}"
     elif down and is_cut:
         key = "chain-no-quorum-down-and-cut"
-        text = (
-            f"with {names} not running and links between the other servers cut, "
-            f"there was no quorum for {period}"
+        sentence = (
+            "with {down:and} not running and links between the other servers cut, "
+            "there was no quorum for {duration:seconds}"
         )
     else:
-        key, text = "chain-no-quorum", f"there was no quorum for {period}"
-    return chain_step(from_ns, key, text, duration=duration, down=sorted(down))
+        key, sentence = "chain-no-quorum", "there was no quorum for {duration:seconds}"
+    return chain_step(from_ns, key, sentence, duration=(to_ns - from_ns) / SECOND, down=sorted(down))

@@ -11,8 +11,7 @@ from collections.abc import Collection, Iterator, Mapping
 from statistics import median_low
 from typing import Any
 
-from analysis.formatting import format_seconds
-from leadersim._diagnosis.step import ChainStep
+from leadersim._diagnosis.step import ChainStep, chain_step
 from leadersim._diagnosis.traffic import Traffic, between
 from protocols.api import MS, SECOND
 from sim.trace.records import Message, Saved, Synced, TimerFired
@@ -34,8 +33,8 @@ def leading_to(traffic: Traffic, node: str, at_ns: int) -> Iterator[ChainStep]:
         yield from (_saved(record) for record in reversed(local) if isinstance(record, Saved))
         timers = [each.name for each in local if isinstance(each, TimerFired)]
         for timer in timers:
-            text = f'the timer "{timer}" of {node} fired'
-            yield ChainStep(at_ns, "chain-raw-timer", text, {"node": node, "timer": timer}, is_raw=True)
+            sentence = 'the timer "{timer}" of {node} fired'
+            yield chain_step(at_ns, "chain-raw-timer", sentence, node=node, timer=timer)
         received = traffic.received_at(node, at_ns)
         yield from map(_received, reversed(received))
         if received:
@@ -75,27 +74,22 @@ def _delay_ns(message: Message) -> int:
 
 
 def _received(message: Message) -> ChainStep:
-    delay, content = _delay_ns(message) / SECOND, _content(message.fields)
-    text = (
-        f'{message.target} received "{message.label}" from {message.source} after {format_seconds(delay)}: '
-        f"{message.type}({content})"
+    return chain_step(
+        message.at_ns,
+        "chain-raw-message",
+        '{node} received "{label}" from {source} after {delay:seconds}: {type}({content})',
+        node=message.target,
+        source=message.source,
+        label=message.label,
+        delay=_delay_ns(message) / SECOND,
+        type=message.type,
+        content=_content(message.fields),
     )
-    fields = {
-        "node": message.target,
-        "source": message.source,
-        "label": message.label,
-        "delay": delay,
-        "type": message.type,
-        "content": content,
-    }
-    return ChainStep(message.at_ns, "chain-raw-message", text, fields, is_raw=True)
 
 
 def _saved(record: Saved) -> ChainStep:
-    content = _content(record.fields)
-    text = f"{record.node} saved {record.type}({content})"
-    fields = {"node": record.node, "type": record.type, "content": content}
-    return ChainStep(record.at_ns, "chain-raw-save", text, fields, is_raw=True)
+    fields = {"node": record.node, "type": record.type, "content": _content(record.fields)}
+    return chain_step(record.at_ns, "chain-raw-save", "{node} saved {type}({content})", **fields)
 
 
 def _content(fields: Mapping[str, Any]) -> str:

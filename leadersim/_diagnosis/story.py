@@ -1,13 +1,12 @@
 """The steps that an explanation tells. They are always those of the user's own run.
 
 Removing a fault shifts later random draws, so the run without the irrelevant faults may have other leaders
-and other times, or even come to the same harm in another way. That run is therefore never told. It only shows
-which steps of the user's run can be left out.
+and other times, or even come to the same harm in another way. That run is therefore never told.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Hashable, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from analysis.measures.metrics import Metrics
@@ -44,29 +43,8 @@ def story_of(case: Case, signature: FailureSignature, irrelevant: Collection[int
         minimal = reduced
     try:
         traced = Metrics(full_trace(case, signature))
-        steps = _chain(traced, signature)
-        if minimal is not case:
-            steps = _without_side_effects(steps, _chain(Metrics(full_trace(minimal, signature)), signature))
+        subject = subject_of(traced.facts, signature.name)
+        steps = causal_chain(traced.facts.run, subject, irrelevant) if subject else []
     except UserError as error:
         return Story((), minimal, problem=str(error))
     return Story(tuple(steps), minimal, traced)
-
-
-def _chain(traced: Metrics, signature: FailureSignature) -> list[ChainStep]:
-    subject = subject_of(traced.facts, signature.name)
-    return causal_chain(traced.facts.run, subject) if subject else []
-
-
-def _without_side_effects(steps: list[ChainStep], reduced: Sequence[ChainStep]) -> list[ChainStep]:
-    """Return the steps that the reduced run has too, or all of them if that run has any step of its own."""
-    needed = [_shape(step) for step in reduced if not step.is_raw]
-    remaining = (_shape(step) for step in steps)
-    is_same_story = all(shape in remaining for shape in needed)  # `in` consumes, so the order must agree too
-    if not needed or not is_same_story:
-        return steps
-    return [step for step in steps if step.is_raw or _shape(step) in needed]
-
-
-def _shape(step: ChainStep) -> Hashable:
-    """Return what happened and to whom, without the durations, terms and counts."""
-    return step.key, tuple(str(value) for value in step.fields.values() if not isinstance(value, int | float))

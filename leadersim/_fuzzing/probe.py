@@ -15,7 +15,7 @@ from leadersim._cases.editing import Case
 from leadersim._cases.oracle import run_case
 from leadersim._fuzzing.random_faults import us
 from leadersim._loading import from_dict
-from protocols.api import NOTES, ChangeMembers, TransferLeadership
+from protocols.api import ChangeMembers, TransferLeadership
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.engine.watchdog import EndlessLoop, watched
@@ -118,12 +118,10 @@ def can_be_fenced(protocol: str, duration_ns: int) -> bool:
 
 Event = tuple[str, str]
 """A `when:` event and the name of its record or message class, or "" if it has none."""
-TRIGGERS = {
-    kind: event for event, kind in EVENTS.items() if event != "saved" and "label" not in NOTES.get(kind, ())
-}
+TRIGGERS = {kind: event for event, kind in EVENTS.items() if event not in ("saved", "session_granted")}
 """The `when:` event for each kind of event of a run.
 
-"saving" also stands for "saved", and "received" for the notes that say what a message means.
+"saving" also stands for "saved", and "received" for "session_granted".
 """
 
 

@@ -82,6 +82,8 @@ class Member:
 
     def follow(self, leader: NodeId, term: int, reason: str) -> None:
         """Follow a leader, and report it if it is a new one."""
+        if self.leading is not None:
+            self.host.narrate("learned that {leader} was the leader", leader=leader)
         self.step_down(reason)
         if (leader, term) != (self.leader, self.leader_term):
             self.leader, self.leader_term = leader, term

@@ -119,9 +119,9 @@ class Bully(Member):
         super().__init__(*given)
         self.electing = False
         self._claimed = 0  # the latest term that this member tried to lead in
-        self._failure = self.host.timer("coordinator is silent", self.campaign)
-        self._answer = self.host.timer("no answer", self.become_coordinator)
-        self._coordinator = self.host.timer("no coordinator", self.campaign)
+        self._failure = self.host.timer("coordinator is silent", self._on_silence)
+        self._answer = self.host.timer("no answer", self._on_no_answer)
+        self._coordinator = self.host.timer("no coordinator", self._on_no_coordinator)
         self.handlers: Mapping[type, Handler] = {
             Election: self.on_election,
             Answer: self.on_answer,
@@ -145,9 +145,32 @@ class Bully(Member):
         for member in higher:
             self.host.send(member, Election(self.round + 1))
         if higher:
+            self.host.narrate("called an election")
             self._answer.set(self.parameters.answer_timeout)
         else:
+            self.host.narrate("claimed the leadership as the highest-ranked member")
             self.become_coordinator()
+
+    def _on_silence(self) -> None:
+        self.host.narrate(
+            "heard nothing from {leader} for {silence_ns}",
+            leader=self.leader,
+            silence_ns=self.parameters.failure_timeout,
+        )
+        self.campaign()
+
+    def _on_no_answer(self) -> None:
+        self.host.narrate(
+            "had no answer from a higher rank within {wait_ns}", wait_ns=self.parameters.answer_timeout
+        )
+        self.become_coordinator()
+
+    def _on_no_coordinator(self) -> None:
+        self.host.narrate(
+            "waited {wait_ns} in vain for a higher rank to take over",
+            wait_ns=self.parameters.coordinator_timeout,
+        )
+        self.campaign()
 
     def on_election(self, source: NodeId, message: Election) -> None:
         """Answer a lower-ranked member, then announce this member's leadership or start an election."""

@@ -121,7 +121,7 @@ class RingMember(Member):
         self._serial = 0
         # Unacknowledged hops by serial: the receiver's index among the successors, and the message.
         self._hops: dict[int, tuple[int, Probe | Elected]] = {}
-        self._failure = self.host.timer("leader is silent", self.campaign)
+        self._failure = self.host.timer("leader is silent", self._on_silence)
         self._hop = self.host.timer("hop", self._on_hop_timeout)
         self.handlers: Mapping[type, Handler] = {
             Probe: self.on_probe,
@@ -138,6 +138,10 @@ class RingMember(Member):
         """Start a new election round by sending this member's identity around the ring."""
         self._enter(self.round + 1)
         self._launch()
+
+    def _on_silence(self) -> None:
+        self.host.narrate("heard from no leader for {silence_ns}", silence_ns=self.parameters.failure_timeout)
+        self.campaign()
 
     def on_probe(self, source: NodeId, message: Probe) -> None:
         """Forward a larger identity, drop a smaller one, and win if the probe is this member's own.
@@ -176,6 +180,7 @@ class RingMember(Member):
         term = self.term(self.round)
         self.participant = False
         if self.leading != term:
+            self.host.narrate("got its own identity back")
             self.lead(term)
             self._failure.cancel()
             self._pass_on(Elected(term, 1, 0))
@@ -196,6 +201,7 @@ class RingMember(Member):
 
     def _launch(self) -> None:
         self.participant = True
+        self.host.narrate("sent its identity around the ring")
         self.host.note("campaigned", self.term(self.round))
         if self.parameters.fault_tolerant:
             self._failure.set(self.parameters.failure_timeout)
@@ -231,6 +237,7 @@ class RingMember(Member):
         """Skip members that did not acknowledge."""
         waiting, self._hops = self._hops, {}
         for place, hop in waiting.values():
+            self.host.narrate("skipped {member}, which had not acknowledged", member=self._successors[place])
             self._send_hop(place + 1, hop)
 
 

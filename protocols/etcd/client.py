@@ -360,6 +360,7 @@ class Session:
         if sent_at is None or reply.lease != self.lease or self.over:
             return
         if reply.ttl_ns <= 0:
+            self._host.narrate("learned from a keep-alive that its lease had expired")
             self._end("lease expired")
             return
         now = self._host.now()
@@ -374,6 +375,7 @@ class Session:
         now = self._host.now()
         # etcd's loop notices the deadline at its next check. `deadline: request` acts exactly on time.
         if self._deadline < now or (self._by_request and self._deadline == now):
+            self._host.narrate("gave up its lease, because no keep-alive had been answered in time")
             self._end("keep-alive deadline")
         else:
             self._deadline_loop.set(_next_poll(DEADLINE_INTERVAL, self._deadline + 1 - now))

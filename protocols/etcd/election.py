@@ -227,11 +227,13 @@ class Contender:
             mutex = Mutex(lease, PREFIX)
             yield from mutex.lock()
             self._release = mutex.unlock
+            self.host.narrate("found no key ahead of its own")
             self.lead(mutex.revision)
         else:
             election = Election(lease, PREFIX, self.parameters.recheck_key)
             yield from election.campaign(self.host.id)
             self._release = election.resign
+            self.host.narrate("found no key ahead of its own")
             self.lead(election.revision)
 
     def lead(self, term: int) -> None:
@@ -257,12 +259,14 @@ class Contender:
             self.session.begin(lease, asked_at)
             yield from self._contend()
         else:
+            self.host.narrate("could not get a new lease")
             self._again.set(self.parameters.retry_interval)
 
     def _contend(self) -> Script:
         try:
             yield from self.contend()
-        except ElectionError:
+        except ElectionError as error:
+            self.host.narrate("gave up its campaign ({error})", error=str(error))
             self._leave()
 
     def _resign(self, release: Callable[[], Script]) -> Script:

@@ -383,7 +383,7 @@ class Watches:
         for key, watch in behind.items():
             compacted = self._store.compact_revision
             if watch.next_revision < compacted:
-                self._notify(watch, WatchResponse(watch.id, (), self._store.revision, compacted))
+                watch.connection.send(WatchResponse(watch.id, (), self._store.revision, compacted))
             else:
                 self._send(watch, self._store.events_from(watch.next_revision, watch.key, watch.prefix))
                 self._synced[key] = watch
@@ -394,8 +394,4 @@ class Watches:
         revision = self._store.revision
         watch.next_revision = max(watch.next_revision, revision + 1)
         if matching:
-            self._notify(watch, WatchResponse(watch.id, matching, revision))
-
-    def _notify(self, watch: MemberWatch, response: WatchResponse) -> None:
-        self._host.note("notifying", response.label)
-        watch.connection.send(response)
+            watch.connection.send(WatchResponse(watch.id, matching, revision))

@@ -304,6 +304,7 @@ class Contender:
         if remaining_ns > 0:  # the wall clock was set back meanwhile
             self._end.set(remaining_ns)
         else:
+            self.host.narrate("found by its own clock that its lease had run out")
             self.lose("expired")
             self._script.wake()
 
@@ -333,7 +334,10 @@ class Contender:
                 yield from self.release(term)
                 return True
             if self.term is not None:
-                pause = interval_ns if (yield from self.renew(self.term)) else retry()
+                is_settled = yield from self.renew(self.term)
+                if not is_settled and self.term is not None:
+                    self.host.narrate("failed to renew its lease")
+                pause = interval_ns if is_settled else retry()
         return False
 
     def renew(self, term: int) -> Script:
@@ -374,6 +378,7 @@ class Contender:
         if renewed:
             self.hold(term, until_ns)
         else:
+            self.host.narrate("was refused the renewal of its lease")
             self.lose("not renewed")
         return True
 

@@ -354,6 +354,11 @@ class Endpoints(Service):
             self._is_ready = True
             for session in self.store.sessions:  # a new leader gives every session its full time
                 self._renew(session)
+            if self.store.sessions:
+                self.host.narrate(
+                    "restarted the timers of all sessions, giving them {lasts_ns}",
+                    lasts_ns=self.parameters.session_expires_after,
+                )
             if self.parameters.serf_health:
                 self._probes.set(self.host.random.randrange(0, PROBE_INTERVAL))
         if type(entry.command) is Proposal and type(asked := entry.command.command) is Write:
@@ -405,6 +410,10 @@ class Endpoints(Service):
             else:
                 self._read(asked, respond)
         elif asked.operation == "acquire" and self.host.now() < self._delayed_until:
+            self.host.narrate(
+                "refused the lock, because the lock-delay had {left_ns} left",
+                left_ns=self._delayed_until - self.host.now(),
+            )
             respond(Done(asked.request, False))
         else:
             self._replicating[asked.request] = then
@@ -429,6 +438,11 @@ class Endpoints(Service):
             if self._renewed_at.get(session) == now:
                 if session in self.store.sessions:
                     self.host.note("session_expired", session)
+                    self.host.narrate(
+                        "invalidated the session of {client} after {silence_ns} without a renewal",
+                        client=session.node,
+                        silence_ns=self.host.now() - now,
+                    )
                 self._invalidate(session)
 
         self.after(self.parameters.session_expires_after, expire)
@@ -461,6 +475,9 @@ class Endpoints(Service):
         for session in [
             session for session in self.store.sessions if self._unanswered[session.node] >= limit
         ]:
+            self.host.narrate(
+                "invalidated the session of {client}, whose agent had failed", client=session.node
+            )
             self._invalidate(session)
 
     def _probe(self, node: NodeId) -> None:
@@ -513,6 +530,10 @@ class Lock(Contender):
                 yield from self.release(term)
                 if term is not None:
                     continue
+            self.host.narrate(
+                "waited {lasts_ns} after a request for the lock had failed",
+                lasts_ns=self.parameters.retry_interval,
+            )
             yield Sleep(self.parameters.retry_interval)
 
     def _acquire(self) -> Script:
@@ -521,16 +542,19 @@ class Lock(Contender):
         while type(key := (yield self._get(index, wait_ns))) is Key:
             index = None
             if key.holder == self.session:
+                self.host.narrate("found that its session held the lock")
                 self.lead(key.index)
                 return
             if key.holder is not None:
                 self.learn(key.holder.node, key.index)
                 index = key.index
             elif is_refused:  # by the lock-delay
+                self.host.narrate("waited {wait_ns} before it asked again", wait_ns=LOCK_RETRY_TIME)
                 yield Sleep(LOCK_RETRY_TIME)
             elif type(reply := (yield self._write("acquire"))) is not Done:
                 return
             elif reply.ok:
+                self.host.narrate("acquired the lock")
                 self.lead(reply.index)
                 return
             is_refused = key.holder is None and not is_refused
@@ -542,10 +566,12 @@ class Lock(Contender):
             key = yield self._get(index, QUERY_TIME, consistent=True)
             if type(key) is Key:
                 if key.holder != self.session:
+                    self.host.narrate("found that its session no longer held the lock")
                     return "session ended"
                 index, retries = key.index, self.parameters.monitor_retries
             elif not self.is_tenure_over():
                 if not retries:
+                    self.host.narrate("could not read the lock at its last attempt")
                     return "Consul unavailable"
                 yield Sleep(self.parameters.monitor_retry_time)
                 index, retries = None, retries - 1

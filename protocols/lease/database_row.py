@@ -459,11 +459,26 @@ class Database(TcpServer):
 
     def _execute(self, source: NodeId, statement: Statement, began: int) -> None:
         now = self._time(statement, began)
+        if isinstance(statement, Claim | Select) and self.row.owner is not None:
+            self._narrate_row(now, source if self.parameters.time == "client" else self.host.id)
         row = statement.run(self.row, now)
         if row is not None:
             self._commit(row)
         changed = self.row.is_free(now) if isinstance(statement, Select) else row is not None
         self._answer(source, RowReply(statement.request, changed, self.row), row is not None)
+
+    def _narrate_row(self, now: int, clock: NodeId) -> None:
+        """Tell what a contender's statement finds in a row that has an owner, by the clock of a node."""
+        holder, left_ns, narrate = self.row.owner, self.row.expires_at - now, self.host.narrate
+        if self.row.is_free(now):
+            narrate(
+                "found that the lease of {holder} had expired {ago_ns} earlier by the clock of {clock}",
+                clock=clock,
+                holder=holder,
+                ago_ns=-left_ns,
+            )
+        else:
+            narrate("found that the lease of {holder} had {left_ns} left", holder=holder, left_ns=left_ns)
 
     def _time(self, statement: Any, began: int) -> int:
         """Return the current time as the statement sees it."""
@@ -575,7 +590,11 @@ class Database(TcpServer):
 
         With synchronous replication, only a synced standby is promoted.
         """
+        self.host.narrate(
+            "heard nothing from the primary for {silence_ns}", silence_ns=self.parameters.promote_after
+        )
         if self.parameters.synchronous and not self.synced:
+            self.host.narrate("could not be promoted, because it was not in sync")
             self._listen()
             return
         for guarantee in conditions(self.parameters):
@@ -626,9 +645,12 @@ class RowContender(TcpContender):
             if reply is not None and reply.changed:
                 sent, term = self.clock(), reply.row.term + 1
                 reply = yield from self._ask(Overwrite(self.next_request(), owner, term, ttl, self._now()))
-        if reply is not None and reply.changed:
+        if reply is None:
+            self.host.narrate("got no answer from a primary when it tried to claim the row")
+        elif reply.changed:
+            self.host.narrate("claimed the row")
             self.hold(reply.row.term, self._valid_until(sent))
-        elif reply is not None and reply.row.owner is not None:
+        elif reply.row.owner is not None:
             self.learn(reply.row.owner, reply.row.term)
         return self.term is not None
 

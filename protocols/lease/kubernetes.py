@@ -472,6 +472,11 @@ class LeaderElector(TcpContender):
             cancelled = yield from self._renew()
             if cancelled:
                 self._stopped_leading("cancelled")
+            else:
+                self.host.narrate(
+                    "could not renew the Lease within the renew deadline of {deadline_ns}",
+                    deadline_ns=parameters.renew_deadline,
+                )
             if parameters.release_on_cancel:
                 if not cancelled:
                     self.host.note("condition_broken", "exclusive_leadership")
@@ -523,6 +528,7 @@ class LeaderElector(TcpContender):
             return True
         reply = yield from self._ask(GetLease(self.next_request()), deadline)
         if reply is None:
+            self.host.narrate("failed to read the Lease from {server}", server=self.server)
             return False
         if reply.lease is None:
             return (
@@ -532,10 +538,31 @@ class LeaderElector(TcpContender):
             )
         self._observe(reply.lease)
         if not self._is_leader():
+            self._narrate_lease(reply.lease.record, now)
             if reply.lease.record.holder_identity and self._is_lease_valid(now):
                 return False
             self.host.note("campaigned", reply.lease.record.leader_transitions + 2)
         return (yield from self._update(wall, deadline))
+
+    def _narrate_lease(self, record: LeaderElectionRecord, now: int) -> None:
+        """Tell how this contender judges a Lease that it does not hold."""
+        holder, narrate = self._node_of(record.holder_identity), self.host.narrate
+        lease_ns = record.lease_duration_seconds * SECOND
+        if not holder:
+            narrate("found the Lease released")
+        elif self.term is not None:
+            narrate("found the Lease held by {holder} when it tried to renew it", holder=holder)
+        elif self._is_lease_valid(now):
+            sentence = (
+                "found the Lease held by {holder}, and had to wait until it was unchanged for {lease_ns}"
+            )
+            narrate(sentence, holder=holder, lease_ns=lease_ns)
+        else:
+            sentence = "had seen no renewal by {holder} for {silence_ns}, and tried to take the Lease"
+            narrate(sentence, holder=holder, silence_ns=now - self.observed_time)
+
+    def _node_of(self, identity: str) -> NodeId:
+        return self.node_of.get(identity) or identity.partition("_")[0]
 
     def _update(self, wall: int, deadline: int | None) -> Script:
         """Replace the observed record with this contender's. A change of holder counts as a transition."""
@@ -613,8 +640,7 @@ class LeaderElector(TcpContender):
             self._observed_now()
         holder = lease.record.holder_identity
         if holder not in ("", self.identity):
-            node = self.node_of.get(holder) or holder.partition("_")[0]
-            self.learn(node, lease.record.leader_transitions + 1)
+            self.learn(self._node_of(holder), lease.record.leader_transitions + 1)
 
     def _observed_now(self) -> None:
         self.observed_time = self.clock()

@@ -371,6 +371,11 @@ class LockServer(TcpServer):
                 return
             if parameters.durable == "table":
                 self.table.grant, self.table.expires_at = granted, until
+                self.host.narrate(
+                    "restored the lease of {holder} with its full {lasts_ns}",
+                    holder=granted.owner,
+                    lasts_ns=until - self.clock(),
+                )
                 self._watch_expiry()
             else:
                 self._silent_until = until
@@ -379,6 +384,7 @@ class LockServer(TcpServer):
         """Grant the lock if possible, and persist a new grant before the reply."""
         now, table = self.clock(), self.table
         last_token = table.token
+        self._narrate_lock(now, asked.owner)
         granted = now >= self._silent_until and table.acquire(now, asked)
         if table.grant is not None and table.token != last_token:
             self._waiters.pop(asked.owner, None)
@@ -388,6 +394,26 @@ class LockServer(TcpServer):
             self._waiters[asked.owner] = asked.request
         held = table.holder(now)
         self.reply(source, AcquireReply(asked.request, granted, held.owner if held else None, table.token))
+
+    def _narrate_lock(self, now: int, contender: NodeId) -> None:
+        """Tell what a request for the lock meets with."""
+        grant, left_ns, narrate = self.table.grant, self.table.expires_at - now, self.host.narrate
+        if now < self._silent_until:
+            narrate(
+                "withheld the lock for another {left_ns} after its restart", left_ns=self._silent_until - now
+            )
+        elif grant is not None and left_ns <= 0:
+            narrate(
+                "found that the lease of {holder} had expired {ago_ns} earlier",
+                holder=grant.owner,
+                ago_ns=-left_ns,
+            )
+        elif grant is not None and grant.owner != contender:
+            narrate(
+                "refused the lock, because the lease of {holder} had {left_ns} left",
+                holder=grant.owner,
+                left_ns=left_ns,
+            )
 
     def on_renew(self, source: NodeId, asked: Renew) -> None:
         """Restart the lease, unless it has ended."""
@@ -410,7 +436,7 @@ class LockServer(TcpServer):
         """Notify the longest waiter that the lock is free."""
         owner = next(iter(self._waiters), None)
         if owner is not None:
-            self.host.note("notifying", Available.label)
+            self.host.narrate("told {waiter} that the lock was free", waiter=owner)
             self.reply(owner, Available(self._waiters.pop(owner)))
 
     def _watch_expiry(self) -> None:
@@ -456,9 +482,12 @@ class LockContender(TcpContender):
             request, sent = self.next_request(), self.clock()
             asked = Acquire(request, self.host.id, parameters.ttl, parameters.waiters == "notify")
             reply = yield from self._ask(asked)
-            if reply is not None and reply.granted:
+            if reply is None:
+                self.host.narrate("got no answer to its request for the lock")
+            elif reply.granted:
+                self.host.narrate("was granted the lock")
                 self.hold(reply.token, self._valid_until(sent))
-            elif reply is not None and reply.holder is not None:
+            elif reply.holder is not None:
                 self.learn(reply.holder, reply.token)
             if self.term is None:
                 yield from self._wait(reply is not None)

@@ -334,9 +334,13 @@ class RedisNode(TcpServer):
         if not self._restarted:
             self.host.save(self.key)  # marks later starts as restarts, even without persistence
         elif parameters.forgets:
+            self.host.narrate("served at once after its restart, which may have lost a lock")
             self.host.note("condition_broken", "exclusive_leadership")
         elif parameters.persistence != "always":
             self._silent_until = self.host.now() + parameters.ttl
+            self.host.narrate(
+                "began to ignore requests for {lasts_ns} after its restart", lasts_ns=parameters.ttl
+            )
         if parameters.persistence == "everysec":
             self._fsync.set(SECOND)
 
@@ -349,6 +353,10 @@ class RedisNode(TcpServer):
     def on_set_if_absent(self, source: NodeId, asked: SetIfAbsent) -> None:
         """Set the key if there is none."""
         now = self.host.wall()
+        if self._value(now) is not None and self.host.now() >= self._silent_until:
+            self.host.narrate(
+                "refused the lock, whose key had {left_ns} left", left_ns=self.key.expires_at - now
+            )
         self._answer(source, asked.request, self._value(now) is None, Key(asked.value, now + asked.ttl))
 
     def on_extend_if_equal(self, source: NodeId, asked: ExtendIfEqual) -> None:
@@ -416,7 +424,14 @@ class RedlockContender(TcpContender):
         start = self.clock()
         locked = yield from self._ask_all(lambda request: SetIfAbsent(request, value, self.parameters.ttl))
         if locked >= self.parameters.majority:
+            self.host.narrate("locked {locked} of {nodes} nodes", locked=locked, nodes=len(self.servers))
             self.hold(value, self._valid_until(start))
+        else:
+            self.host.narrate(
+                "locked {locked} of {nodes} nodes, which was no majority",
+                locked=locked,
+                nodes=len(self.servers),
+            )
         if self.term is None and self.parameters.release_failed:
             yield from self.release(value)
 

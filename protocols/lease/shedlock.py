@@ -190,6 +190,12 @@ class LockDatabase(TcpServer):
         now = asked.now if parameters.time == "client" else self.host.wall()
         if isinstance(asked, TryLock):
             ok = row.lock_until <= now
+            if not ok:
+                self.host.narrate(
+                    "refused the lock, which {holder} held for another {left_ns}",
+                    holder=row.locked_by,
+                    left_ns=row.lock_until - now,
+                )
             row = Row(source, now, now + parameters.lock_at_most_for, row.run + 1)
         else:
             ok = row.locked_by == source or parameters.unlock == "any"
@@ -218,7 +224,10 @@ class Scheduler(TcpContender):
             due += (SCHEDULE_START - due) % parameters.interval
             yield Sleep(max(due - self.host.wall(), 0))
             reply = yield from self._ask(TryLock(self.next_request(), self.host.wall()))
-            if reply is not None and reply.ok:
+            if reply is None:
+                self.host.narrate("skipped a run, because the store did not answer")
+            elif reply.ok:
+                self.host.narrate("found the lock free when a run was due")
                 self.locked_at = reply.row.locked_at
                 self.lead(reply.row.run)
                 self.begin_tenure(parameters.job_duration or self._time_left(due))
@@ -226,7 +235,7 @@ class Scheduler(TcpContender):
                     yield from self.rest(parameters.lock_at_most_for)
                 self.lose("released")
                 yield from self.release(reply.row.run)
-            elif reply is not None:
+            else:
                 self.learn(reply.row.locked_by, reply.row.run)
 
     def _time_left(self, due: int) -> int:

@@ -179,7 +179,7 @@ class Reads(Extension):
         """Note which round a follower has answered."""
         server = self._server
         if message.term != server.current_term or server.role != "leader":
-            server.update_term(message.term)
+            server.update_term(source, message.term)
             return
         if server.check_quorum is not None:
             server.check_quorum.heard(source)

@@ -72,6 +72,7 @@ class Transfer(Extension):
         if target not in server.voting_peers() or target == server.transferee:
             return
         server.transferee = target
+        server.host.narrate("began to transfer the leadership to {target}", target=target)
         if server.reads is not None:
             server.reads.revoke_lease()
         self._timer.set(self._timeout_ns)
@@ -112,6 +113,7 @@ class Transfer(Extension):
     def on_timeout_now(self, source: NodeId, message: TimeoutNow) -> None:
         """Start an election immediately, bypassing pre-vote and voter stickiness."""
         server = self._server
-        server.update_term(message.term)
+        server.update_term(source, message.term)
         if message.term == server.current_term and server.role != "leader" and server.may_campaign():
+            server.host.narrate("was told by {leader} to take over", leader=source)
             server.become_candidate(TransferRequestVote)

@@ -92,7 +92,7 @@ class Sentinel:
         self.master = Instance(master, "master", now)
         self.replicas = [Instance(name, "replica", now) for name in self._servers if name != master]
         self._others = [*self.replicas, *self.sentinels]
-        self.is_objectively_down = False
+        self.is_objectively_down = self._lacks_quorum = False
         self.state: FailoverState = ""
         self.promoted: Instance | None = None
         self._failover_start = NEVER
@@ -131,6 +131,10 @@ class Sentinel:
         self._timer.set(host.random.choice(TICKS))
         if not 0 <= now - self._previous_tick <= TILT_TRIGGER:
             self.tilt_since = now
+            host.narrate(
+                "entered TILT mode for {lasts_ns}, because its clock had jumped or its timer was late",
+                lasts_ns=TILT_PERIOD,
+            )
         elif self.tilt_since is not None and now - self.tilt_since >= TILT_PERIOD:
             self.tilt_since = None
         self._previous_tick = now
@@ -189,6 +193,14 @@ class Sentinel:
             instance.idle_until = NEVER
         if is_down and not instance.is_down:
             instance.s_down_since = now
+        if is_down != instance.is_down and instance.kind != "sentinel":
+            self.host.narrate(
+                "considered the {role} {server} down (SDOWN)"
+                if is_down
+                else "no longer considered the {role} {server} down",
+                role=instance.kind,
+                server=instance.name,
+            )
         instance.is_down = is_down
 
     def _handle_failure(self, now: int) -> None:
@@ -197,29 +209,60 @@ class Sentinel:
             if now - sentinel.last_master_down_reply > 5 * ASK_PERIOD:
                 sentinel.says_master_down, sentinel.leader = False, None
         agreeing = 1 + sum(sentinel.says_master_down for sentinel in self.sentinels)
+        was_objectively_down = self.is_objectively_down
         self.is_objectively_down = self.master.is_down and agreeing >= self.parameters.quorum
-        starts = (
-            self.is_objectively_down
-            and not self.state
-            and now - self._failover_start >= 2 * self.parameters.failover_timeout
-        )
+        self._narrate_agreement(was_objectively_down, agreeing, now)
+        starts = self.is_objectively_down and not self.state and self._back_off(now) <= 0
         if starts:
             self._failover_epoch = self.current_epoch = self.current_epoch + 1
             self._postpone_failover(now)
+            self.host.narrate(
+                "began a failover in epoch {epoch}", epoch=self.current_epoch, lasts_ns=self._back_off(now)
+            )
             self._enter("wait start", now)
         # Redis writes to its sockets after the timer, so requests for votes wait for the own vote's fsync.
         self._continue_failover(now)
         for sentinel in self.sentinels if self.master.is_down else ():
             is_due = starts or now - sentinel.last_master_down_reply >= ASK_PERIOD
             if is_due and not sentinel.is_disconnected:
-                question = IsMasterDown(self.master.name, self.current_epoch, bool(self.state))
-                self.host.note("suspecting", question.label, question.master, question.wants_vote)
-                sentinel.send(question)
+                sentinel.send(IsMasterDown(self.master.name, self.current_epoch, bool(self.state)))
+
+    def _narrate_agreement(self, was_objectively_down: bool, agreeing: int, now: int) -> None:
+        """Tell when ODOWN begins, or why it does not although the others have had time to answer."""
+        master, narrate = self.master, self.host.narrate
+        if self.is_objectively_down and not was_objectively_down:
+            narrate("found that a quorum considered {master} down (ODOWN)", master=master.name)
+            if not self.state and self._back_off(now) > 0:
+                narrate(
+                    "could not begin a failover for another {left_ns} "
+                    "(twice failover_timeout after the last attempt)",
+                    left_ns=self._back_off(now),
+                )
+        lacked_quorum = self._lacks_quorum
+        is_overdue = master.is_down and now - master.s_down_since > 2 * ASK_PERIOD
+        self._lacks_quorum = is_overdue and not self.is_objectively_down
+        if self._lacks_quorum and not lacked_quorum:
+            narrate(
+                "counted only {count:sentinel|sentinels} that considered {master} down, and needed {quorum}",
+                count=agreeing,
+                master=master.name,
+                quorum=self.parameters.quorum,
+            )
 
     # The election -------------------------------------------------------------------------------
 
     def _postpone_failover(self, now: int) -> None:
         self._failover_start = now + self.host.random.randrange(0, MAX_DESYNC)
+
+    def _back_off(self, now: int) -> int:
+        """Return how long the last failover that this sentinel began or voted for still prevents another."""
+        return self._failover_start + 2 * self.parameters.failover_timeout - now
+
+    def _give_up(self, reason: str, now: int) -> None:
+        self.host.narrate(
+            "gave up the failover, because {reason}", reason=reason, lasts_ns=self._back_off(now)
+        )
+        self._enter("", now)
 
     def _see_epoch(self, epoch: int) -> None:
         if epoch > self.current_epoch:
@@ -234,6 +277,7 @@ class Sentinel:
             self._flush_config()
             if candidate != self.host.id:
                 self._postpone_failover(now)
+                self.host.narrate("voted for {candidate}", candidate=candidate, lasts_ns=self._back_off(now))
 
     def _is_elected(self, now: int) -> bool:
         """Cast the own vote, for the leading candidate if there is one, and count (sentinelGetLeader)."""
@@ -259,20 +303,25 @@ class Sentinel:
             if self._is_elected(now):
                 self._enter("select replica", now)
             elif now - self._failover_start > min(ELECTION_TIMEOUT, timeout):
-                self._enter("", now)
+                self._give_up("too few sentinels had voted for it", now)
         elif self.state == "select replica":
             self.promoted = self.select_replica(now)
-            self._enter("promote" if self.promoted else "", now)
+            if self.promoted:
+                self._enter("promote", now)
+            else:
+                self._give_up("no replica was eligible", now)
         elif self.promoted is None:
             return
         elif self.state == "reconfigure":
             self._reconfigure_replicas(self.promoted, now)
         elif self.state == "promote" and not self.promoted.is_disconnected:
-            self.host.note("promoting", ReplicaOf(None, self._failover_epoch).label)
+            self.host.narrate(
+                "had won the vote, and told {replica} to become the master", replica=self.promoted.name
+            )
             self._send_replica_of(self.promoted, None)
             self._enter("wait promotion", now)
         elif now - self._state_changed > timeout:
-            self._enter("", now)
+            self._give_up("the promotion had timed out", now)
 
     def select_replica(self, now: int) -> Instance | None:
         """Return the best replica that may be promoted (sentinelSelectSlave, compareSlavesForPromotion)."""

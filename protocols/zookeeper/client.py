@@ -58,9 +58,7 @@ class ZooKeeperClient:
         self._changed = changed
         self._event = event
         self._late = late
-        self.connections = Connections(
-            host, self._delivered, lambda connection: self._lose(), lambda port: False
-        )
+        self.connections = Connections(host, self._delivered, self._on_closed, lambda port: False)
         self._servers = host.random.sample(servers, len(servers))  # as in StaticHostProvider
         self._next = 0
         self._last_connected = 0  # the index of that server
@@ -76,7 +74,7 @@ class ZooKeeperClient:
         self._watched: dict[str, dict[str, None]] = {"data": {}, "exist": {}, "child": {}}
         self._sent_at = 0
         self._connect_timer = host.timer("connect", self._on_connect_timer)
-        self._silence_timer = host.timer("silence", self._lose)
+        self._silence_timer = host.timer("silence", self._on_silence)
         self._ping_timer = host.timer("ping", self._on_ping_timer)
 
     @property
@@ -100,6 +98,15 @@ class ZooKeeperClient:
             self.connect()
         else:
             self._lose()
+
+    def _on_silence(self) -> None:
+        self._host.narrate("heard nothing from its server for {silence_ns}", silence_ns=self.read_timeout)
+        self._lose()
+
+    def _on_closed(self, connection: Connection) -> None:
+        if self.state == CONNECTED:
+            self._host.narrate("found its connection to {server} closed", server=connection.peer)
+        self._lose()
 
     def _lose(self) -> None:
         """Drop the connection and schedule a reconnect. Outstanding calls fail with an unknown outcome."""
@@ -159,6 +166,8 @@ class ZooKeeperClient:
 
     def _resume(self, connected: Connected) -> None:
         """Adopt the session that the server granted, and register the watches again."""
+        if self.session:
+            self._host.narrate("reconnected, and found its session still valid")
         self.session, self._password = connected.session, connected.password
         self.timeout = connected.timeout
         self._last_connected = (self._next - 1) % len(self._servers)
@@ -170,6 +179,7 @@ class ZooKeeperClient:
 
     def _expire(self) -> None:
         """Handle the server's notice that the session has expired, and open a new session."""
+        self._host.narrate("learned that its session had expired")
         self._close()
         self.session = self._password = self.last_zxid = 0
         self.timeout = self._parameters.session_timeout
@@ -262,6 +272,7 @@ class KazooClient(ZooKeeperClient):
     def _on_ping_timer(self) -> None:
         if self._unanswered:
             self._unanswered = False
+            self._host.narrate("dropped its connection, because a ping had gone unanswered")
             self._lose()
             return
         if self._host.now() - self._sent_at >= self.read_timeout // 2 - 400 * MS:

@@ -256,6 +256,7 @@ class Sequential(Recipe):
             if ahead:
                 yield from self.wait_behind(ahead)
             elif (yield from self.confirm(own)):
+                contender.host.narrate("found no znode ahead of its own")
                 contender.lead(epoch)
                 yield WAIT
                 if contender.resigned and contender.leading is not None:
@@ -376,6 +377,7 @@ class CreateWatch(Recipe):
             yield from contender.connected()
             epoch = yield from self.claim()
             if epoch is not None:
+                contender.host.narrate("found that it owned the znode")
                 contender.lead(epoch)
                 yield WAIT
                 if contender.resigned:
@@ -415,5 +417,6 @@ class NaiveCreate(CreateWatch):
 
     def on_deletion(self, zxid: int) -> Script:
         """Become the leader immediately, as every other watcher does too."""
+        self.contender.host.narrate("was notified that the znode had been deleted")
         self.contender.lead(zxid)
         yield from self.contender.lead_without_znode()

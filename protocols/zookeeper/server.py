@@ -121,6 +121,7 @@ class QuorumPeer:
 
     def _on_elected(self, vote: Vote) -> None:
         leads = vote.leader == self.me
+        self.host.narrate("settled on {leader} in the election", leader=self.servers[vote.leader - 1])
         self.vote = replace(vote, state=LEADING if leads else FOLLOWING)
         self.role = Leader(self) if leads else Follower(self, self.servers[vote.leader - 1])
         self.after_step(self.role.start)
@@ -255,6 +256,7 @@ class Leader:
 
     def on_limit(self) -> None:
         """Step down, because no quorum of followers formed within initLimit ticks."""
+        self.host.narrate("gained no quorum of followers within initLimit")
         self.peer.look("no quorum of followers in time")
 
     def on_packet(self, connection: Connection, packet: Any) -> None:
@@ -439,6 +441,7 @@ class Leader:
             self._tick += 1
             synced = sum(self._tick <= learner.deadline_tick for learner in self.learners)
             if 1 + synced < self.peer.majority:
+                self.host.narrate("found that too few followers were still in sync")
                 self.peer.look("not enough followers")
                 return
         self._broadcast(QuorumPing())
@@ -500,6 +503,9 @@ class Follower:
 
     def on_limit(self) -> None:
         """Leave a leader that timed out: after initLimit ticks until synchronised, then after syncLimit."""
+        self.peer.host.narrate(
+            "gave up on {leader} after {silence_ns} of silence", leader=self.leader, silence_ns=self._timeout
+        )
         self.peer.look("the leader is silent")
 
     def on_closed(self, connection: Connection) -> None:
@@ -509,6 +515,7 @@ class Follower:
         if not connection.opened and self._tries < self.parameters.connect_tries:
             self.peer.beat.set(self.parameters.connect_retry)
         else:
+            self.peer.host.narrate("found its connection to {leader} closed or refused", leader=self.leader)
             self.peer.look("lost the leader")
 
     def on_packet(self, connection: Connection, packet: Any) -> None:
@@ -547,6 +554,7 @@ class Follower:
         """Accept the leader's epoch, unless a newer one was accepted (Learner.registerWithLeader)."""
         history = self.history
         if self.peer.stays_out_of(epoch):
+            self.peer.host.narrate("left {leader}, because it had accepted a newer epoch", leader=self.leader)
             self.peer.look("promised a newer epoch")
             return
         self.epoch = epoch

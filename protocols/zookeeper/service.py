@@ -94,7 +94,13 @@ class ClientService(Service):
 
     def lead(self) -> None:
         """Start tracking the expiry of all sessions."""
-        self.tracker.start(self.peer.history.tree.sessions.items())
+        sessions = self.peer.history.tree.sessions
+        self.tracker.start(sessions.items())
+        if sessions:
+            self.host.narrate(
+                "restarted the timeout of all sessions, giving them up to {lasts_ns}",
+                lasts_ns=max(sessions.values()),
+            )
 
     def stop(self) -> None:
         """Close all client connections, so that the clients move to another server."""
@@ -267,6 +273,7 @@ class ClientService(Service):
             self.host.note("session_opened", txn.zxid)
             client = self._opening.pop(txn.xid, None)
             if client is not None and client.connection.is_open:
+                self.host.note("session_granted", txn.zxid, client.connection.peer)
                 self._welcome(client, txn.zxid)
         elif txn.operation[0] == "close_session":
             self.host.note("session_closed", txn.session)
@@ -308,9 +315,7 @@ class ClientService(Service):
         return "children" if node.pzxid > since_zxid else ""
 
     def _notify(self, connection: Connection, event: str, path: str) -> None:
-        notification = WatchedEvent(event, path, self.peer.history.committed_zxid)
-        self.host.note("notifying", notification.label)
-        connection.send(notification)
+        connection.send(WatchedEvent(event, path, self.peer.history.committed_zxid))
 
 
 class KeyValueService(Service):

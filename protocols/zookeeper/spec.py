@@ -33,6 +33,7 @@ ENSEMBLE = ProtocolSpec(
     parameters=ZabParameters,
     roles=(Role("contender", "n", lambda parameters: parameters.nodes, _ENSEMBLE_SERVER, ZooKeeperStorage),),
     check=check_ensemble,
+    term_name="epoch",
     quorum_rules=lambda parameters: QuorumRules(needed_to_serve=True),
     guarantees=("primary_order", "step_down"),
     conditions=lambda parameters: ensemble_conditions(parameters, parameters.nodes),

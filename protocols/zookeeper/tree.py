@@ -176,7 +176,7 @@ class SessionTracker:
     """
 
     def __init__(self, host: Host, tick_ns: int, expire: Callable[[int], None]) -> None:
-        self._now = host.now
+        self._now, self._narrate = host.now, host.narrate
         self._note_renewed = host.noter("session_renewed")
         self._tick_ns = tick_ns
         self._phase_ns = host.random.randrange(0, tick_ns)  # System.nanoTime has an arbitrary origin
@@ -233,6 +233,8 @@ class SessionTracker:
         ticks = sorted(tick for tick in self._sessions_at if tick <= now)
         silent = [session for tick in ticks for session in self._sessions_at.pop(tick)]
         for session in silent:
+            sentence = "expired the session of {client} (timeout {timeout_ns})"
+            self._narrate(sentence, session=session, timeout_ns=self._timeouts[session])
             del self._due[session], self._timeouts[session]
         self._set_timer()
         for session in silent:

@@ -502,8 +502,10 @@ class Node:
             token = self.terms.invent_token()
         self.token = token
         self.leading_term = term = self.terms.begin(token)
-        led = Led if self.contends else ServiceLed
-        self.trace.happened(led(self.now, self.name, term), term)
+        if self.contends:
+            self.trace.happened(Led(self.now, self.name, term, self.has_own_token), term)
+        else:
+            self.trace.happened(ServiceLed(self.now, self.name, term), term)
 
     def stop_leading(self, reason: str) -> None:
         """Record that the process has stopped leading, if it was leading."""
@@ -625,6 +627,11 @@ class NodeHost:
         if kind not in NOTES:
             raise unknown_note(kind)
         return _NOTERS[len(NOTES[kind])](self.id, self._listeners[kind])
+
+    def narrate(self, sentence: str, /, **values: Any) -> None:
+        """Call the listeners to the steps of protocols. There are none unless the trace is full."""
+        for listener in self._listeners["narrated"]:
+            listener(self.id, sentence, values)
 
 
 # One function for each number of values, because `*values` would double the cost of a call.

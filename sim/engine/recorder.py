@@ -2,8 +2,8 @@
 
 Every event has a kind: a key of `protocols.api.NOTES`, a change of a node's state (led, followed,
 service_led, service_followed, started, crashed, paused, resumed), or one of saving, saved, effect,
-write_confirmed, process_raised and run_ending. Invariants, fault triggers and the trace itself subscribe
-before the run. An event without listeners costs one dictionary lookup.
+write_confirmed, process_raised, narrated and run_ending. Invariants, fault triggers and the trace itself
+subscribe before the run. An event without listeners costs one dictionary lookup.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from typing import Any, Literal
 
 from protocols.api import NOTES
 from sim.engine.kernel import Kernel
-from sim.trace.records import Noted, Record, Saved, Synced, kind_of
+from sim.trace.records import Narrated, Noted, Record, Saved, Synced, kind_of
 
 Level = Literal["off", "digest", "summary", "full"]
 LEVELS: tuple[Level, ...] = ("off", "digest", "summary", "full")
@@ -205,6 +205,10 @@ def record_details(trace: Trace) -> None:
     def saved(node: str, count: int) -> None:
         trace.detail(Synced(trace.now, node, count))
 
+    def narrated(node: str, sentence: str, values: dict[str, Any]) -> None:
+        trace.detail(Narrated(trace.now, node, sentence, plain(values), len(trace.events)))
+
+    trace.listen("narrated", narrated)
     trace.listen("saving", saving)
     trace.listen("saved", saved)
     for kind, names in NOTES.items():

@@ -228,6 +228,9 @@ class StepHost:
         """Return a function that reports events of one kind."""
         return partial(self.note, kind)
 
+    def narrate(self, sentence: str, /, **values: Any) -> None:
+        """Ignore a step for `explain`. The diagram of a step file shows every message instead."""
+
     def wake(self, work: Callable[[], None]) -> None:
         """Let the process handle an event of TCP."""
         self.execution.world.soon.append(work)

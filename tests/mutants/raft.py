@@ -484,7 +484,7 @@ def healed_leader(spec: ProtocolSpec) -> Any:
 class NoStepDownOnReply(Raft):
     """A higher term in an answer is ignored."""
 
-    def update_term(self, term: int) -> None:
+    def update_term(self, source: NodeId, term: int) -> None:
         pass
 
 

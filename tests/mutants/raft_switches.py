@@ -397,7 +397,7 @@ class PreVoteBumpsTerm(Raft):
     """A pre-vote takes the receiver to its term."""
 
     def on_pre_vote(self, source: NodeId, message: PreVote) -> None:
-        self.update_term(message.term)
+        self.update_term(source, message.term)
         super().on_pre_vote(source, message)
 
 

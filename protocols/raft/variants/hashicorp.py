@@ -71,6 +71,9 @@ class LeaderLease(CheckQuorum):
             # Check again when the oldest valid reply expires.
             self._timer.set(max(lease_ns - max(ages.values(), default=0), MIN_CHECK_INTERVAL))
         else:
+            self._server.host.narrate(
+                "had no reply from a majority within its leader lease of {lease_ns}", lease_ns=lease_ns
+            )
             self._server.step_down("quorum_lost")
 
 

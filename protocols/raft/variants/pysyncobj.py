@@ -55,6 +55,9 @@ class IdleConnections(Extension):
         if now - self._heard_at.get(peer, now) < self._timeout_ns:
             self._heard_at[peer] = now  # the peer will reply
             return True
+        self._server.host.narrate(
+            "lost its request to {peer}, whose idle connection had timed out", peer=peer
+        )
         self._connect(peer)
         return False
 

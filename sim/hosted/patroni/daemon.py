@@ -38,6 +38,8 @@ _REASONS = re.compile(
     r"|^running pg_rewind from \w+$|^reinitializing due to diverged timelines$|^Request failed.*/failsafe$"
 )
 """The messages of patroni/ha.py that explain why a primary was demoted or kept, or a standby not promoted."""
+_PROGRESS = re.compile(r"^promoted self|^acquired session lock|^Error communicating with DCS")
+"""Further messages, which are no findings of a run but which `explain` tells."""
 _ROUTINE = ("no action.", "promoted self")
 _NO_STANDBYS = "No standbys available!"
 """In strict mode, even a routine cycle logs this."""
@@ -86,6 +88,8 @@ class _Log(logging.Handler):
         elif _REASONS.search(message) and (key := message.replace("demoted", "demoting")) not in self._said:
             self._said.add(key)
             self._daemon.machine.record("Patroni", message)
+        if _PROGRESS.search(message):
+            self._daemon.machine.host.narrate('logged "Patroni: {line}"', line=message)
 
 
 class PatroniProcess(HostedProcess):

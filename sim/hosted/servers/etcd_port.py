@@ -250,6 +250,7 @@ class GatewayClient:
 
     def __init__(self, connection: Connection, gateway: Gateway) -> None:
         self._gateway, self._connection = gateway, connection
+        self.peer = connection.peer
         self.http = HttpConnection(self._transmit, lambda asked: gateway.serve(self, asked))
         self.render: Render = lambda _: {}  # for the request in progress
         self.origin: Origin | None = None

@@ -14,7 +14,9 @@ from importlib.util import find_spec, module_from_spec
 from types import ModuleType
 from typing import Any
 
+from protocols.api import SECOND
 from sim.hosted.origins import Origins, origins_of
+from sim.hosted.scheduler import program
 from sim.hosted.servers.refusal import refuse
 
 VERSION = (7, 4)
@@ -157,7 +159,19 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
     def _run_command(self, func: Any, sig: Any, args: list[Any], from_script: bool) -> Any:
         if sig.name in ("publish", "spublish", "swapdb"):
             _Changes.count += 1
-        return super()._run_command(func, sig, args, from_script)
+        result = super()._run_command(func, sig, args, from_script)
+        if sig.name in ("set", "setnx") and not result:
+            self._narrate_refusal(args[0])
+        return result
+
+    def _narrate_refusal(self, key: bytes) -> None:
+        """Tell how long a key, such as a lock, still exists if it could not be set."""
+        item, narrate = self._db.get(key), program().service.host.narrate
+        if item is not None and item.expireat is not None:
+            left_ns = round((item.expireat - self._db.time) * SECOND)
+            narrate('found that the key "{key}" had {left_ns} left', key=key, left_ns=left_ns)
+        elif item is not None:
+            narrate('found that the key "{key}" existed, and had no expiry', key=key)
 
     def _judged(self, execute: Callable[..., Any], *arguments: Any) -> Any:
         """Execute a request, and report it as a write if it changed a key or published a message."""

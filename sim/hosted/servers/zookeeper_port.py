@@ -77,6 +77,7 @@ class WireClient:
 
     def __init__(self, real: Connection, peer: QuorumPeer) -> None:
         self.real, self._peer = real, peer
+        self.peer = real.peer  # the client's node, as in a `Connection`
         self._buffer = b""
         self._pending: dict[int, tuple[int, str]] = {}  # by xid: the operation, and its path
         self._handshake_done = False

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import pytest
@@ -14,6 +15,7 @@ from leadersim._diagnosis.chain import MAX_STEPS, causal_chain
 from leadersim._diagnosis.step import ChainStep
 from leadersim._diagnosis.subjects import subject_of
 from leadersim._loading import load, loads
+from leadersim.examples import lease
 from protocols.api import MS, SECOND
 from protocols.etcd import election
 from protocols.etcd.client import Deleted
@@ -21,6 +23,7 @@ from protocols.etcd.messages import Get
 from protocols.lease.database_row import Row, Surrender
 from protocols.raft.server import Raft
 from protocols.raft.transfer import Transfer
+from sim.errors import UserError
 from tests.support.scenarios import scenario_file
 
 NO_QUORUM = """
@@ -93,14 +96,21 @@ def only(chain: list[ChainStep], key: str, **fields: Any) -> ChainStep:
     return step
 
 
+def saying(chain: list[ChainStep], words: str) -> list[ChainStep]:
+    """Return the steps that contain these words. Those of a protocol have no key of their own."""
+    return [step for step in chain if words in step.text and not step.is_raw]
+
+
 def test_an_outage_is_explained_by_the_lost_quorum_and_ends_with_an_election() -> None:
     chain = chain_of(NO_QUORUM)
 
     assert only(chain, "described-fault", description="on-call stops the wrong etcd").at_ns == 10 * SECOND
     assert only(chain, "no-quorum-down-and-cut", down=["s2"], duration=45).at_ns == 20 * SECOND
-    assert only(chain, "not-renewed").at_ns == only(chain, "outage-began").at_ns
+    assert (
+        only(chain, "stepped-down", reason="keep-alive deadline").at_ns == only(chain, "outage-began").at_ns
+    )
     assert only(chain, "service-led").at_ns > 65 * SECOND
-    assert keys(chain)[-2:] == ["acquired", "outage-ended"]
+    assert keys(chain)[-2:] == ["led", "outage-ended"]
 
 
 def test_a_server_that_restarts_without_restoring_the_quorum_is_not_named() -> None:
@@ -125,42 +135,139 @@ def test_servers_are_named_if_they_are_a_majority_only_of_the_voters() -> None:
 
 def test_the_higher_term_of_a_returning_member_deposes_the_leader() -> None:
     chain = chain_of(RETURNING_MEMBER, "leader_changes")
-    deposed = only(chain, "higher-term-from", node=chain[0].fields["node"])
-    source, term = deposed.fields["source"], deposed.fields["higher"]
+    deposed = only(chain, "stepped-down", node=chain[0].fields["node"])
+    source, term = deposed.fields["source"], deposed.fields["term"]
+    campaigns = [step for step in saying(chain, "campaigned") if step.at_ns < deposed.at_ns]
 
-    assert keys(chain)[:5] == ["led", "fault", "campaigns-failed", "fault-ended", "higher-term-from"]
     assert source in only(chain, "fault").fields["event"]
-    assert only(chain, "campaigns-failed", nodes=[source], term=term).fields["count"] == term - 1
-    assert keys(chain)[-1] == "elected"
+    assert {step.fields["node"] for step in campaigns} == {source}
+    assert sum(1 + step.fields["repetitions"] for step in campaigns) == term - 1
+    assert keys(chain)[-1] == "led"
 
 
+CRASH, PAUSE, ISOLATE = "crash: leader", "pause: leader, for: 90s", "isolate: leader, for: 90s"
+SERVER_TOO = "crash: leader}, {at: 8s, crash: service leader"
 STORIES = {
-    ("external-store-unfenced", "stale_write"): (
-        "led described-fault heard-nothing elected write-sent stale-write"
+    ("{name: raft, nodes: 3}", "crash: [leader, a follower]"): ("heard nothing", "timed out with 1 vote"),
+    ("etcd-cluster", ISOLATE): ("no reply from a majority", "had the votes"),
+    ("{name: etcd-election, ttl: 10s}", SERVER_TOO): (
+        "restarted the countdown",
+        "had expired",
+        "no key ahead",
     ),
-    ("clock-holder-slow-5pct", "split_brain_time"): (
-        "led fault fault servers-heard-nothing acquired unaware split-brain"
-    ),
-    ("sentinel-partition", "lost_writes"): (
-        "fault confirmed-then-lost subjectively-down objectively-down promoted unaware primary-lacks"
-    ),
-    ("cut-off-leader-unsafe-lease", "linearizability"): "led fault heard-nothing elected unaware violation",
-    ("etcd-client-crash", "downtime"): "led fault session-expired notified acquired outage-ended",
-    ("zk-client-crash", "downtime"): "led fault session-expired notified acquired outage-ended",
-    ("zk-ensemble-leader-crash", "downtime"): "led fault connection-lost led outage-ended",
-    ("consul-leader-killed", "downtime"): "fault stepped-down service-led sessions-expired acquired",
-    ("bully-partition", "split_brain_time"): "led fault led unaware split-brain",
+    ("zookeeper-election", ISOLATE): ("heard nothing", "expired the session of n", "no znode ahead"),
+    ("zookeeper-ensemble", PAUSE): ("10.0 s of silence", "settled on"),
+    ("consul-lock", CRASH): ("30.0 s without a renewal", "lock-delay had 15.0 s", "acquired"),
+    ("kubernetes", ISOLATE): ("had to wait", "renew deadline", "exited", "no renewal"),
+    ("lock-server", ISOLATE): ("refused", "by its own clock", "had expired", "was granted"),
+    ("database-row", PAUSE): ("left", "had expired", "claimed"),
+    ("redlock", CRASH): ("refused", "no majority", "locked 5 of 5"),
+    ("{name: shedlock, interval: 10s, lock_at_most_for: 30s}", CRASH): ("refused", "found the lock free"),
+    ("redis-sentinel", "crash: [n1, s1, s2]"): ("SDOWN", "counted only 1 sentinel"),
+    ("redis-sentinel", PAUSE): ("SDOWN", "ODOWN", "voted", "to become the master"),
+    ("bully", CRASH): ("heard nothing", "no answer from a higher rank"),
+    ("ring", CRASH): ("heard from no leader", "skipped", "own identity"),
 }
 
 
-@pytest.mark.parametrize(("example", "failure"), STORIES)
+@pytest.mark.parametrize(("protocol", "fault"), STORIES)
 @pytest.mark.slow
-def test_each_family_of_protocols_has_its_story(example: str, failure: str) -> None:
-    story = STORIES[example, failure].split()
-    told = keys(chain_of(example, failure))
+def test_each_protocol_tells_who_noticed_and_what_took_time(protocol: str, fault: str) -> None:
+    chain = chain_of(f"duration: 55s\nprotocol: {protocol}\nfaults: [{{at: 5s, {fault}}}]")
+    times_ns = [saying(chain, words)[0].at_ns for words in STORIES[protocol, fault]]
 
-    assert [key for key in told if key in story] == story
-    assert len(told) <= 10
+    assert times_ns == sorted(times_ns)
+    assert "omitted" not in keys(chain)
+
+
+def test_sentinels_agree_at_once_and_then_wait_because_of_an_earlier_attempt() -> None:
+    """The attempt at about 3 s finds no replica, so the next may begin 2 x 15 s later, plus up to 1 s."""
+    chain = chain_of("""
+    duration: 40s
+    protocol:
+      {name: redis-sentinel, sentinels: 2, replicas: 1, down_after_milliseconds: 2s, failover_timeout: 15s}
+    faults: [{at: 1s, crash: [n1, n2], restart_after: 5s}, {at: 15s, crash: n1}]
+    """)
+    (failed,), (agreed,) = saying(chain, "no replica"), saying(chain, "ODOWN")
+    first, second = saying(chain, "began a failover")
+
+    assert first.at_ns < failed.at_ns < 6 * SECOND
+    assert 17 <= agreed.at_ns / SECOND <= 19.5
+    assert 30 <= (second.at_ns - first.at_ns) / SECOND <= 31.2
+    assert agreed.at_ns / SECOND + agreed.fields["left"] == pytest.approx(second.at_ns / SECOND, abs=1.2)
+    assert [step.key for step in chain if step.at_ns == 6 * SECOND] == ["chain-restarted", "chain-led"]
+
+
+def test_a_back_off_that_an_election_has_ended_is_not_told() -> None:
+    protocol = "{name: redis-sentinel, down_after_milliseconds: 2s}"
+    faults = "[{at: 1s, crash: leader}, {at: 10s, crash: leader}]"
+    facts = Facts(run(loads(f"duration: 16s\nprotocol: {protocol}\nfaults: {faults}"), trace="full"))
+    chain = causal_chain(facts.run, facts.outages[-1])
+
+    assert min(step.at_ns for step in saying(chain, "began a failover")) > 10 * SECOND
+
+
+def test_a_fault_that_an_election_triggers_comes_after_it() -> None:
+    fault = "faults: [{when: {event: leader_elected}, crash: leader}]"
+
+    chain = chain_of(f"duration: 1s\nprotocol: raft\n{fault}", "leader_changes")
+
+    assert [step.key for step in chain if step.at_ns == only(chain, "fault").at_ns][-2:] == [
+        "chain-led",
+        "chain-fault",
+    ]
+
+
+def test_the_detection_is_told_although_the_replaced_leader_was_never_impaired() -> None:
+    chain = chain_of("bully-partition", "split_brain_time")
+
+    assert only(chain, "fault").at_ns < saying(chain, "heard nothing")[0].at_ns < chain[-1].at_ns
+
+
+def own_lease() -> list[ChainStep]:
+    """Return the chain of a crash of the leader, in the example of a user's own lease."""
+    scenario = {"duration": "30s", "faults": [{"at": "5s", "crash": "leader"}]}
+    facts = Facts(run(scenario, protocol="leadersim.examples.lease:SPEC", trace="full"))
+    return causal_chain(facts.run, facts.outages[-1])
+
+
+def test_a_protocol_that_narrates_nothing_is_told_from_the_trace_events() -> None:
+    chain = own_lease()
+    contact = only(chain, "last-contact", node=chain[0].fields["node"])
+
+    assert keys(chain) == ["led", "fault", "last-contact", "outage-began", "led", "outage-ended"]
+    assert contact.at_ns / SECOND - contact.fields["silence"] <= 5
+
+
+def narrating(monkeypatch: pytest.MonkeyPatch, sentence: str) -> list[ChainStep]:
+    """Return that chain if each running contender narrates a sentence after 6 s."""
+    start = lease.Contender.start
+
+    def start_narrating(self: lease.Contender) -> None:
+        start(self)
+        step = partial(self.host.narrate, sentence, peers=["a", "b"], wait_ns=1500 * MS)
+        self.host.timer("narrate", step).set(6 * SECOND)
+
+    monkeypatch.setattr(lease.Contender, "start", start_narrating)
+    return own_lease()
+
+
+def test_the_step_of_several_nodes_is_told_once_with_its_values(monkeypatch: pytest.MonkeyPatch) -> None:
+    step = only(narrating(monkeypatch, "waited {wait_ns} for {peers}"), "narrated")
+
+    assert (step.at_ns, step.fields["wait"], step.fields["repetitions"]) == (6 * SECOND, 1.5, 1)
+    assert "waited 1.5 s for a and b" in step.text
+
+
+def test_a_slot_without_a_value_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(UserError, match="KeyError: 'peer'"):
+        narrating(monkeypatch, "waited for {peer}")
+
+
+def test_the_number_of_a_leadership_is_not_called_a_term() -> None:
+    chain = chain_of("duration: 15s\nprotocol: redlock\nfaults: [{at: 1s, crash: leader}]")
+
+    assert ["term" in step.fields for step in chain if step.key == "chain-led"] == [False, False]
 
 
 def test_a_paused_holder_resumes_without_having_noticed() -> None:
@@ -168,14 +275,10 @@ def test_a_paused_holder_resumes_without_having_noticed() -> None:
     chain = chain_of(f"duration: 90s\nprotocol: kubernetes\nworkload: external-store\n{fault}", "stale_write")
     old = chain[0].fields["node"]
 
-    assert only(chain, "servers-heard-nothing", leader=old, label="renew Lease").fields["duration"] >= 15
-    assert only(chain, "acquired").fields["label"] == "acquire Lease"
+    assert saying(chain, "no renewal")[0].fields["silence"] >= 15
+    assert {step.fields["holder"] for step in saying(chain, "had to wait")} == {old}
     assert only(chain, "resumed-unaware", node=old).at_ns == 70 * SECOND
     assert {"resumed", "unaware"}.isdisjoint(keys(chain))
-
-
-def test_a_wrong_clock_is_not_told_as_a_silent_leader() -> None:
-    assert "servers-heard-nothing" not in keys(chain_of("row-client-time", "split_brain_time"))
 
 
 def test_a_long_incident_is_shortened_and_says_so() -> None:
@@ -212,7 +315,7 @@ def test_nodes_have_the_names_of_the_scenario() -> None:
     names = "names: {n1: api-a, n2: api-b, n3: api-c}\nfaults: [{at: 3s, crash: leader}]"
     chain = chain_of(f"duration: 12s\nprotocol: {{name: etcd-election, nodes: 3, ttl: 5s}}\n{names}")
 
-    assert only(chain, "session-expired").fields["node"].startswith("api-")
+    assert saying(chain, "expired")[0].fields["client"].startswith("api-")
     assert not any(re.search(r"\bn\d\b", step.text) for step in chain)
 
 
@@ -269,8 +372,8 @@ def test_the_deleted_key_of_a_waiter_is_shown(monkeypatch: pytest.MonkeyPatch) -
     chain = chain_of(WAITER_DIES, "exclusive_leadership")
 
     assert only(chain, "fault").at_ns == 5 * SECOND
-    assert only(chain, "session-expired").fields["node"] == "n2"
-    assert only(chain, "notified", node="n3").fields["label"].startswith("watch fired: delete /election/2")
+    assert saying(chain, "expired")[0].fields["client"] == "n2"
+    assert any(step.is_raw and 'n3 received "watch fired: delete /election/2' in step.text for step in chain)
 
 
 def test_a_late_transfer_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -42,8 +42,7 @@ def test_the_cluster_and_its_timers_are_the_users() -> None:
     explanation = leadersim.explain(path)
     explained = explanation.as_dict()
 
-    assert "chain-higher-term-from" in keys(explained)
-    assert "chain-quorum-lost" not in keys(explained)
+    assert {step["fields"].get("reason") for step in explained["chain"]} == {None, "higher_term"}
     assert explained["minimal"] == {**leadersim.load(path).written, "seed": 1}
     assert explanation.mitigations[0] == "protocol.pre_vote=true"
 
@@ -91,9 +90,8 @@ def test_the_steps_of_an_irrelevant_fault_are_left_out_and_the_others_keep_their
     assert len(told.minimal["faults"]) == 1
 
 
-def test_all_steps_are_told_if_the_story_differs_without_a_fault() -> None:
-    """The first fault changes the leader, so without it the crash hits another node."""
-    case = RAFT | {"faults": [{"at": "1s", "campaign": "a follower"}, CRASH]}
+def test_an_irrelevant_fault_is_told_if_it_lasts_into_the_incident() -> None:
+    case = RAFT | {"faults": [{"at": "1s", "pause": "a follower", "for": "1500ms"}, CRASH]}
 
     assert story_of(case, ANY_OUTAGE, {0}).steps == story_of(case, ANY_OUTAGE, ()).steps != ()
 
