@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
+import re
+from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
@@ -12,14 +13,17 @@ from typing import TYPE_CHECKING, Any, get_args
 
 from analysis import sweep_files
 from analysis.answers import Answer, Conclusion, Displayed, Finding
+from analysis.formatting import setting_name
 from analysis.grouping import group_by
-from analysis.measures.columns import KEY, series, shown, with_columns
+from analysis.measures.columns import KEY, RESULTS, Columns, Row, series, shown, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.result import Result, read_run
 from analysis.summary.comparison import Comparison, Purpose
+from analysis.summary.results import results_of
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES as SUMMARY_TABLES
 from analysis.summary.summary import Summary, with_seed
+from analysis.summary.varied import NOT_VARIED, SETTINGS, SUFFIXES, Number, cells
 from analysis.verdict import judge
 from sim.errors import TraceError, UserError
 from sim.file_kinds import run_folders
@@ -27,6 +31,7 @@ from sim.trace.expectation import PERCENTILES, Condition, split_percentile
 
 if TYPE_CHECKING:
     import pandas as pd
+    from matplotlib.axes import Axes
 
 STORED = (*SUMMARY_TABLES, "split_brain", "leaderships", "runs")
 """The tables that a sweep keeps. `runs` is last, because its file marks the others as complete."""
@@ -46,6 +51,7 @@ class Sweep(Displayed):
         scenarios: For each summary, the keys and values of its scenario, if they are known.
         results: For each summary, its runs, if the sweep was gathered from single results.
         rerun: A function like `leadersim.run`, with which `result` repeats a run.
+        draw: The function that `plot` calls.
         notices: Findings on what was left out, such as settings that `tune` refused.
 
     Example:
@@ -62,6 +68,7 @@ class Sweep(Displayed):
     scenarios: Mapping[Summary, Mapping[str, Any]] = field(default_factory=dict)
     results: Mapping[Summary, Sequence[Result]] = field(default_factory=dict)
     rerun: Callable[..., Result] | None = None
+    draw: Callable[[Sweep, Path | str | None, str | None], Axes] | None = None
     notices: Sequence[Finding] = ()
 
     @cached_property
@@ -119,6 +126,40 @@ class Sweep(Displayed):
             )
         result.replay = summary.replay(result.seed)
         return result
+
+    def plot(self, path: Path | str | None = None, *, x: str | None = None) -> Axes:
+        """Draw the election time, split brain and availability of all configurations.
+
+        This is `leadersim.plots.comparison`, which describes the figure.
+
+        Args:
+            path: A file in which to save it, such as "plot.svg" or "plot.png".
+            x: The path of the setting for the x axis. The default is the first one that was varied.
+
+        Returns:
+            The axes of the first panel. Their `figure` has all of them.
+
+        Raises:
+            UserError: `x` was not varied.
+            OSError: The file cannot be written.
+            ValueError: matplotlib does not support its format.
+        """
+        if self.draw is None:
+            raise UserError("this sweep cannot draw itself; pass it to leadersim.plots.comparison")
+        return self.draw(self, path, x)
+
+    @cached_property
+    @with_columns
+    def configurations(self) -> pd.DataFrame:
+        """A DataFrame with one row per configuration, which has the numbers that `plot` draws.
+
+        These columns follow `scenario`, `protocol` and those of the varied settings:
+
+        {columns of results}
+        """
+        best = self.summary.best if isinstance(self.summary, Comparison) else []
+        rows = [results_of(summary) | {"best": summary in best} for summary in self.summaries]
+        return self._frame(self.summaries, rows, RESULTS)
 
     @cached_property
     @with_columns
@@ -179,19 +220,28 @@ class Sweep(Displayed):
         Raises:
             UserError: A sweep does not keep this table.
         """
-        import pandas as pd
-
         if name not in STORED:
             raise UserError(f"a sweep keeps no {name}; run one of its seeds with --trace full")
         owners = [summary for summary in self.summaries for _ in summary.rows(name)]
         rows = [row for summary in self.summaries for row in summary.rows(name)]
+        return self._frame(owners, rows, sweep_files.columns(name))
+
+    def _frame(self, owners: Sequence[Summary], rows: Sequence[Row], kinds: Columns) -> pd.DataFrame:
+        """Return rows as a DataFrame that begins with the configuration of each."""
+        import pandas as pd
+
         columns = {
             key: series((getattr(owner, key) for owner in owners), KEY[key])
             for key in ("scenario", "protocol")
         }
-        for path in dict.fromkeys(path for summary in self.summaries for path in summary.varied):
-            columns[f"vary.{path}"] = series((owner.varied.get(path) for owner in owners), "text")
-        for column, kind in sweep_files.columns(name).items():
+        varied = {summary: cells(summary.varied, summary.numbers) for summary in self.summaries}
+        for column, example in varied[self.summaries[0]].items():
+            dtype: Any = type(example)
+            if isinstance(example, str):
+                in_order = dict.fromkeys(values[column] for values in varied.values())
+                dtype = pd.CategoricalDtype(list(in_order), ordered=True)
+            columns[column] = pd.Series([varied[owner][column] for owner in owners], dtype=dtype)
+        for column, kind in kinds.items():
             columns[column] = series([row.get(column) for row in rows], kind)
         return pd.DataFrame(columns)
 
@@ -222,31 +272,55 @@ def _settings(result: Result) -> str:
     return json.dumps(result.scenario.as_dict() | {"seed": 0}, default=str)
 
 
-class Variants:
-    """Numbers the parts of a source, in their order, so that different configurations are never pooled.
+def _flat(value: Any, path: str = "") -> Iterator[tuple[str, str]]:
+    """Yield the paths and values of the settings in a scenario. A list of plain values is one setting."""
+    if isinstance(value, Mapping):
+        for key, item in value.items():
+            yield from _flat(item, f"{path}.{key}".removeprefix("."))
+    elif isinstance(value, list | tuple) and any(isinstance(item, Mapping) for item in value):
+        yield from _flat(dict(enumerate(value)), path)
+    elif path != "seed":
+        yield path, json.dumps(value, default=str, ensure_ascii=False).replace('"', "")
 
-    Single runs share a number if they differ only in their seed. Each sweep has a number of its own. The
-    numbers are shown only if the names of the scenarios and protocols do not tell the parts apart.
+
+def _known_settings(values: Mapping[str, Any] | None, replay: str) -> set[tuple[str, str]]:
+    """Return the settings of a scenario. Of a saved run, only those in its replay command are known."""
+    if values:
+        return set(_flat(values))
+    arguments = re.findall(r"--set (?:'([^=']+)=([^']*)'|([^=\s]+)=(\S+))", replay)
+    return {(quoted or path, quoted_text or text) for quoted, quoted_text, path, text in arguments}
+
+
+class Variants:
+    """Tells apart the parts of a source, so that different configurations are never pooled.
+
+    Single runs form one part if they differ only in their seed. Each sweep is a part of its own. Parts are
+    numbered while the source is read, and get `labels` at the end. These are shown only if the names of the
+    scenarios and protocols do not tell the parts apart.
 
     Attributes:
         are_needed: Whether two parts so far have a scenario name and protocol in common.
     """
 
-    SETTING = "variant"
-    COLUMN = f"vary.{SETTING}"
+    COLUMN = f"vary.{SETTINGS}"
+    _SHOWN_MAX = 3
 
     def __init__(self) -> None:
         self.are_needed = False
-        self._count = 0
+        self._parts: dict[str, tuple[set[Hashable], set[tuple[str, str]]]] = {}
+        self._given: dict[str, str] = {}
         self._names: set[Hashable] = set()
         self._pools: dict[Hashable, tuple[str, set[int]]] = {}
 
-    def new(self, names: Collection[Hashable]) -> str:
+    def new(
+        self, names: Collection[Hashable], settings: Collection[tuple[str, str]] = (), label: str = ""
+    ) -> str:
         """Return the number of a new part, which has these pairs of scenario name and protocol."""
         self.are_needed |= not self._names.isdisjoint(names)
         self._names.update(names)
-        self._count += 1
-        return str(self._count)
+        number = str(len(self._parts) + 1)
+        self._parts[number], self._given[number] = (set(names), set(settings)), label
+        return number
 
     def of_run(self, result: Result, folder: Path | None = None) -> str:
         """Return the number of the next run. The runs in a `folder` are pooled only with each other."""
@@ -254,7 +328,8 @@ class Variants:
         key = folder, name, _settings(result)
         # If a seed is repeated, the user's files have changed, or its run would be counted twice.
         if key not in self._pools or result.seed in self._pools[key][1]:
-            self._pools[key] = self.new([name]), set()
+            settings = _known_settings(result.scenario.as_dict() if result.scenario else None, result.replay)
+            self._pools[key] = self.new([name], settings), set()
         number, seeds = self._pools[key]
         seeds.add(result.seed)
         return number
@@ -262,22 +337,47 @@ class Variants:
     def of_sweep(self, sweep: Sweep) -> dict[Summary, str]:
         """Return the number of each configuration of the next sweep."""
         names = {summary: (summary.scenario, summary.protocol) for summary in sweep.summaries}
+        settings = {each: _known_settings(sweep.scenarios.get(each), each.replay(0)) for each in names}
         if sweep.results:  # it was gathered, so its configurations have nothing in common
-            return {summary: self.new([name]) for summary, name in names.items()}
-        return dict.fromkeys(names, self.new(names.values()))
+            return {summary: self.new([name], settings[summary]) for summary, name in names.items()}
+        return dict.fromkeys(names, self.new(names.values(), set.intersection(*settings.values())))
+
+    def labels(self) -> dict[str, str]:
+        """Return for each number the settings that distinguish its part, such as "ttl=3s".
+
+        If those are unknown or too many, the label is the position of the part in the source.
+        """
+        rivals = {
+            number: [other for other, (theirs, _) in self._parts.items() if not names.isdisjoint(theirs)]
+            for number, (names, _) in self._parts.items()
+        }
+        labels = {}
+        for number, (_, settings) in self._parts.items():
+            theirs = [self._parts[each][1] for each in rivals[number]]
+            paths = sorted({path for other in theirs for path, _ in settings ^ other})
+            own = {path: f"={value}" for path, value in settings}
+            text = ", ".join(setting_name(path, ()) + own.get(path, " not set") for path in paths)
+            if len(paths) > self._SHOWN_MAX:
+                text = f"source {number}"
+            labels[number] = self._given[number] or text or NOT_VARIED
+        ambiguous = [
+            n for n, label in labels.items() if [labels[each] for each in rivals[n]].count(label) > 1
+        ]
+        return labels | {number: f"source {number}" for number in ambiguous}
 
 
 def gather(results: Sequence[Result]) -> Sweep:
     """Return the sweep that consists of one or more results.
 
     Runs are pooled only if they differ in nothing but the seed. Configurations that have the same scenario
-    name and protocol are told apart by a setting called `variant`.
+    name and protocol are told apart by the labels of `Variants`.
     """
     variants = Variants()
     by_summary = {}
-    for number, runs in group_by(results, variants.of_run).items():
-        runs.sort(key=lambda run: run.seed)
-        first, varied = runs[0], {Variants.SETTING: number} if variants.are_needed else {}
+    parts = group_by(results, variants.of_run)
+    for number, label in variants.labels().items():
+        runs = sorted(parts[number], key=lambda run: run.seed)
+        first, varied = runs[0], {SETTINGS: label} if variants.are_needed else {}
         summary = Summary(
             first.name, first.protocol, varied, first.expect or (), first.replay,
             title=first.metrics.facts.start.title, description=first.description, notices=first.notices,
@@ -317,6 +417,8 @@ def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
         notices = [*map(Finding.from_dict, description["notices"])]
         if purpose not in get_args(Purpose) or split_percentile(goal)[0] not in METRICS or not summaries:
             raise ValueError(purpose, goal)
+        if len({tuple(cells(each.varied, each.numbers)) for each in summaries}) > 1:
+            raise ValueError("the configurations vary different settings")
     except (LookupError, TypeError, ValueError, AttributeError) as error:
         path = folder / sweep_files.DESCRIPTION
         raise TraceError(f"{path}: not the description of a sweep: {error!r}") from error
@@ -335,4 +437,7 @@ def _summary(described: Mapping[str, Any]) -> Summary:
     words = {key: str(described["values"].get(key) or "") for key in ("title", "description")}
     scenario, protocol, replay = (str(described[key]) for key in ("scenario", "protocol", "replay"))
     notices = map(Finding.from_dict, described["notices"])
-    return Summary(scenario, protocol, varied, expect, replay, notices=notices, **words)
+    numbers = {path: Number(*number) for path, number in described["numbers"].items()}
+    if not all(isinstance(value, int | float) and unit in SUFFIXES for value, unit in numbers.values()):
+        raise ValueError("invalid number")
+    return Summary(scenario, protocol, varied, expect, replay, notices=notices, numbers=numbers, **words)

@@ -14,16 +14,18 @@ from functools import partial, wraps
 from numbers import Integral, Real
 from pathlib import Path
 from types import FunctionType, MethodType
-from typing import Any, NoReturn, ParamSpec, TypeVar
+from typing import Any, NamedTuple, NoReturn, ParamSpec, TypeVar
 
 from analysis.measures.metrics import METRICS
+from protocols import registry
+from protocols.api import ProtocolSpec
 from sim.engine.recorder import LEVELS
-from sim.errors import UserError
+from sim.errors import ScenarioError, UserError
 from sim.scenario.expectations import figure
 from sim.scenario.model import SEED_MAX, Scenario
 from sim.schema.base import keys_of, nearest
-from sim.schema.quantities import describe, is_duration, positive_duration
-from sim.schema.yaml_document import inline
+from sim.schema.quantities import describe, positive_duration
+from sim.schema.yaml_document import Document, inline, parse_value
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -32,6 +34,10 @@ Source = Scenario | str | Path | Mapping[str, Any]
 """A `Scenario`, the path of a file, the name of a shipped scenario, or a mapping with the keys of a file."""
 Overrides = Mapping[str, Any] | Sequence[str]
 """Values by their path, as `{"protocol.nodes": 7}`, or the arguments of `--set`."""
+Protocol = str | Mapping[str, Any] | ProtocolSpec
+"""The name of a protocol, the keys of `protocol:` as a mapping (see `leadersim.config`), or a spec."""
+Protocols = Mapping[str, Protocol] | Sequence[Protocol]
+"""Protocols by their labels, or a list of them."""
 Seeds = int | Iterable[int]
 """The number of seeds, counted from 0, or the seeds themselves."""
 
@@ -197,15 +203,101 @@ def _key(path: Any) -> str:
 
 def _text(value: Any) -> str:
     """Return a value as YAML. Text is YAML already, as on the command line."""
-    # Varied values label tables and plots, so durations are left unquoted: [150ms, 300ms].
-    return value if isinstance(value, str) else _QUOTED.sub(_unquoted_duration, inline(value))
+    # Varied values label tables and plots, so quotes are left out where they can be: {uniform: [1ms, 5ms]}.
+    return value if isinstance(value, str) else _QUOTED.sub(_unquoted, inline(value))
 
 
-def _unquoted_duration(quoted: re.Match[str]) -> str:
-    return quoted[1] if is_duration(quoted[1]) else quoted[0]
+def _unquoted(quoted: re.Match[str]) -> str:
+    is_plain = re.fullmatch(r"-?\w[\w.%/-]*", quoted[1]) and parsed(quoted[1]) == quoted[1]
+    return quoted[1] if is_plain else quoted[0]
 
 
-_QUOTED = re.compile(r'(?<!\\)"([\w.]+)"')
+def parsed(text: str) -> Any:
+    """Return the value of `--set path=text`, or the text itself if it is not YAML."""
+    try:
+        return parse_value(text, Document("", {}))
+    except ScenarioError:
+        return text
+
+
+class Choice(NamedTuple):
+    """One of the protocols of a sweep.
+
+    Attributes:
+        label: What results call it.
+        name: The name of the protocol, as `load` takes it.
+        overrides: The argument of `--set` that replaces `protocol:`, unless only a name was given.
+    """
+
+    label: str
+    name: str
+    overrides: tuple[str, ...] = ()
+
+    def __str__(self) -> str:
+        """Return it as `--protocol` takes it."""
+        protocol = self.overrides[0].removeprefix("protocol=") if self.overrides else self.name
+        return protocol if self.label == self.name else f"{self.label}={protocol}"
+
+
+def choices(value: Any) -> list[Choice]:
+    """Return the protocols of a list, or of a mapping from labels."""
+    expected = "a list such as ['raft', 'bully'], or labels: {'Lease': {'name': 'lock-server', 'ttl': '3s'}}"
+    if isinstance(value, Mapping) and "name" in value:  # one protocol, whose keys would be taken for labels
+        refuse(value, expected)
+    if isinstance(value, Mapping):
+        return labelled([(_label(label), protocol) for label, protocol in value.items()])
+    listed = _items(value, expected)
+    if all(isinstance(each, Choice) for each in listed):
+        return listed
+    return labelled([("", protocol) for protocol in listed])
+
+
+def labelled(protocols: Sequence[tuple[str, Any]]) -> list[Choice]:
+    """Return the choices for pairs of a label and a protocol.
+
+    An empty label stands for the name. If a name occurs twice, the settings that differ are added to it.
+    """
+    blocks = [_block(protocol) for _, protocol in protocols]
+    found = []
+    for (label, _), block in zip(protocols, blocks, strict=True):
+        if isinstance(block, str):
+            found.append(Choice(label or block, block))
+            continue
+        name = block["name"]
+        namesakes = [{"name": each} if isinstance(each, str) else each for each in blocks]
+        namesakes = [each for each in namesakes if each["name"] == name]
+        own = {key: item for key, item in block.items() if any(each.get(key) != item for each in namesakes)}
+        default = " ".join([name, *settings(own)])
+        found.append(Choice(label or default, name, (f"protocol={_text(block)}",)))
+    labels = [choice.label for choice in found]
+    if repeated := [label for label in labels if labels.count(label) > 1]:
+        raise UserError(f"{describe(repeated[0])} is listed twice; give each protocol a label of its own")
+    return found
+
+
+def _label(label: Any) -> str:
+    is_valid = isinstance(label, str) and label.strip() and label.isprintable()
+    return str(label).strip() if is_valid else refuse(label, "a label such as 'Lease'")
+
+
+def _block(protocol: Any) -> str | Mapping[str, Any]:
+    """Return a protocol as a name, or as the keys of `protocol:`. A spec is registered under its name."""
+    if isinstance(protocol, ProtocolSpec):
+        try:
+            if protocol.name not in registry.names() or registry.get(protocol.name) is not protocol:
+                registry.register(protocol)
+        except ValueError as error:
+            raise UserError(f"{error}; rename the spec, or pass it as 'module:SPEC'") from None
+        return protocol.name
+    if isinstance(protocol, str) and not protocol.startswith("{"):
+        return protocol
+    block = parsed(_text(protocol))
+    if not isinstance(block, Mapping) or not isinstance(block.get("name"), str):
+        refuse(protocol, "the name of a protocol, or a mapping with one: {name: lock-server, ttl: 3s}")
+    return block
+
+
+_QUOTED = re.compile(r'"((?:[^"\\]|\\.)*)"')
 _COUNT_MAX = 10**9
 _seed = partial(_integer, 0, SEED_MAX)
 _count = partial(_integer, 1, _COUNT_MAX)
@@ -222,7 +314,7 @@ CHECKS: dict[str, Callable[[Any], Any]] = {
     "seeds": seed_list,
     "trace": partial(_choice, LEVELS),
     "protocol": partial(_instance, str, "the name of a protocol, such as 'raft' or 'my_module:SPEC'"),
-    "protocols": partial(_names, "a list of names such as ['raft', 'bully']"),
+    "protocols": choices,
     "trusted": lambda value: value if isinstance(value, bool) else _names("True, False or a list", value),
     "text": partial(_instance, str, "the text of a scenario file; for a path use leadersim.load"),
     "values": partial(_instance, Mapping, "a mapping with the keys of a scenario file"),

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from analysis import sweep
 from analysis.result import Result
 from leadersim._arguments import checked
+from leadersim._runner.drawing import draw
 from sim.schema.trust import Trusted
 
 if TYPE_CHECKING:
@@ -44,7 +45,9 @@ def read(
         1
     """
     saved = sweep.read(Path(path), leave_out)
-    return saved if isinstance(saved, Result) else replace(saved, rerun=partial(_rerun, trusted=trusted))
+    if isinstance(saved, Result):
+        return saved
+    return replace(saved, rerun=partial(_rerun, trusted=trusted), draw=draw)
 
 
 def _rerun(values: Mapping[str, Any], seed: int, trusted: Trusted) -> Result:

@@ -33,10 +33,14 @@ class Column:
         kind: "text" is aligned left and may be wrapped, "number" is aligned right, and "bars" is a histogram
             in block characters, which a narrow terminal leaves out. "brief" is text that a terminal cuts off
             instead of wrapping it, and that a pipe gets in full on one line.
+        names_row: Whether it continues the name of the row, which the first column begins.
+        optional: Whether a terminal leaves it out rather than split the table, unless the answer is verbose.
     """
 
     title: str = ""
     kind: Literal["text", "number", "bars", "brief"] = "text"
+    names_row: bool = False
+    optional: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +48,7 @@ class Table:
     """Rows with a cell for each column. It has a header if any column has a title.
 
     The first column names the row, and spaces at the start of its cell indent it. A terminal that is too
-    narrow shows the other columns in several tables, each with the first.
+    narrow shows the other columns in several tables, each with those that name the row.
     """
 
     columns: Sequence[Column]

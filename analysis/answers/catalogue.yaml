@@ -610,7 +610,7 @@ also-found:
   severity: note
   title: repeated findings
   one: There is also a finding of {code:title}.
-  about: A comparison repeats a finding for up to three configurations, and names the others that have it.
+  about: A finding is repeated for up to three scenarios or causes. This names the others that have it.
 limits-of-advice:
   severity: note
   title: the limits of a recommendation

@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from analysis.answers.blocks import Block, Code, Column, Lanes, Paragraph, Section, Table
@@ -32,6 +32,8 @@ _FLEXIBLE = ("text", "brief")
 _CUT = " ..."
 _NARROWEST_TEXT = 24
 """A table is split rather than have a column of text wrapped to less than this."""
+_NARROWEST_NAME = 12
+"""The same for one of the columns that name a row."""
 _WORD_MAX = 36
 """A longer word, such as a URL, does not widen its column."""
 _PROSE_MAX = 100
@@ -68,7 +70,7 @@ def render(answer: Answer, look: Look | None = None) -> str:
     Any text of the answer may come from an untrusted file, so the only control characters in the result are
     line breaks and the colours that are added here.
     """
-    writer = _Writer(look or Look())
+    writer = _Writer(look or Look(), answer.verbose)
     paragraphs = [
         writer.subject(answer.title, answer.subject),
         *writer.blocks([*answer.figures, *answer.blocks]),
@@ -82,10 +84,10 @@ def render(answer: Answer, look: Look | None = None) -> str:
 class _Writer:
     """Lays out the parts of an answer. Each method returns whole lines, or "" if there is nothing to show."""
 
-    def __init__(self, look: Look) -> None:
+    def __init__(self, look: Look, verbose: bool) -> None:
         from rich.console import Console  # imported late: it takes 0.1 s
 
-        self._look = look
+        self._look, self._verbose = look, verbose
         self._console = Console(
             file=io.StringIO(), width=100_000, force_terminal=look.color, no_color=not look.color,
             color_system="standard" if look.color else None,
@@ -121,8 +123,7 @@ class _Writer:
                 case Code():
                     yield "".join(map(self._code, escape_lines(block.text).splitlines()))
                 case Table() if block.rows:
-                    table, room = _escaped(block), self._room(block)
-                    yield from map(self._table, _split(_stacked(table, room), room))
+                    yield from self._tables(_escaped(block))
                 case Lanes() if self._look.watched or block.with_faults:
                     yield self._lanes(block)
                 case Section():
@@ -149,6 +150,15 @@ class _Writer:
         """Return the width that a table may have. In a pipe, brief text is not cut off."""
         is_brief = any(column.kind == "brief" for column in table.columns)
         return self._console.width if is_brief and not self._look.watched else self._look.width
+
+    def _tables(self, table: Table) -> Iterator[str]:
+        room = self._room(table)
+        shown = table if self._verbose else _without_optional(table, room)
+        parts = [*map(self._table, _split(_stacked(shown, room), room))]
+        if titles := [" ".join(each.title.split()) for each in table.columns if each not in shown.columns]:
+            note = f"No room for: {', '.join(titles)}. See -v, or a page."
+            parts[-1] += self._prose(note, "dim", " " * _INDENT)
+        yield from parts
 
     def _table(self, table: Table) -> str:
         from rich import table as rich_table
@@ -241,7 +251,7 @@ def _words(text: str, width: int) -> Iterator[str]:
 
 
 def _escaped(table: Table) -> Table:
-    columns = [Column(escape_lines(column.title), column.kind) for column in table.columns]
+    columns = [replace(column, title=escape_lines(column.title)) for column in table.columns]
     return Table(columns, [[escape(cell) for cell in row] for row in table.rows])
 
 
@@ -272,9 +282,10 @@ def _least_width(table: Table, index: int) -> int:
     natural = _natural_width(table, index)
     if table.columns[index].kind not in _FLEXIBLE:
         return natural
-    words = _words(_tied(" ".join(_texts(table, index))), _NARROWEST_TEXT)
+    narrowest = _NARROWEST_NAME if table.columns[index].names_row else _NARROWEST_TEXT
+    words = _words(_tied(" ".join(_texts(table, index))), narrowest)
     longest = max((_width(word) + _INDENT for word in words), default=0)
-    return min(natural, max(_NARROWEST_TEXT, min(longest, _WORD_MAX)))
+    return min(natural, max(narrowest, min(longest, _WORD_MAX)))
 
 
 def _total(widths: Sequence[int]) -> int:
@@ -306,18 +317,35 @@ def _stacked(table: Table, width: int) -> Table:
     return Table(table.columns[:2], rows)
 
 
+def _with_columns(table: Table, indexes: Sequence[int]) -> Table:
+    return Table([table.columns[i] for i in indexes], [[row[i] for i in indexes] for row in table.rows])
+
+
+def _without_optional(table: Table, width: int) -> Table:
+    """Leave out optional columns, from the right, until the table fits without wrapping short names."""
+    widths = {
+        index: max(_least_width(table, index), min(_natural_width(table, index), _NARROWEST_TEXT))
+        for index in range(len(table.columns))
+    }
+    for index in reversed(range(len(table.columns))):
+        if table.columns[index].optional and _total(list(widths.values())) > width:
+            del widths[index]
+    return _with_columns(table, list(widths))
+
+
 def _split(table: Table, width: int) -> Iterator[Table]:
-    """Yield the table in as many parts as the width requires. Each repeats the first column."""
+    """Yield the table in as many parts as the width requires. Each repeats the columns that name the row."""
     least = [_least_width(table, index) for index in range(len(table.columns))]
-    parts = [[0]]
-    for index, column in enumerate(table.columns[1:], 1):
+    names = [index for index, column in enumerate(table.columns) if not index or column.names_row]
+    parts = [[*names]]
+    for index, column in enumerate(table.columns[len(names) :], len(names)):
         fits = _total([least[each] for each in (*parts[-1], index)]) <= width
         if column.kind == "bars":
             if fits and least[index]:
                 parts[-1].append(index)
-        elif fits or parts[-1] == [0]:
+        elif fits or parts[-1] == names:
             parts[-1].append(index)
         else:
-            parts.append([0, index])
+            parts.append([*names, index])
     for part in parts:
-        yield Table([table.columns[i] for i in part], [[row[i] for i in part] for row in table.rows])
+        yield _with_columns(table, part)

@@ -7,15 +7,16 @@ from analysis.plots.failovers import cdf, failover_cdf, failover_phases, failove
 from analysis.plots.kinds import KINDS, draw
 from analysis.plots.leadership import lanes
 from analysis.plots.messages import latency_matrix, message_cost
-from analysis.plots.metrics import comparison_forest, heat_map
+from analysis.plots.metrics import heat_map
 from analysis.plots.over_time import availability_over_time, split_brain
 from analysis.plots.style import save
+from analysis.plots.three_results import comparison
 
 __all__ = [
     "KINDS",
     "availability_over_time",
     "cdf",
-    "comparison_forest",
+    "comparison",
     "draw",
     "failover_cdf",
     "failover_phases",

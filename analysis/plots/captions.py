@@ -15,8 +15,12 @@ from analysis.formatting import (
 from analysis.measures.columns import AT_LEAST
 from analysis.measures.leader_changes import TIMES
 from analysis.plots.style import truncated
-from analysis.sweep import Sweep, is_sweep, missing_runs, read_sweep
+from analysis.summary.varied import cells
+from analysis.sweep import Sweep, Variants, is_sweep, missing_runs, read_sweep
 from analysis.tables.per_run import Source, items
+
+_SELF_EVIDENT = ("scenario", "protocol", "cause", Variants.COLUMN)
+"""The columns whose values need no name in a label."""
 
 
 class Captions:
@@ -31,18 +35,29 @@ class Captions:
             read_sweep(item) if isinstance(item, Path) and is_sweep(item) else item for item in items(source)
         ]
         self._sweeps = [item for item in self.source if isinstance(item, Sweep)]
+        summaries = [summary for sweep in self._sweeps for summary in sweep.summaries]
+        self._faults = [row for summary in summaries for row in summary.rows("faults")]
+        self._paths: dict[str, str] = {}
+        self._texts: dict[tuple[str, str], str] = {}
+        for summary in summaries:
+            columns = cells(summary.varied, summary.numbers).items()
+            for (column, cell), (path, text) in zip(columns, summary.varied.items(), strict=True):
+                self._paths[column], self._texts[column, str(cell)] = path, text
 
     def name(self, column: str) -> str:
         """Return the name of a column of the table of runs, such as "pause duration"."""
         if not column.startswith("vary."):
             return column
-        faults = (row for sweep in self._sweeps for each in sweep.summaries for row in each.rows("faults"))
-        return setting_name(column.removeprefix("vary."), faults)
+        return setting_name(self._paths.get(column, column.removeprefix("vary.")), self._faults)
+
+    def value(self, column: str, cell: Any) -> str:
+        """Return a value of a column as the user wrote it, such as "5%" for 0.05."""
+        return self._texts.get((column, str(cell)), str(cell))
 
     def label(self, columns: Sequence[str], values: Sequence[Any]) -> str:
         """Return the label of a group, such as "raft, loss=5%", or "all" if it has no columns."""
         texts = (
-            str(value) if column in ("scenario", "protocol", "cause") else f"{self.name(column)}={value}"
+            str(value) if column in _SELF_EVIDENT else f"{self.name(column)}={self.value(column, value)}"
             for column, value in zip(columns, values, strict=True)
         )
         return truncated(", ".join(texts) or "all", 160)

@@ -11,8 +11,9 @@ from matplotlib.axes import Axes
 from analysis.plots.failovers import failover_cdf, failover_phases, failover_tail
 from analysis.plots.leadership import lanes
 from analysis.plots.messages import latency_matrix, message_cost
-from analysis.plots.metrics import comparison_forest, heat_map
+from analysis.plots.metrics import heat_map
 from analysis.plots.over_time import availability_over_time, split_brain
+from analysis.plots.three_results import comparison
 from sim.errors import UserError
 
 KINDS: dict[str, Callable[..., Axes]] = {
@@ -24,7 +25,7 @@ KINDS: dict[str, Callable[..., Axes]] = {
     "split-brain": split_brain,
     "messages": message_cost,
     "heatmap": heat_map,
-    "forest": comparison_forest,
+    "comparison": comparison,
     "latency": latency_matrix,
 }
 """The plots by their names in `leadersim report --kind`."""

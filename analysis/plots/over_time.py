@@ -33,7 +33,8 @@ from analysis.tables.per_run import Source, run_columns, sweeps
 def availability_over_time(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the percentage of runs without an outage at each time, up to the scenario's `duration`.
 
-    The legend gives the downtime and, because it can hide an outage, the split brain.
+    The legend gives the downtime and, because it can hide an outage, the split brain. It marks the groups
+    that have unsafe runs.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
@@ -65,8 +66,12 @@ def availability_over_time(source: Source, by: By = None, ax: Axes | None = None
         harms = [
             f"{words} in {count:,}" for metric, words in HARMS.items() if (count := (rows[metric] > 0).sum())
         ]
+        if not (rows["split_brain_time"] > 0).any():
+            harms.insert(0, "no split brain")
+        if unsafe := rows["unsafe"].sum():
+            harms.append(f"UNSAFE in {unsafe:,}")
         downtime = format_duration(rows["downtime"].mean() * 1e9)
-        return f"downtime {downtime} per run, {', '.join(harms) or 'no split brain'} (n = {len(rows):,})"
+        return f"downtime {downtime} per run, {', '.join(harms)} (n = {len(rows):,})"
 
     ax = _over_time(source, loaded, runs, changes, by, remark, "runs that serve all clients", ax)
     return footnote(ax, Captions(loaded).left_out(tables.runs(loaded), "availability"))

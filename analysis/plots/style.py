@@ -84,20 +84,25 @@ def styled(draw: Callable[P, Axes]) -> Callable[P, Axes]:
 
 
 def axes_or_new(ax: Axes | None, height: float = 3.6) -> Axes:
-    """Return `ax`, or the axes of a new figure that is `height` inches high.
-
-    In a notebook the figure is created through pyplot, so that it is displayed at the end of the cell.
-    Elsewhere pyplot is avoided, so that the caller does not have to close the figure.
-    """
+    """Return `ax`, or the axes of a new figure that is `height` inches high."""
     if isinstance(ax, Axes):
         return ax
     if ax is not None:
         raise UserError(f"ax: expected matplotlib axes, found {type(ax).__name__}")
+    return new_figure(7.0, height).add_subplot()
+
+
+def new_figure(width: float, height: float) -> Figure:
+    """Return a figure of this size in inches.
+
+    In a notebook it is created through pyplot, so that it is displayed at the end of the cell. Elsewhere
+    pyplot is avoided, so that the caller does not have to close the figure.
+    """
     if _is_inline():
         import matplotlib.pyplot as plt
 
-        return plt.figure(figsize=(7.0, height)).add_subplot()
-    return Figure(figsize=(7.0, height)).add_subplot()
+        return plt.figure(figsize=(width, height))
+    return Figure(figsize=(width, height))
 
 
 def _is_inline() -> bool:

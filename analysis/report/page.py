@@ -64,12 +64,14 @@ def _comparison(sweep: Sweep, comparison: Comparison) -> Iterator[Answer]:
     is_one_scenario = len({summary.scenario for summary in names}) == 1
     answer = sweep._answer()
     subject = [*answer.subject, *_faults(sweep.summaries)] if is_one_scenario else answer.subject
-    blocks = [*answer.blocks, *_distributions(names)]
+    figures = [_plot("The three results", plots.comparison(sweep)), *answer.figures]
+    plotted = [each if isinstance(each, Section) else _folded(each) for each in _distributions(names)]
+    blocks = [*answer.blocks, *plotted]
     if len(worst) < len(names):
         blocks.append(
             Paragraph(f"The table has {counted(len(names) - len(worst), 'further configuration')}.")
         )
-    yield replace(answer, subject=subject, blocks=blocks)
+    yield replace(answer, subject=subject, figures=figures, blocks=blocks)
     for summary, name in names.items():
         if summary in worst:
             own = summary._answer()
@@ -133,7 +135,7 @@ def _with_replay(steps: Sequence[Step], command: str) -> list[Step]:
     return [Step("replay", command=command), *steps]
 
 
-def _distributions(names: Mapping[Summary, str]) -> Iterator[Block]:
+def _distributions(names: Mapping[Summary, str]) -> Iterator[Plot | Section]:
     """Yield the CDFs of the rows of `by_fault`: one figure for each quantity, or in a comparison each row.
 
     Failover times are folded away where they hardly differ from the election times.

@@ -27,11 +27,11 @@ from analysis.confidence import FEWEST_FOR_A_MEAN
 from analysis.formatting import (
     counted,
     listed,
-    setting_name,
 )
 from analysis.grouping import group_by
 from analysis.measures.metrics import headlines
 from analysis.summary import side_by_side
+from analysis.summary.dimensions import Dimension, described, dimensions, joined
 from analysis.summary.goal import Goal
 from analysis.summary.layout import comparison_table
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
@@ -83,10 +83,11 @@ class Comparison(Displayed):
         self.summaries, self.purpose, self.goal = list(summaries), purpose, goal
         self._notices = notices
         self._goal = Goal.named(goal)
-        self._names = _distinguishing_names(summaries, purpose)
+        self._by = _distinguishing(summaries, purpose)
+        self._names = {s: joined([(by, by.label(by.text_of[s])) for by in self._by]) for s in summaries}
 
     def name(self, summary: Summary) -> str:
-        """Return what distinguishes a configuration from the others, such as "raft" or "fenced=true".
+        """Return what distinguishes a configuration from the others, such as "raft with fenced=true".
 
         Args:
             summary: One of `summaries`.
@@ -95,6 +96,10 @@ class Comparison(Displayed):
 
     def _listed(self, summaries: Sequence[Summary]) -> str:
         return listed([self.name(summary) for summary in summaries])
+
+    def _described(self, summaries: Sequence[Summary]) -> str:
+        """Return some configurations in few words, such as "raft with loss from 1% to 10%"."""
+        return described(summaries, self.summaries, self._by) or "every configuration"
 
     # Ranking ------------------------------------------------------------------------------------
 
@@ -218,7 +223,7 @@ class Comparison(Displayed):
     @cached_property
     def findings(self) -> list[Finding]:
         """The findings of all configurations, merged by code, and those on the ranking itself."""
-        found = [*side_by_side.merged(self._names), *self._notices]
+        found = [*side_by_side.merged(self._names, self._described), *self._notices]
         if self.purpose != "sweep":
             found += self._on_the_ranking()
         if self.purpose == "tune" and self.best:
@@ -267,8 +272,8 @@ class Comparison(Displayed):
         )
         goals = {"sweep": [], "compare": [self._goal], "tune": [self._goal, _LEADERS_LOST]}[self.purpose]
         marks = self._marks()
-        configurations = [(name, each, _verdict(each, marks.get(each, ""))) for each, name in names.items()]
-        figures = comparison_table(configurations, goals)
+        rows = [([by.text_of[s] for by in self._by], s, marks.get(s) or _verdict(s)) for s in names]
+        figures = comparison_table([by.name for by in self._by], rows, goals)
         blocks = self._systems() if scenarios == 1 else []
         if verbose:
             blocks = [_section(name, summary._answer(verbose)) for summary, name in names.items()]
@@ -278,12 +283,16 @@ class Comparison(Displayed):
 
     def _systems(self) -> list[Block]:
         """Return what was simulated. Among many configurations, only each protocol's best or first."""
+        columns = [Column(), Column("what was simulated")]
+        systems = list(dict.fromkeys((summary.protocol, summary.system) for summary in self.summaries))
+        if len(systems) == len(dict(systems)):  # the varied settings are not those of the protocols
+            return [Table(columns, systems)]
         by_protocol: dict[str, Summary] = {}
         for summary in (*self.best, *self.summaries):
             by_protocol.setdefault(summary.protocol, summary)
         shown = self.summaries if len(self.summaries) <= _SYSTEMS_MAX else by_protocol.values()
         rows = [[self.name(s), s.system] for s in self.summaries if s in shown]
-        return [Table([Column(), Column("what was simulated")], rows)]
+        return [Table(columns, rows)]
 
     def _marks(self) -> dict[Summary, str]:
         if self.purpose == "sweep":
@@ -315,7 +324,11 @@ class Comparison(Displayed):
         if self.purpose == "tune":
             return self._advice(status)
         label = "RANKED" if status == "pass" else "NOT RANKED"
-        return Conclusion(status, label, " ".join(map(self._ranking, self._groups)))
+        if len(self._groups) == 1:
+            return Conclusion(status, label, self._ranking(self.summaries))
+        if self.best and status != "pass":
+            label = "PARTLY RANKED"
+        return Conclusion(status, label, " ".join([*self._safety_by_protocol(), *self._best_by_case()]))
 
     def _verdict_of_sweep(self, status: str) -> Conclusion:
         if status == "pass":
@@ -327,7 +340,9 @@ class Comparison(Displayed):
         count, total = len(worst), len(self.summaries)
         text = "This verdict applies to every configuration."
         if count < total:
-            text = f"This verdict applies to {self._listed(worst)} ({count:,} of {total:,} configurations)."
+            text = (
+                f"This verdict applies to {self._described(worst)} ({count:,} of {total:,} configurations)."
+            )
         deciding = worst[0].deciding
         if deciding is not None:
             # A merged finding says where else it was found. This one may be among those left out.
@@ -350,13 +365,51 @@ class Comparison(Displayed):
             text = self._ranking(self.summaries)
         return Conclusion(status, "NO RECOMMENDATION", text)
 
+    def _where(self, some: Sequence[Summary], among: Sequence[Summary]) -> str:
+        """Return the scenarios and settings of some configurations, such as "with loss from 1% to 10%"."""
+        by = [dimension for dimension in self._by if dimension.path != "protocol"]
+        return described(some, among, by, with_preposition=True) or "in every case"
+
+    def _safety_by_protocol(self) -> Iterator[str]:
+        """Yield where each protocol is unsafe or otherwise ruled out, and which ones never are."""
+        sound = []
+        for label, own in group_by(self.summaries, lambda summary: summary.protocol).items():
+            unsafe = [summary for summary in own if summary.unsafe]
+            others = [summary for summary in own if not (summary.unsafe or self.is_ranked(summary))]
+            if unsafe:
+                yield f"{label} is unsafe {self._where(unsafe, own)} ({_reasons(unsafe)})."
+            if others:
+                yield f"{label} is ruled out {self._where(others, own)} ({_reasons(others)})."
+            if not unsafe and not others:
+                sound.append(label)
+        if len(sound) == 1:
+            yield f"Only {sound[0]} passes in every case."
+        elif sound:
+            yield f"{listed(sound)} pass in every case."
+
+    def _best_by_case(self) -> Iterator[str]:
+        """Yield which protocols are the best with which scenarios and settings."""
+        winners = group_by(self._groups, lambda group: tuple(s.protocol for s in group if s in self.best))
+        unranked = [summary for group in winners.pop((), []) for summary in group]
+        opening = "" if all(map(self.is_ranked, self.summaries)) else "Among those that pass, "
+        for labels, groups in winners.items():
+            where = self._where([summary for group in groups for summary in group], self.summaries)
+            if len(labels) > 1:
+                yield f"{opening}{listed(labels)} tie for the lowest {self._goal.label} {where}."
+            else:
+                yield f"{opening}{labels[0]} has the lowest {self._goal.label} {where}."
+            opening = ""
+        if unranked and winners:
+            yield f"No protocol can be ranked {self._where(unranked, self.summaries)}."
+        if warned := [summary for summary in self.best if _serious(summary)]:
+            titles = dict.fromkeys(title for summary in warned for title in _serious(summary).values())
+            yield f"Mind the warnings for {self._described(warned)}: {listed(list(titles))}."
+
     def _ranking(self, group: Sequence[Summary]) -> str:
         """Return whole sentences on which configurations of a group are the best."""
         best, goal = self._best_of(group), self._goal
         excluded = [summary for summary in group if not self.is_ranked(summary)]
-        reasons = (summary.disqualification or Finding("goal-not-measured") for summary in excluded)
-        titles = listed([*dict.fromkeys(finding.title for finding in reasons)])
-        exclusion = f"These findings rule out {self._listed(excluded)}: {titles}."
+        exclusion = f"These findings rule out {self._described(excluded)}: {_reasons(excluded)}."
         if not best:
             return exclusion
         others = [summary for summary in group if summary not in best and self.is_ranked(summary)]
@@ -418,20 +471,18 @@ class Comparison(Displayed):
         }
 
 
-def _distinguishing_names(summaries: Sequence[Summary], purpose: Purpose) -> dict[Summary, str]:
-    """Name each configuration by the settings in which they differ. `tune` names all that it has varied."""
-    keys = {each: {"scenario": each.scenario, "protocol": each.protocol, **each.varied} for each in summaries}
-    first = summaries[0]
-    paths = [path for path in keys[first] if len({key[path] for key in keys.values()}) > 1]
-    if not paths and (purpose != "tune" or len(summaries) > 1):
-        paths = ["protocol"]
-    if purpose == "tune":
-        paths += [path for path in first.varied if path not in paths]
-    faults = [row for summary in summaries for row in summary.rows("faults")]
-    prefixes = {path: f"{setting_name(path, faults)}=" for path in first.varied}
-    return {
-        each: " ".join(prefixes.get(path, "") + key[path] for path in paths) for each, key in keys.items()
-    }
+def _distinguishing(summaries: Sequence[Summary], purpose: Purpose) -> list[Dimension]:
+    """Return what names a configuration: that in which they differ, and for `tune` all that it has varied."""
+    scenario, protocol, *settings = dimensions(summaries)
+    found = [each for each in (scenario, protocol) if len(each.values) > 1]
+    found += [each for each in settings if purpose == "tune" or len(each.values) > 1]
+    return found or [protocol]
+
+
+def _reasons(excluded: Sequence[Summary]) -> str:
+    """Return the titles of the findings for which configurations are not ranked."""
+    findings = (summary.disqualification or Finding("goal-not-measured") for summary in excluded)
+    return listed(list(dict.fromkeys(finding.title for finding in findings)))
 
 
 def _serious(summary: Summary) -> dict[str, str]:
@@ -439,8 +490,8 @@ def _serious(summary: Summary) -> dict[str, str]:
     return {finding.code: finding.title for finding in summary.findings if finding.is_serious}
 
 
-def _verdict(summary: Summary, mark: str) -> str:
-    return ", ".join(filter(None, (LABELS[summary.status], mark)))
+def _verdict(summary: Summary) -> str:
+    return "UNSAFE" if summary.unsafe and summary.status == "fail" else LABELS[summary.status]
 
 
 def _section(name: str, answer: Answer) -> Section:

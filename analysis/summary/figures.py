@@ -280,11 +280,15 @@ def _write_lines(runs: Runs) -> Iterator[_Line]:
 
 
 class Compared(NamedTuple):
-    """A column of a comparison: its title, its cell for a configuration, and the goal that it shows."""
+    """A column of a comparison: its title, its cell for a configuration, and the goal that it shows.
+
+    A terminal shows the `essential` columns and those of the ranking, and others only if it has room.
+    """
 
     title: str
     cell: Callable[[Runs], str]
     goal: Goal | None = None
+    essential: bool = False
 
 
 def _mean(title: str, metric: str) -> Compared:
@@ -297,11 +301,12 @@ def _percentile(title: str, metric: str, name: str) -> Compared:
 
 def _election_columns(compared: Sequence[Runs]) -> list[Compared]:
     tail = "p99" if min(runs.runs for runs in compared) >= PERCENTILES["p99"][1] else "max"
-    return [_percentile("election\ntime", "election_time", name) for name in ("p50", tail)]
+    median, slow = (_percentile("election\ntime", "election_time", name) for name in ("p50", tail))
+    return [median._replace(essential=True), slow]
 
 
 def _downtime_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
-    yield _mean("downtime", "downtime")
+    yield _mean("downtime", "downtime")._replace(essential=True)
     yield Compared(availability_title(compared), Goal("availability").text)
     if any(runs.runs_with("split_brain_time") for runs in compared):
         yield _mean("exactly\none leader", "one_leader_share")
@@ -309,9 +314,9 @@ def _downtime_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
 
 def _change_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
     if any(map(has_slow_failover, compared)):
-        yield _percentile("failover\ntime", "failover_time", "p50")
+        yield _percentile("failover\ntime", "failover_time", "p50")._replace(essential=True)
     if any(runs.times("handover_time") for runs in compared):
-        yield _percentile("handover\ntime", "handover_time", "p50")
+        yield _percentile("handover\ntime", "handover_time", "p50")._replace(essential=True)
     yield Compared("longest\noutage", partial(_time, "longest_outage", "max"))
 
 
@@ -348,11 +353,9 @@ def _runs_with(metric: str, runs: Runs) -> str:
 
 
 def _split_brain_cell(runs: Runs) -> str:
-    count = runs.runs_with("split_brain_time")
-    if not count:
-        return _runs_with("split_brain_time", runs)
-    share = format_share(count / runs.runs)
-    return f"{share}, fenced" if runs.setting("fencing") == "fenced" else f"{share}, unfenced"
+    share = _runs_with("split_brain_time", runs)
+    is_fenced = runs.runs_with("split_brain_time") and runs.setting("fencing") == "fenced"
+    return f"{share}, fenced" if is_fenced else share
 
 
 def _latency(runs: Runs) -> str:
@@ -402,7 +405,7 @@ FIGURES = (
         "split brain",
         lambda runs: [_split_brain(runs)],
         _split_brain_lines,
-        lambda _: [Compared("runs with\nsplit brain", _split_brain_cell)],
+        lambda _: [Compared("split\nbrain", _split_brain_cell, essential=True)],
     ),
     Figure("downtime", _downtime, _downtime_lines, _downtime_columns),
     Figure("failover time", _failovers, _change_lines, _change_columns),

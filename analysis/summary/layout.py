@@ -14,7 +14,7 @@ from analysis.summary.goal import Goal
 from analysis.summary.runs import Runs
 from sim.trace.expectation import PERCENTILES
 
-_TITLE_WIDTH = 12
+_TITLE_WIDTH = 9
 
 
 def figures(runs: Runs) -> list[Block]:
@@ -71,26 +71,35 @@ def _legend(runs: Runs, counts: Sequence[int]) -> Iterator[str]:
         yield f"From {PERCENTILES['p99'][1]} runs on, the table also shows p99."
 
 
-def comparison_table(configurations: Sequence[tuple[str, Runs, str]], goals: Sequence[Goal]) -> list[Block]:
+def comparison_table(
+    titles: Sequence[str], configurations: Sequence[tuple[Sequence[str], Runs, str]], goals: Sequence[Goal]
+) -> list[Block]:
     """Return a row for each configuration, and the legend.
 
     Args:
-        configurations: The name of each, its runs, and its verdict in words.
+        titles: The titles of the columns that name a configuration.
+        configurations: The cells of each in those columns, its runs, and its verdict in words.
         goals: Figures that must be shown, because the ranking uses them.
     """
     summaries = [runs for _, runs, _ in configurations]
     shown = [column for figure in FIGURES for column in figure.compared(summaries)]
     for goal in goals:
         if all(column.goal != goal for column in shown):
-            shown.append(
-                Compared("\n".join(wrap(goal.label, _TITLE_WIDTH, break_long_words=False)), goal.text)
-            )
-    cells = {column.title: column.cell for column in (*shown, *harm_columns(summaries))}
-    columns = [Column(), *(Column(title, "number") for title in cells), Column("verdict")]
-    rows = [
-        [name, *(cell(runs) for cell in cells.values()), verdict] for name, runs, verdict in configurations
+            shown.append(Compared(_title(goal.label), goal.text, goal))
+    shown += harm_columns(summaries)
+    columns = [Column(_title(title), names_row=True) for title in titles]
+    columns += [
+        Column(each.title, "number", optional=not (each.essential or each.goal in goals)) for each in shown
     ]
-    return [Table(columns, rows), Paragraph(" ".join(_comparison_legend(summaries)), minor=True)]
+    rows = [
+        [*names, *(each.cell(runs) for each in shown), verdict] for names, runs, verdict in configurations
+    ]
+    legend = Paragraph(" ".join(_comparison_legend(summaries)), minor=True)
+    return [Table([*columns, Column("verdict")], rows), legend]
+
+
+def _title(words: str) -> str:
+    return "\n".join(wrap(words, _TITLE_WIDTH, break_long_words=False))
 
 
 def _comparison_legend(summaries: Sequence[Runs]) -> Iterator[str]:
@@ -99,6 +108,8 @@ def _comparison_legend(summaries: Sequence[Runs]) -> Iterator[str]:
         period = format_seconds(max(periods))
         yield f"Downtime and availability are means over runs of up to {period}, from their first leader on."
         yield "Downtime adds up all outages of a run."
+    if any(summary.runs_with("split_brain_time") for summary in summaries):
+        yield "Split brain is given as the share of the runs that had any."
     if any(map(has_partial_outages, summaries)):
         yield "Downtime is that of the average client; some were not served for longer."
     if any(len(summary.times("election_time")) > 1 for summary in summaries):

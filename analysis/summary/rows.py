@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator
 
-from analysis.answers import Finding
+from analysis.answers import Finding, Severity
 from analysis.measures.columns import AT_LEAST, Row, Rows, table_rows
 from analysis.measures.metrics import METRICS, Metrics
 from analysis.verdict import Verdict
@@ -23,6 +23,7 @@ def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: It
         "digest": facts.run.digest,
         "verdict": verdict.status,
         "reason": next(iter(verdict.reasons), ""),
+        "unsafe": any(finding.severity is Severity.UNSAFE for finding in verdict.findings),
         "violated": ", ".join(sorted({violation.property for violation in verdict.violations})),
         "error": "",
         "findings": json.dumps(findings) if findings else "",

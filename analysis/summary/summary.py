@@ -46,6 +46,7 @@ from analysis.summary.findings import (
 from analysis.summary.layout import figures
 from analysis.summary.rows import findings_in
 from analysis.summary.runs import Runs
+from analysis.summary.varied import Number
 from analysis.verdict import ACCEPTED, decide
 from sim.trace.expectation import Condition
 
@@ -72,13 +73,14 @@ class Summary(Runs, Displayed):
 
     Args:
         scenario: The name of the scenario.
-        protocol: The name of the protocol.
+        protocol: The label that the user gave to the protocol, or else its name.
         varied: The values of the settings that distinguish this configuration from others, as text by path.
         expect: The scenario's expectations. Those on percentiles are checked here, over all runs.
         replay: The command that repeats any one of the runs, with its `--seed`. It may be empty.
         title: The title of the scenario. The default is its name.
         description: The description of the scenario.
         notices: The findings that follow from the scenario's settings, whatever happens in its runs.
+        numbers: The `value` and `unit` of each varied setting whose values are single quantities, by path.
 
     Example:
         >>> import leadersim
@@ -98,9 +100,11 @@ class Summary(Runs, Displayed):
         title: str = "",
         description: str = "",
         notices: Iterable[Finding] = (),
+        numbers: Mapping[str, Number] | None = None,
     ) -> None:
         super().__init__()
         self.scenario, self.protocol, self.varied = scenario, protocol, dict(varied or {})
+        self.numbers = dict(numbers or {})
         self.title, self.description = title or scenario, description
         self._expect = [condition for condition in expect if condition.percentile]
         self._allowances = {condition.text for condition in expect if condition.allows_any}
@@ -203,6 +207,11 @@ class Summary(Runs, Displayed):
             for run in worst
             if run["verdict"] not in ACCEPTED
         ]
+
+    @property
+    def unsafe(self) -> list[Finding]:
+        """The findings of the severity "unsafe", such as unfenced split brain, even if they are expected."""
+        return [finding for finding in self.findings if finding.severity is Severity.UNSAFE]
 
     @property
     def disqualification(self) -> Finding | None:

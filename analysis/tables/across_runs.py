@@ -9,11 +9,11 @@ import numpy as np
 import pandas as pd
 
 from analysis.confidence import Estimate, difference, mean
-from analysis.measures.columns import AT_LEAST, with_columns
+from analysis.measures.columns import AT_LEAST, Row, with_columns
 from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import METRICS
-from analysis.sweep import Variants
-from analysis.tables.per_run import Source, require, run_columns, runs, sweeps, table
+from analysis.summary.summary import Summary
+from analysis.tables.per_run import Source, of_summaries, require, run_columns, runs, table
 from sim.errors import UserError
 from sim.trace.expectation import PERCENTILES
 
@@ -112,9 +112,9 @@ def durations(source: Source, metric: str = "failover_time") -> pd.DataFrame:
 
 
 _DISTRIBUTIONS = {
-    "quantity": "string", "unit": "string", "metric": "string", "fault": "Int64", "cause": "string",
-    "blocked": "bool", "from_last_contact": "bool", "runs": "int64", "count": "int64", "censored": "int64",
-    **{name + bound: "float64" for bound in ("", AT_LEAST) for name in PERCENTILES},
+    "quantity": "text", "unit": "text", "metric": "text", "fault": "int", "cause": "text",
+    "blocked": "bool", "from_last_contact": "bool", "runs": "int", "count": "int", "censored": "int",
+    **{name + bound: "float" for bound in ("", AT_LEAST) for name in PERCENTILES},
 }  # fmt: skip
 
 
@@ -153,23 +153,17 @@ def distributions(source: Source) -> pd.DataFrame:
         1      0         0  0.28           NaN
         3      1         1   NaN           5.0
     """
-    rows, keys = [], dict.fromkeys(("scenario", "protocol"), "string")
-    variants = Variants()
-    numbered = [each for sweep in sweeps(source) for each in variants.of_sweep(sweep).items()]
-    for summary, number in numbered:
-        varied = {f"vary.{path}": value for path, value in summary.varied.items()}
-        if variants.are_needed:
-            varied[Variants.COLUMN] = number
-        keys |= dict.fromkeys(varied, "string")
-        for each in summary.distributions:
-            row = {"scenario": summary.scenario, "protocol": summary.protocol, **varied, **each.as_dict()}
-            row |= {"quantity": each.label, "cause": each.cause}
-            row["censored"] = sum(seen.censored for seen in each.observations)
-            for name in PERCENTILES:
-                if percentile := row.pop(name):
-                    row[name + AT_LEAST if percentile["censored"] else name] = percentile["value"]
-            rows.append(row)
-    return pd.DataFrame(rows, columns=[*keys, *_DISTRIBUTIONS]).astype(keys | _DISTRIBUTIONS)
+    return of_summaries(source, _distribution_rows, _DISTRIBUTIONS)
+
+
+def _distribution_rows(summary: Summary) -> Iterator[Row]:
+    for each in summary.distributions:
+        row: Row = each.as_dict() | {"quantity": each.label, "cause": each.cause}
+        row["censored"] = sum(seen.censored for seen in each.observations)
+        for name in PERCENTILES:
+            if percentile := row.pop(name):
+                row[name + AT_LEAST if percentile["censored"] else name] = percentile["value"]
+        yield row
 
 
 # Availability ------------------------------------------------------------------------------------
@@ -287,7 +281,7 @@ _DIFFERENCES = (
 def differences(
     source: Source,
     by: str | None = None,
-    baseline: str | None = None,
+    baseline: str | float | None = None,
     metrics: Sequence[str] = COMPARED,
 ) -> pd.DataFrame:
     """Compare metrics between protocols or settings, pairing the runs that have the same seed.
@@ -299,7 +293,7 @@ def differences(
         source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `runs`.
         by: The column whose values are compared, such as "protocol" or "vary.network.loss". The default
             is the last column in which the configurations differ.
-        baseline: The value that the others are compared with. The default is the first one.
+        baseline: The value of that column with which the others are compared. The default is the first one.
         metrics: The names of the metrics to compare.
 
     Returns:
@@ -307,7 +301,7 @@ def differences(
 
         - `metric`, `unit` (string): the metric and its unit.
         - `other`, `baseline` (string): the two values of `by`.
-        - `within` (string): the other settings, if they vary. Each combination has its own rows.
+        - `within` (string): the other columns that vary, as name=value. Each combination has its own rows.
         - `pairs` (integer): pairs in which both runs measured the metric.
         - `unpaired` (integer): pairs in which only one did.
         - `censored` (integer): pairs in which a run ended before the measured duration did. If there are
@@ -334,22 +328,28 @@ def differences(
         0     b      2        0.06             0.0
     """
     rows = runs(source, details=True)
-    by = compared_column(rows, by)
+    by = ["protocol", *configuration_columns(rows)][-1] if by is None else by
     metrics = group_columns(rows, metrics)
     require(rows, [by])
     if by == "seed":
         raise UserError("runs are paired by seed, so they cannot be compared by it")
     require(rows.select_dtypes("number"), metrics)
     values = [str(value) for value in rows[by].unique()]
-    first = baseline or next(iter(values), "")
-    if baseline is not None and baseline not in values:
-        raise UserError(f"baseline {baseline!r} is not one of {', '.join(values)}")
+    first = next(iter(values), "")
+    if baseline is not None:
+        matches = [str(value) for value in rows[by].unique() if baseline in (value, str(value))]
+        if not matches:
+            raise UserError(f"baseline {baseline!r} is not one of {', '.join(values)}")
+        first = matches[0]
     shared = [name for name in run_columns(rows) if name != by]
     differences = []
-    for within, group in grouped(rows, [name for name in configuration_columns(rows) if name != by]):
+    others = [name for name in configuration_columns(rows) if name != by]
+    for key, group in grouped(rows, others):
+        pairs = zip(others, key, strict=True)
+        within = ", ".join(f"{name.removeprefix('vary.')}={cell}" for name, cell in pairs)
         sides = {value: _side(group, by, value, shared) for value in values}
         differences += [
-            {"other": other, "baseline": first, "within": ", ".join(map(str, within))}
+            {"other": other, "baseline": first, "within": within}
             | _difference(sides[first], sides[other], metric)
             for other in values
             if other != first
@@ -358,11 +358,6 @@ def differences(
     if not differences:
         return empty(_DIFFERENCES)
     return pd.DataFrame(differences)[[*_DIFFERENCES]].astype(_DIFFERENCES)
-
-
-def compared_column(rows: pd.DataFrame, by: str | None) -> str:
-    """Return the column whose values `differences` compares."""
-    return ["protocol", *configuration_columns(rows)][-1] if by is None else by
 
 
 def _side(rows: pd.DataFrame, by: str, value: str, shared: list[str]) -> pd.DataFrame:

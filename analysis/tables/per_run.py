@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -10,10 +10,12 @@ from typing import Any
 import pandas as pd
 
 from analysis.grouping import group_by
-from analysis.measures.columns import KEY, TABLES, frame, series, shown, with_columns
+from analysis.measures.columns import KEY, TABLES, Columns, Row, frame, series, shown, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.result import Result, read_run
 from analysis.summary.rows import rows_of
+from analysis.summary.summary import Summary
+from analysis.summary.varied import NOT_VARIED
 from analysis.sweep import STORED, Sweep, Variants, gather, is_sweep, read, read_sweep
 from sim.errors import UserError
 from sim.file_kinds import run_folders
@@ -309,11 +311,41 @@ def table(source: Source, name: str, of_run: Callable[[Result], pd.DataFrame] | 
     parts = list(_parts(source, name, of_run or partial(_of_run, name=name), variants))
     if not parts:
         return pd.DataFrame({column: series([], kind) for column, kind in (KEY | TABLES[name]).items()})
+    return _concatenated(parts, variants)
+
+
+def of_summaries(
+    source: Source, rows_of_one: Callable[[Summary], Iterable[Row]], kinds: Columns
+) -> pd.DataFrame:
+    """Return a table with some rows for each configuration in a source."""
+    variants, parts = Variants(), []
+    for sweep in sweeps(source):
+        numbers = variants.of_sweep(sweep)
+        owned = [(summary, row) for summary in numbers for row in rows_of_one(summary)]
+        owners = [summary for summary, _ in owned]
+        part = sweep._frame(owners, [row for _, row in owned], kinds).drop(
+            columns=Variants.COLUMN, errors="ignore"
+        )
+        part.insert(len(run_columns(part)), Variants.COLUMN, series(map(numbers.get, owners), "text"))
+        parts.append(part)
+    if not parts:
+        columns = {"scenario": "text", "protocol": "text"} | kinds
+        return pd.DataFrame({column: series([], kind) for column, kind in columns.items()})
+    return _concatenated(parts, variants)
+
+
+def _concatenated(parts: Sequence[pd.DataFrame], variants: Variants) -> pd.DataFrame:
+    """Return the parts as one table, with their labels instead of their numbers if these are needed."""
     # A part without rows adds its settings too, so that all tables of a source have the same key.
     varied = dict.fromkeys(column for part in parts for column in run_columns(part) if column not in KEY)
     with_rows = [part for part in parts if len(part)] or parts[:1]
     rows = pd.concat([_with_settings(part, varied) for part in with_rows], ignore_index=True)
-    return rows if variants.are_needed else rows.drop(columns=Variants.COLUMN, errors="ignore")
+    # Parts that vary a setting in different ways leave it with values of several types.
+    mixed = [column for column in varied if rows[column].dtype == object]
+    rows = rows.astype(dict.fromkeys(mixed, "string"))
+    if not variants.are_needed:
+        return rows.drop(columns=Variants.COLUMN, errors="ignore")
+    return rows.assign(**{Variants.COLUMN: rows[Variants.COLUMN].map(variants.labels()).astype("string")})
 
 
 def _parts(
@@ -342,7 +374,9 @@ def _renumbered(rows: pd.DataFrame, variants: Variants) -> pd.DataFrame:
     """Return a table with a new number for each of its variants, or with one number if it has none."""
     rows = _with_settings(rows, [Variants.COLUMN])
     numbers = {
-        old: variants.new(set(part.filter(["scenario", "protocol"]).itertuples(index=False, name=None)))
+        old: variants.new(
+            set(part.filter(["scenario", "protocol"]).itertuples(index=False, name=None)), label=str(old)
+        )
         for old, part in rows.groupby(Variants.COLUMN, sort=False)
     }
     return rows.assign(**{Variants.COLUMN: rows[Variants.COLUMN].map(numbers).astype("string")})
@@ -353,7 +387,7 @@ def _with_settings(rows: pd.DataFrame, columns: Iterable[str]) -> pd.DataFrame:
     missing = [column for column in columns if column not in rows]
     if not missing:
         return rows
-    return rows.assign(**dict.fromkeys(missing, "not varied")).astype(dict.fromkeys(missing, "string"))
+    return rows.assign(**dict.fromkeys(missing, NOT_VARIED)).astype(dict.fromkeys(missing, "string"))
 
 
 def _require_table(rows: pd.DataFrame, name: str) -> None:

@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+import re
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from leadersim._cli.output.console import (
     color_option,
     find_modules_here,
-    read_names,
     read_seed,
     read_seeds_or_count,
     say,
 )
-from leadersim._cli.output.documents import is_document
+from leadersim._cli.output.documents import PLOTS, is_document
+from sim.errors import UserError
+
+if TYPE_CHECKING:
+    from leadersim._arguments import Choice
 
 SAFETY_ONLY = ("preconditions=[]", "expect=safety")
 """The overrides that --safety stands for."""
@@ -30,7 +34,7 @@ class Request:
     paths: tuple[str, ...]
     seeds: range | None = None
     vary: tuple[str, ...] = ()
-    protocols: tuple[str, ...] = ()
+    protocols: tuple[Choice, ...] = ()
     overrides: tuple[str, ...] = ()
     out: Path | None = None
     jobs: int | None = None
@@ -61,13 +65,23 @@ class Request:
             allow_code: False for --dry-run, which refuses --trust and modules before anything is importable.
             **flags: The other fields.
         """
+        from leadersim._arguments import labelled
         from sim.schema.trust import modules, words
 
         if seed is not None and seeds is not None:
             raise click.UsageError("--seed and --seeds exclude each other", click.get_current_context())
         if safety:
             flags["overrides"] = (*SAFETY_ONLY, *flags["overrides"])
-        named = words([*flags["protocols"], *flags["overrides"], *flags.get("vary", ())])
+        written = [entry for argument in flags["protocols"] for entry in _protocols_in(argument)]
+        try:
+            protocols = labelled(written)
+        except UserError as error:
+            raise UserError(f"--protocol: {error}") from None
+        if len(protocols) == 1:  # a single run takes only the name, and has its settings as overrides
+            flags["overrides"] = (*protocols[0].overrides, *flags["overrides"])
+            protocols = [protocols[0]._replace(overrides=())]
+        flags["protocols"] = tuple(protocols)
+        named = words([*(protocol for _, protocol in written), *flags["overrides"], *flags.get("vary", ())])
         if not allow_code and (trust or modules(named)):
             raise click.UsageError("--dry-run runs no code, so it takes neither --trust nor a module")
         find_modules_here(None if trust else modules(named))
@@ -76,8 +90,8 @@ class Request:
 
     @property
     def protocol(self) -> str | None:
-        """The first protocol that --protocol names, if any."""
-        return next(iter(self.protocols), None)
+        """The name of the first protocol of --protocol, if any."""
+        return self.protocols[0].name if self.protocols else None
 
     @property
     def document(self) -> Path | None:
@@ -85,9 +99,14 @@ class Request:
         return self.out if self.out is not None and is_document(self.out) else None
 
     @property
+    def plot(self) -> Path | None:
+        """The image that --out names, if it does."""
+        return self.out if self.out is not None and is_document(self.out, PLOTS) else None
+
+    @property
     def folder(self) -> Path | None:
         """The directory that --out names, if it does."""
-        return None if self.document else self.out
+        return None if self.document or self.plot else self.out
 
     @property
     def is_many(self) -> bool:
@@ -99,6 +118,29 @@ class Request:
         """Say that files were written, unless the request is quiet."""
         if not self.quiet:
             say(f"wrote {files}")
+
+
+def _protocols_in(argument: str) -> Iterator[tuple[str, str]]:
+    """Yield the label, or "", and the protocol of each entry of --protocol.
+
+    >>> list(_protocols_in("raft,Lease={name: lock-server, ttl: 3s}"))
+    [('', 'raft'), ('Lease', '{name: lock-server, ttl: 3s}')]
+    """
+    entry = ""
+    for part in argument.split(","):
+        entry += part
+        if entry.count("{") > entry.count("}"):
+            entry += ","
+            continue
+        match = re.fullmatch(r"(?:([^={]+)=)?\s*([^\s=].*)", entry.strip(), re.DOTALL)
+        if match is None or not (match[1] or "").isprintable():
+            raise UserError(
+                f"--protocol: found {argument!r}, expected names such as raft,bully, or LABEL=NAME"
+            )
+        yield (match[1] or "").strip(), match[2]
+        entry = ""
+    if entry:
+        raise UserError(f"--protocol: found {argument!r}, which lacks a closing brace; put it in quotes")
 
 
 def request_options(command: Any) -> Any:
@@ -124,12 +166,14 @@ _OPTIONS = (
         help="Sweep over these values: --vary network.loss=0%,5%. May be repeated.",
     ),
     click.option(
-        "--protocol", "protocols", metavar="NAME,NAME", callback=read_names,
-        help="Use another protocol, or several. mine:SPEC loads SPEC from mine.py.",
+        "--protocol", "protocols", metavar="NAME,NAME", multiple=True,
+        help="Use another protocol, or several. mine:SPEC loads SPEC from mine.py. With a label and "
+        "settings: 'Lease={name: lock-server, ttl: 3s}'. May be repeated.",
     ),
     click.option(
         "--out", "-o", metavar="PATH", type=click.Path(path_type=Path),
-        help="Write a page (.html), Markdown (.md), or else a directory with all results.",
+        help="Write a page (.html), Markdown (.md), the plot of a sweep (.svg, .png, .pdf), or else a "
+        "directory with all results.",
     ),
     click.option("--json", "as_json", is_flag=True, help="Print JSON."),
     click.option("--verbose", "-v", is_flag=True, help="Print every metric; in a sweep, a line per run."),

@@ -26,13 +26,14 @@ from leadersim._cli.output.console import (
     why_stopped,
     worst,
 )
-from leadersim._cli.output.documents import check_out, write_document
+from leadersim._cli.output.documents import check_out, write_document, write_plot
 from leadersim._cli.output.progress import Progress
 from leadersim._cli.output.screens import verdict_of
 from leadersim._sweeps import SweepPlan, plan, run_sweep
 from leadersim._sweeps.grid import split_vary
 from leadersim.errors import SweepLost
 from sim.errors import UserError
+from sim.files import check_writable
 from sim.scenario import find
 
 
@@ -77,7 +78,10 @@ class SweepRunner:
         """Plan the sweep, so that invalid input is reported before anything runs."""
         self._request = request
         self.plan = plan_sweep(request, purpose, goal)
-        check_out(request.out)
+        if request.plot is None:
+            check_out(request.out)
+        else:
+            check_writable(request.plot)
         if request.resume and request.folder is None:
             raise UserError("--resume needs the directory of the interrupted sweep: --out DIR")
         self._store = None if request.folder is None else self.plan.store(request.folder, request.resume)
@@ -120,6 +124,9 @@ class SweepRunner:
         if request.document is not None and sweep is not None:
             write_document(request.document, [sweep])
             request.say_written(request.document)
+        if request.plot is not None and sweep is not None:
+            write_plot(request.plot, "comparison", sweep)
+            request.say_written(request.plot)
         if request.folder is not None:
             say(f"rows: {request.folder}/runs/ outages/ split_brain/ leader_changes/ ... (Parquet)")
         return worst(codes)

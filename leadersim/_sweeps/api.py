@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from analysis.sweep import Sweep
-from leadersim._arguments import Overrides, Seeds, Source, checked
+from leadersim._arguments import Overrides, Protocols, Seeds, Source, checked
 from leadersim._runner.notebook_progress import progress
 from leadersim._sweeps.planning import SweepPlan, plan, run_sweep
 from sim.errors import UserError
@@ -19,7 +19,7 @@ def sweep(
     *,
     seeds: Seeds = 100,
     vary: Mapping[str, Sequence[Any]] | None = None,
-    protocols: Sequence[str] = (),
+    protocols: Protocols = (),
     overrides: Overrides = (),
     out: Path | str | None = None,
     jobs: int | None = None,
@@ -33,8 +33,14 @@ def sweep(
             of a shipped scenario, or a mapping with the keys of a scenario file.
         seeds: The number of seeds, counted from 0, or a list of distinct seeds. All configurations use the
             same ones, so their runs can be compared in pairs.
-        vary: The values to try for each setting, such as `{"network.loss": ["0%", "5%"]}`.
-        protocols: The names of the protocols to use. The default is each scenario's own.
+        vary: The values to try for each setting, such as `{"network.loss": ["0%", "5%"]}`. Each setting
+            becomes a column `vary.<path>` of the tables. Quantities are numbers: a percentage is a fraction,
+            and the column of any other unit ends in `_s`, `_per_s`, `_bytes` or `_bits_per_s`. Other
+            values, such as ranges, are categories in the given order.
+        protocols: The protocols to use instead of each scenario's own, as a list or by their labels:
+            `{"Raft": "raft", "Lease": {"name": "lock-server", "ttl": "3s"}}`. A name or a `ProtocolSpec`
+            keeps those settings of the scenario that the protocol has. A mapping, or an object of
+            `leadersim.config`, replaces the scenario's `protocol:` as a whole.
         overrides: Values to change in all scenarios, such as `{"protocol.nodes": 7}`, as for `load`.
         out: A directory in which to save Parquet files. `leadersim.read` loads it.
         jobs: The number of worker processes. The default is one per core. It does not affect the results.
@@ -52,8 +58,8 @@ def sweep(
     Example:
         >>> import leadersim
         >>> runs = leadersim.sweep("leader-crash-stop", seeds=2, vary={"network.loss": ["0%", "1%"]}).runs
-        >>> runs[["vary.network.loss", "seed"]].values.tolist()
-        [['0%', 0], ['0%', 1], ['1%', 0], ['1%', 1]]
+        >>> runs["vary.network.loss"].tolist(), runs["seed"].tolist()
+        ([0.0, 0.0, 0.01, 0.01], [0, 1, 0, 1])
     """
     planned = plan(scenarios, seeds=seeds, vary=vary, protocols=protocols, overrides=overrides)
     return _run(planned, out, jobs, scheduler, resume)
@@ -62,7 +68,7 @@ def sweep(
 @checked
 def compare(
     scenarios: Source | Sequence[Source],
-    protocols: Sequence[str],
+    protocols: Protocols,
     *,
     seeds: Seeds = 100,
     vary: Mapping[str, Sequence[Any]] | None = None,
@@ -79,7 +85,7 @@ def compare(
 
     Args:
         scenarios: One scenario or several, as for `sweep`.
-        protocols: The names of two or more protocols.
+        protocols: Two or more protocols, as for `sweep`. The same one may appear under several labels.
         seeds: As for `sweep`.
         vary: As for `sweep`. The protocols are ranked for each combination of values.
         overrides: As for `sweep`.
@@ -90,6 +96,7 @@ def compare(
 
     Returns:
         The result. Its `summary` is a `Comparison`, whose `best` lists the winner, those that tie, or none.
+        `plot` draws it, and `configurations` is a DataFrame with its figures.
 
     Raises:
         ScenarioError: A scenario is invalid with one of the protocols.
@@ -98,9 +105,10 @@ def compare(
 
     Example:
         >>> import leadersim
-        >>> result = leadersim.compare("answer-leader-crash", ["raft", "kubernetes"], seeds=5)
+        >>> protocols = {"Raft": "raft", "Lease": {"name": "lock-server", "ttl": "3s"}}
+        >>> result = leadersim.compare("answer-leader-crash", protocols, seeds=5)
         >>> result.summary.best[0].protocol
-        'raft'
+        'Raft'
     """
     if len(protocols) < 2:
         raise UserError("compare(): expected two or more protocols")
@@ -117,7 +125,7 @@ def tune(
     *,
     minimise: str = "downtime",
     seeds: Seeds | None = None,
-    protocols: Sequence[str] = (),
+    protocols: Protocols = (),
     overrides: Overrides = (),
     out: Path | str | None = None,
     jobs: int | None = None,

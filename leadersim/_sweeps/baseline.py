@@ -42,14 +42,14 @@ from analysis.summary.findings import UNTESTED
 from analysis.summary.summary import Summary
 from analysis.verdict import ACCEPTED, decide
 from leadersim._replay_command import origin
-from leadersim._sweeps.grid import Configuration, settings
+from leadersim._sweeps.grid import Configuration
 from leadersim._sweeps.user_code import UserCode, file_digest
 from leadersim._sweeps.worker import CODE
 from sim.errors import UserError
 from sim.files import read_file, write_text
 
 FORMAT = "leadersim-baseline"
-VERSION = 8
+VERSION = 9
 SIZE_MAX = 1 << 26
 FIRST_LOOK = 50
 SEEDS = 400
@@ -100,6 +100,7 @@ class Recorded:
     """One configuration in a baseline file: how to run it, and its summary at the time."""
 
     scenario: str
+    label: str
     protocol: str
     source: str
     overrides: tuple[str, ...]
@@ -112,14 +113,15 @@ class Recorded:
     censored: tuple[str, ...]  # the metrics that are left out for that reason
 
     @classmethod
-    def of(cls, configuration: Configuration, summary: Summary, overrides: Iterable[str]) -> Recorded:
+    def of(cls, configuration: Configuration, summary: Summary) -> Recorded:
         """Return the baseline entry for these runs. Metrics without a mean are left out."""
         means = {name: _mean(summary, name) for name in COMPARED}
         return cls(
             summary.scenario,
             summary.protocol,
+            configuration.scenario.protocol.name,
             origin(configuration.scenario)[0],
-            (*overrides, *settings(configuration.varied)),
+            configuration.overrides,
             input_digest(configuration),
             summary.runs,
             summary.status,
@@ -178,6 +180,7 @@ def read(path: Path) -> list[Recorded]:
     for index, recorded in enumerate(configurations):
         texts = (
             recorded.scenario,
+            recorded.label,
             recorded.protocol,
             recorded.source,
             *recorded.overrides,

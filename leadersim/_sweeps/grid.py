@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from itertools import product
 from operator import attrgetter
@@ -13,10 +14,13 @@ from typing import TYPE_CHECKING, Any
 from analysis.answers import Finding
 from analysis.grouping import group_by
 from analysis.summary.summary import Summary
+from analysis.summary.varied import Number, cells
 from leadersim import _replay_command as replay
-from leadersim._arguments import Source
+from leadersim._arguments import Choice, Source, parsed
+from protocols.api import SECOND
 from sim.errors import Problem, ScenarioError, UserError
 from sim.files import read_file
+from sim.schema import quantities
 from sim.schema.trust import Trusted
 from sim.schema.yaml_document import SIZE_MAX, decode
 
@@ -25,6 +29,15 @@ if TYPE_CHECKING:
 
 Varied = dict[str, str]
 """The varied settings of a configuration, as text: {"network.loss": "5%"}."""
+_QUANTITIES: dict[str, Callable[[Any], float]] = {
+    "seconds": lambda value: quantities.signed_duration(value) / SECOND,
+    "fraction": lambda value: quantities.rate_error(value) / 10**9,
+    "per_second": lambda value: quantities.rate(value).per_second,
+    "bytes": quantities.size,
+    "bits_per_second": quantities.bandwidth,
+    "": quantities.factor,
+}
+"""For each unit of a column, what reads a value from a scenario file in that unit, or raises ValueError."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,35 +46,48 @@ class Configuration:
 
     Attributes:
         scenario: The scenario, with that protocol and those settings.
+        label: The label of the protocol.
         varied: The values of the varied settings.
+        numbers: Those of them that are quantities, as numbers.
+        overrides: The arguments of `--set` that were applied to the scenario.
         text: The contents of the scenario's file.
         notices: The findings that follow from its settings.
     """
 
     scenario: Scenario
+    label: str
     varied: Varied
+    numbers: dict[str, Number]
+    overrides: tuple[str, ...]
     text: str
     notices: tuple[Finding, ...]
 
     @property
     def key(self) -> tuple[str, ...]:
-        """The leading columns of this configuration's rows: scenario, protocol and varied values."""
-        return self.scenario.name, self.scenario.protocol.name, *self.varied.values()
+        """What identifies it: the scenario, the label of the protocol and the varied values."""
+        return self.scenario.name, self.label, *self.varied.values()
+
+    @property
+    def columns(self) -> dict[str, float | str]:
+        """The leading columns of its rows."""
+        return {"scenario": self.scenario.name, "protocol": self.label, **cells(self.varied, self.numbers)}
 
     def summary(self) -> Summary:
         """Return an empty summary, to which the rows of this configuration can be added."""
         scenario = self.scenario
         return Summary(
-            scenario.name, scenario.protocol.name, self.varied, scenario.expect, replay.command(scenario, 0),
+            scenario.name, self.label, self.varied, scenario.expect, replay.command(scenario, 0),
             title=scenario.title, description=scenario.description, notices=self.notices,
+            numbers=self.numbers,
         )  # fmt: skip
 
     def described(self) -> dict[str, Any]:
         """Return what `analysis.sweep` needs to rebuild the summary and to repeat a run, as JSON values."""
         return {
             "scenario": self.scenario.name,
-            "protocol": self.scenario.protocol.name,
+            "protocol": self.label,
             "vary": self.varied,
+            "numbers": self.numbers,
             "expect": [asdict(condition) for condition in self.scenario.expect],
             "notices": [finding.as_dict() for finding in self.notices],
             "replay": replay.command(self.scenario, 0),
@@ -98,7 +124,7 @@ def split_vary(argument: str) -> tuple[str, tuple[str, ...]]:
 
 def configurations(
     scenarios: Iterable[Source],
-    protocols: Sequence[str] = (),
+    protocols: Sequence[Choice] = (),
     vary: Mapping[str, Sequence[str]] | None = None,
     overrides: Sequence[str] = (),
     refused: list[Finding] | None = None,
@@ -115,19 +141,26 @@ def configurations(
         ScenarioError: With the mistakes of all configurations.
         UserError: The cross product is empty, or two configurations would have the same name.
     """
+    from leadersim._loading import notices_of
+
     grid: list[Configuration] = []
     problems: dict[Problem, dict[str, None]] = {}  # each with the protocols that have it
-    for source, protocol, varied in product(
-        each_of(scenarios), protocols or (None,), _combinations(vary or {})
+    numbers = {path: _numbers(path, texts) for path, texts in (vary or {}).items()}
+    for source, (label, protocol, own), varied in product(
+        each_of(scenarios), protocols or [Choice("", "")], _combinations(vary or {})
     ):
+        changes = (*own, *overrides, *settings(varied))
         try:
-            if scenario := load_or_skip(source, [*overrides, *settings(varied)], protocol, trusted, skipped):
-                grid.append(_configuration(source, scenario, varied))
+            if scenario := load_or_skip(source, changes, protocol or None, trusted, skipped):
+                known = {path: numbers[path][text] for path, text in varied.items() if numbers[path]}
+                text, notices = _text(source, scenario), notices_of(scenario)
+                name = label or scenario.protocol.name
+                grid.append(Configuration(scenario, name, varied, known, changes, text, notices))
         except ScenarioError as error:
             for problem in error.problems:
-                problems.setdefault(_as_vary(problem, varied), {})[protocol or ""] = None
+                problems.setdefault(_as_given(problem, varied, own), {})[label] = None
             if refused is not None:
-                refused.append(_refusal(protocol or "", varied, error))
+                refused.append(_refusal(label, varied, error))
     if problems and (refused is None or not grid):
         raise ScenarioError([_naming(problem, having, protocols) for problem, having in problems.items()])
     if skipped and not grid:
@@ -180,7 +213,7 @@ def each_of(scenarios: Iterable[Source]) -> list[Source]:
     ]
 
 
-def _naming(problem: Problem, having: Collection[str], protocols: Sequence[str]) -> Problem:
+def _naming(problem: Problem, having: Collection[str], protocols: Sequence[Choice]) -> Problem:
     """Say which protocols have a problem, unless all of them do."""
     if len(having) >= len(protocols):
         return problem
@@ -199,15 +232,38 @@ def settings(varied: Varied) -> list[str]:
     return [f"{path}={value}" for path, value in varied.items()]
 
 
-def _configuration(source: Source, scenario: Scenario, varied: Varied) -> Configuration:
-    from leadersim._loading import notices_of
+def _numbers(path: str, texts: Sequence[str]) -> dict[str, Number]:
+    """Return the number of each value of a setting, or none unless all are quantities of one kind."""
+    found = [_number(parsed(text)) for text in texts]
+    numbers = [number for number in found if number is not None]
+    units = {number.unit for number in numbers}
+    if units == {"", "fraction"}:  # a ratio may be written as 1.2 or as 5%
+        units = {"fraction"}
+    if len(numbers) < len(texts) or len(units) != 1:
+        return {}
+    (unit,), values = units, [number.value for number in numbers]
+    if len({type(value) for value in values}) > 1:  # a column has one type
+        values = [float(value) for value in values]
+    for same in group_by(dict.fromkeys(texts), dict(zip(texts, values, strict=True)).get).values():
+        if len(same) > 1:
+            raise UserError(f"--vary {path}: {same[0]} and {same[1]} are the same value")
+    return {text: Number(value, unit) for text, value in zip(texts, values, strict=True)}
 
+
+def _number(value: Any) -> Number | None:
+    if isinstance(value, int | float):
+        return Number(value) if abs(value) < 2**63 else None
+    for unit, read in _QUANTITIES.items():
+        with suppress(ValueError):
+            return Number(read(value), unit)
+    return None
+
+
+def _text(source: Source, scenario: Scenario) -> str:
     if isinstance(source, str | Path):
         # `load` has checked any links on the way.
-        text = decode(read_file(Path(source).resolve(), SIZE_MAX), str(source))
-    else:
-        text = json.dumps(scenario.written, sort_keys=True)
-    return Configuration(scenario, varied, text, notices_of(scenario))
+        return decode(read_file(Path(source).resolve(), SIZE_MAX), str(source))
+    return json.dumps(scenario.written, sort_keys=True)
 
 
 def _refusal(protocol: str, varied: Varied, error: ScenarioError) -> Finding:
@@ -216,11 +272,14 @@ def _refusal(protocol: str, varied: Varied, error: ScenarioError) -> Finding:
     return Finding("setting-refused", fields, place=" ".join([protocol, *settings(varied)]).strip())
 
 
-def _as_vary(problem: Problem, varied: Varied) -> Problem:
-    """Attribute a problem to `--vary` instead of `--set` if a varied value caused it."""
-    if problem.file not in [f"--set {setting}" for setting in settings(varied)]:
-        return problem
-    return replace(problem, file="--vary" + problem.file.removeprefix("--set"))
+def _as_given(problem: Problem, varied: Varied, of_protocol: Sequence[str]) -> Problem:
+    """Attribute a problem to `--vary` or `--protocol` instead of `--set`, if their value caused it."""
+    argument = problem.file.removeprefix("--set ")
+    if argument in settings(varied):
+        return replace(problem, file=f"--vary {argument}")
+    if argument in of_protocol:
+        return replace(problem, file=f"--protocol {argument.removeprefix('protocol=')}")
+    return problem
 
 
 def _check(grid: Sequence[Configuration]) -> None:
@@ -228,5 +287,5 @@ def _check(grid: Sequence[Configuration]) -> None:
         raise UserError("the cross product of scenarios, protocols and values is empty")
     for first, *others in group_by(grid, attrgetter("key")).values():
         if others:
-            name = " ".join([first.scenario.name, first.scenario.protocol.name, *settings(first.varied)])
+            name = " ".join([first.scenario.name, first.label, *settings(first.varied)])
             raise UserError(f"two configurations would be named {name}; their rows could not be told apart")

@@ -16,7 +16,19 @@ from analysis.summary.comparison import Purpose
 from analysis.summary.summary import SUMMARY_METRICS, Summary
 from analysis.sweep import Sweep
 from analysis.sweep_files import Span
-from leadersim._arguments import Overrides, Seeds, Source, seed_list, settings, sources, varied
+from leadersim._arguments import (
+    Choice,
+    Overrides,
+    Protocols,
+    Seeds,
+    Source,
+    choices,
+    seed_list,
+    settings,
+    sources,
+    varied,
+)
+from leadersim._runner.drawing import draw
 from leadersim._runner.single import run
 from leadersim._sweeps.dispatch import TARGET_S, Dispatch, Finished
 from leadersim._sweeps.grid import Configuration, configurations, each_of
@@ -48,7 +60,7 @@ def plan(
     *,
     seeds: Seeds | None,
     vary: Mapping[str, Sequence[Any]] | None = None,
-    protocols: Sequence[str] = (),
+    protocols: Protocols | Sequence[Choice] = (),
     overrides: Overrides = (),
     purpose: Purpose = "sweep",
     goal: str = "downtime",
@@ -62,12 +74,15 @@ def plan(
     minimised. With `may_skip`, a scenario that only its own protocol can run is a finding and not an error.
     """
     listed, values, overrides = sources(scenarios), varied(vary or {}), settings(overrides)
+    if protocols and "protocol" in values:
+        raise UserError("the protocols are given twice; list them once, and do not also vary `protocol`")
+    chosen = choices(values.pop("protocol") if values.get("protocol") else protocols)
     left_out = list(_conditions_left_out(listed, trusted)) if purpose == "compare" else []
     if left_out:
         overrides = [*_WITHOUT_CONDITIONS, *overrides]
     refused: list[Finding] | None = [] if purpose == "tune" else None
     skipped: list[Finding] | None = [] if may_skip else None
-    grid = configurations(listed, protocols, values, overrides, refused, skipped, trusted)
+    grid = configurations(listed, chosen, values, overrides, refused, skipped, trusted)
     names = list(dict.fromkeys(configuration.scenario.name for configuration in grid))
     if purpose == "tune":
         _check_tunable(names, goal)
@@ -80,7 +95,7 @@ def plan(
     notices = [*(refused or ()), *left_out, *(skipped or ())]
     arguments = {
         "scenarios": names,
-        "protocols": list(protocols),
+        "protocols": [str(choice) for choice in chosen],
         "vary": values,
         "set": list(overrides),
         "seeds": f"{seeds[0]}..{seeds[-1]}" if isinstance(seeds, range) and seeds.step == 1 else list(seeds),
@@ -185,8 +200,9 @@ class SweepPlan:
         begun = (each for each in self.configurations if summaries[each.key].runs)
         scenarios = {summaries[each.key]: each.scenario.as_dict() for each in begun}
         return Sweep(
-            list(scenarios), self.purpose, self.goal, self.planned, scenarios, rerun=run, notices=self.notices
-        )
+            list(scenarios), self.purpose, self.goal, self.planned, scenarios,
+            rerun=run, draw=draw, notices=self.notices,
+        )  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True)

@@ -42,18 +42,21 @@ CRASHED = "crashed"
 def crashed(seed: int, error: str, verdict: str = CRASHED) -> Rows:
     """Return the rows of a run that ended with an exception. Pass "fail" if leadersim is not at fault."""
     texts = {name: "" for name, kind in OUTCOME.items() if kind == "text"}
-    return {"runs": [{"seed": seed, **texts, "acts_alone": False, "verdict": verdict, "error": error}]}
+    return {
+        "runs": [
+            {"seed": seed, **texts, "acts_alone": False, "unsafe": False, "verdict": verdict, "error": error}
+        ]
+    }
 
 
-def schema(table: str, paths: Iterable[str]) -> pa.Schema:
-    """Return the Arrow schema of a table in a sweep that varies `paths`. Metric fields carry their unit."""
+def schema(table: str, leading: Row) -> pa.Schema:
+    """Return the Arrow schema of a table with these leading columns. Metric fields carry their unit."""
     import pyarrow as pa
 
     types = sweep_files.arrow_types()
     units = {name: {"unit": metric.unit} for name, metric in METRICS.items()} if table == "runs" else {}
-    configuration = ("scenario", "protocol", *(f"vary.{path}" for path in paths))
     return pa.schema(
-        [pa.field(name, pa.string()) for name in configuration]
+        [pa.field(name, pa.scalar(value).type) for name, value in leading.items()]
         + [
             pa.field(name, types[kind], metadata=units.get(name))
             for name, kind in sweep_files.columns(table).items()
@@ -62,12 +65,11 @@ def schema(table: str, paths: Iterable[str]) -> pa.Schema:
 
 
 def arrow(table: str, configuration: Configuration, rows: Iterable[Row]) -> pa.Table:
-    """Return rows as an Arrow table, with the configuration's key as the leading columns."""
+    """Return rows as an Arrow table, after the columns of their configuration."""
     import pyarrow as pa
 
-    layout = schema(table, configuration.varied)
-    key_columns = dict(zip(layout.names, configuration.key, strict=False))
-    return pa.Table.from_pylist([key_columns | row for row in rows], schema=layout)
+    leading = configuration.columns
+    return pa.Table.from_pylist([leading | row for row in rows], schema=schema(table, leading))
 
 
 # The directory --------------------------------------------------------------------------------------

@@ -73,7 +73,10 @@ def build(
     _expand_shorthand(document)
     withdrawn = [] if protocol is None else _withdraw_allowances(document, protocol, metrics)
     dropped = () if protocol is None else _switch_protocol(document, protocol, trust)
-    changed_blocks = {_path(argument.partition("=")[0].strip())[0] for argument in overrides}
+    changed = [_path(argument.partition("=")[0].strip()) for argument in overrides]
+    changed_blocks = {path[0] for path in changed}
+    if ("protocol",) in changed:  # the user has replaced all parameters, and expects none to be kept
+        dropped = ()
     is_cluster_changed = protocol is not None or not changed_blocks.isdisjoint(("protocol", "workload"))
     context = Context(document, trust, metrics, is_cluster_changed=is_cluster_changed)
     trust.files.clear()  # the scenario's own file is not a data file

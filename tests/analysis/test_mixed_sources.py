@@ -28,12 +28,18 @@ def sweep(fault: dict[str, Any], seeds: int = 2, duration: str = "4s", **options
     return leadersim.sweep(scenario(fault, duration), seeds=seeds, jobs=1, **options)
 
 
-def test_variants_are_numbered_in_the_order_of_the_list_everywhere() -> None:
-    source = [sweep(CRASH), leadersim.run(scenario(ENDLESS_SPLIT))]
+def test_parts_are_named_by_the_settings_that_differ_everywhere() -> None:
+    source = [sweep(ENDLESS_SPLIT), leadersim.run(scenario(ENDLESS_SPLIT, "5s"))]
 
-    assert set(tables.split_brain(source)["vary.variant"]) == {"2"}
-    assert set(tables.distributions(source).query("runs == 2")["vary.variant"]) == {"1"}
-    assert "variant=2: split brain in 1 of 1" in str(plots.split_brain(source).get_lines()[1].get_label())
+    assert set(tables.split_brain(source)["vary.settings"]) == {"duration=4s", "duration=5s"}
+    assert set(tables.distributions(source).query("runs == 2")["vary.settings"]) == {"duration=4s"}
+    assert "raft, duration=5s: split brain in 1 of 1" in str(
+        plots.split_brain(source).get_lines()[1].get_label()
+    )
+    assert [label.get_text() for label in plots.comparison(source).get_xticklabels()] == [
+        "duration=4s",
+        "duration=5s",
+    ]
 
 
 def test_a_seed_is_not_counted_twice_in_one_configuration() -> None:
@@ -49,7 +55,7 @@ def test_single_runs_are_pooled_with_each_other_but_not_with_a_sweep() -> None:
     elections = tables.distributions(source).query("metric == 'election_time'")
 
     for table in (tables.availability(source), elections):
-        assert table[["vary.variant", "runs"]].values.tolist() == [["1", 2], ["2", 3]]
+        assert table[["vary.settings", "runs"]].values.tolist() == [["source 1", 2], ["source 2", 3]]
     assert "n = 2" in str(plots.availability_over_time(source).get_lines()[0].get_label())
 
 
@@ -58,7 +64,10 @@ def test_all_configurations_of_a_sweep_are_one_variant() -> None:
     short = sweep(CRASH, vary={"protocol.nodes": [3, 4]})
     long = sweep(CRASH, duration="6s", vary={"protocol.nodes": [4, 5]})
 
-    assert tables.availability([short, long])["vary.variant"].tolist() == ["1", "1", "2", "2"]
+    assert (
+        tables.availability([short, long])["vary.settings"].tolist()
+        == ["duration=4s"] * 2 + ["duration=6s"] * 2
+    )
 
 
 def test_tables_in_a_list_are_kept_apart_too() -> None:
@@ -66,7 +75,7 @@ def test_tables_in_a_list_are_kept_apart_too() -> None:
     both = tables.runs([one, other])
 
     assert tables.availability([both, one.runs, other])["split_brain_runs"].tolist() == [0, 2, 0, 2]
-    assert tables.availability(both.tail(2))["vary.variant"].tolist() == ["2"]
+    assert tables.availability(both.tail(2))["vary.settings"].tolist() == [both["vary.settings"].iloc[-1]]
 
 
 def test_the_table_of_runs_knows_that_split_brain_is_unfinished() -> None:

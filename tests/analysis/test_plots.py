@@ -198,18 +198,6 @@ def test_heat_map_does_not_average_around_a_censored_run() -> None:
     assert [text.get_text() for text in plots.heat_map(runs).texts] == ["unfinished", "1s", "1s", "1s"]
 
 
-def test_forest_has_no_percentage_of_zero() -> None:
-    """zab's downtime is 10 s and 20 s below raft's 100 s, or -15 %. Only zab has stale writes."""
-    runs = table(downtime=[100, 100, 100, 100, 90, 80, 90, 80.0], stale_writes=[0] * 4 + [3] * 4)
-    ax = plots.comparison_forest(
-        tables.differences(runs[runs["vary.network.loss"] == "0%"], metrics=["downtime", "stale_writes"])
-    )
-
-    markers: list[Any] = [each for each in ax.get_lines() if each.get_marker() == "o"]
-    assert [marker.get_xydata().tolist() for marker in markers] == [[[-15, 0]]]
-    assert {"-15.0 s (n = 2)", "+3 from 0 (n = 2)"} <= set(texts(ax))
-
-
 @pytest.mark.parametrize("kind", plots.KINDS)
 @pytest.mark.parametrize("source", [tables.leaderships, lambda run: run.summary, lambda run: {"a": run}])
 def test_a_wrong_source_raises_our_error(kind: str, source: Callable[[Any], Any]) -> None:
@@ -237,7 +225,7 @@ EMPTY: dict[str, tuple[Callable[[], Any], str]] = {
     "split-brain": (lambda: [], "no runs"),
     "messages": (lambda: [], "no runs"),
     "heatmap": (lambda: [], "no runs"),
-    "forest": (lambda: nothing_happened(), "nothing to compare: one configuration, or no common seeds"),
+    "comparison": (lambda: [], "no runs"),
     "latency": (lambda: [], "no messages were delivered"),
 }
 
@@ -324,7 +312,10 @@ def test_plots_of_availability_show_the_split_brain_that_raises_it() -> None:
     healthy, slow = (text for text in texts(plots.availability_over_time(sweep)) if "downtime" in text)
     assert "no split brain" in healthy
     assert "split brain in 2" in slow
-    assert sum("split brain" in text for text in texts(plots.heat_map(sweep, "availability"))) == 1
+    assert ("UNSAFE" in healthy, "UNSAFE" in slow) == (False, True)
+    cells = texts(plots.heat_map(sweep, "availability"))
+    assert sum("UNSAFE\nsplit brain" in text for text in cells) == 1
+    assert "-50%" in cells
 
 
 def test_distribution_has_a_curve_for_the_changes_that_are_timed_from_the_last_contact() -> None:
@@ -362,17 +353,12 @@ def words(ax: Axes) -> str:
 def test_plots_of_a_sweep_name_its_setting_and_count_what_they_leave_out(kind: str, pauses: Any) -> None:
     """Only a plot of failovers leaves out the runs whose leader survives."""
     shown = words(plots.draw(kind, pauses))
-    has_failovers = kind in ("cdf", "tail", "phases", "heatmap", "forest")
+    has_failovers = kind in ("cdf", "tail", "phases", "heatmap")
 
     assert "pause duration" in shown
     assert "1 of 5 runs, which ended with an error" in shown
     assert "5 of 8 planned runs" in shown
     assert ("2 of 5 runs, which had no such leader change" in shown) == has_failovers
-
-
-def test_a_comparison_counts_the_runs_without_a_partner(pauses: Any) -> None:
-    """The two seeds have a failover after the long pause only."""
-    assert "2 runs without a value of the same seed" in words(plots.comparison_forest(pauses))
 
 
 def test_phases_do_not_leave_out_a_handover() -> None:

@@ -68,7 +68,7 @@ def write(folder: Path) -> None:
         for part in range(PARTS):
             first = part // 2 * (RUNS // PARTS)
             seeds = np.repeat(np.arange(first, first + RUNS // PARTS), rows // RUNS)
-            layout = schema(table, [])
+            layout = schema(table, {"scenario": "", "protocol": ""})
             made = [
                 pa.array(values(f.name, f.type, seeds, part, rng), f.type, from_pandas=True) for f in layout
             ]

@@ -53,7 +53,7 @@ def test_tune_finds_the_fastest_timeout_that_passes(folder: Path) -> None:
     assert (done.returncode, done.stderr) == (0, "")
     assert "election_timeout=[100ms,200ms]" in text.partition(" RECOMMENDED ")[2].partition("replay:")[0]
     assert [line.split()[0] for line in done.stdout.splitlines() if line.endswith(" best")] == [
-        "election_timeout=[100ms,200ms]"
+        "[100ms,200ms]"
     ]
     assert "note protocol.election_timeout=[5ms,10ms]: " in text
     assert "None of 100 runs failed, but the true rate of failures may be as high as 3%" in text

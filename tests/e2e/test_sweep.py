@@ -146,7 +146,7 @@ def test_rows_are_the_same_for_any_number_of_jobs(
     one = content(tmp_path / "1")
 
     assert [(row["vary.network.loss"], row["seed"]) for row in one["runs"]] == [
-        (loss, seed) for loss in ("0%", "2%") for seed in range(5, 15)
+        (loss, seed) for loss in (0, 0.02) for seed in range(5, 15)
     ]
     assert one == content(tmp_path / "2")
     assert len({row["digest"] for row in one["runs"][:10]}) == 10

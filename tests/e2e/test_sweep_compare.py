@@ -33,7 +33,7 @@ def test_compare_pairs_the_runs_of_two_protocols(toy: Path, monkeypatch: pytest.
     assert (found["protocol"], found["to"]["protocol"]) == ("other", "raft")
     assert found["means"]["downtime"] == {"value": 0.0, "interval": [None, None]}
     assert [each["protocol"] for each in json.loads(done.stdout)["best"]] == ["raft", "other"]
-    assert shown.stdout.count(", tie") == 2
+    assert shown.stdout.count("  tie\n") == 2
 
 
 def test_compare_needs_two_protocols(toy: Path) -> None:

@@ -84,7 +84,7 @@ def test_no_key_of_a_constructor_raises_a_foreign_error() -> None:
         ("run('basics')", "scenarios; choose one"),
         ("load('leader-crsh')", "did you mean 'leader-crash'?"),
         ("load('duration: 1s\\nprotocol: raft')", "use leadersim.loads"),
-        ("sweep('x', protocols='raft')", "expected a list of names such as ['raft', 'bully']"),
+        ("sweep('x', protocols='raft')", "expected a list such as ['raft', 'bully']"),
         ("sweep('x', vary={'network.loss': '5%'})", "expected a list of values for network.loss"),
         ("sweep('leader-crash', resume=True)", "resume needs out"),
         ("Scenario('leader-crash')", "leadersim.load reads a file"),

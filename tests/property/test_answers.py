@@ -22,6 +22,7 @@ import yaml
 
 import leadersim
 from analysis.answers.catalogue import catalogue
+from analysis.answers.terminal import Look, render
 from analysis.formatting import format_duration, format_value
 from leadersim._cli import status
 from leadersim._cli.output.console import Exit
@@ -279,12 +280,13 @@ def test_all_forms_show_the_same_figures(line: str) -> None:
     if "text" not in document:  # as for one run
         document = document["summary"]
     card = re.sub("<details.*</details>", "", result._repr_html_(), flags=re.DOTALL)
+    whole = figures(render(result._answer(), Look(width=200)))  # with the optional columns of a comparison
 
     assert len(shown) >= 3
-    assert figures(str(result)) == shown
-    assert figures(result.as_markdown().replace("\\", "")) == shown
-    assert figures(visible(card)) == shown
-    assert figures_in(document["text"]) <= shown <= figures_in([document["text"], document["findings"]])
+    assert figures(str(result)) == shown <= whole
+    assert figures(result.as_markdown().replace("\\", "")) == whole
+    assert figures(visible(card)) == whole
+    assert figures_in(document["text"]) <= whole <= figures_in([document["text"], document["findings"]])
 
 
 def test_the_figures_of_a_run_are_the_values_of_its_json() -> None:

@@ -12,6 +12,7 @@ from analysis.answers import Answer
 from analysis.confidence import FEWEST_FOR_A_MEAN
 from analysis.verdict import ACCEPTED
 from leadersim import _replay_command as replay_command
+from leadersim._arguments import Choice
 from leadersim._cli.options import Request
 from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, warn, worst
 from leadersim._cli.output.documents import check_out, write_answers
@@ -40,7 +41,7 @@ def save(request: Request, out: Path) -> Exit:
         warn(f"an exception ended every run of a scenario; {out} was not written")
         return code
     configurations = runner.plan.configurations
-    baselines.write(out, [Recorded.of(c, runner.summaries[c.key], request.overrides) for c in configurations])
+    baselines.write(out, [Recorded.of(c, runner.summaries[c.key]) for c in configurations])
     code = runner.report()
     request.say_written(out)
     if len(seeds) < FEWEST_FOR_A_MEAN:
@@ -137,7 +138,7 @@ def _checked(before: Recorded, seeds: int, allowed: float, original: Request) ->
         original,
         paths=(before.source,),
         seeds=range(seeds),
-        protocols=(before.protocol,),
+        protocols=(Choice(before.label, before.protocol),),
         overrides=before.overrides,
     )
     runner = SweepRunner(request)

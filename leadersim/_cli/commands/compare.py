@@ -19,8 +19,12 @@ def compare(**flags: Any) -> Exit:
     \b
     leadersim compare answer-leader-crash --protocol raft,etcd-cluster,kubernetes
     leadersim compare leader-crash --protocol raft,mine:SPEC --seeds 1000
+    leadersim compare drift-and-latency --protocol ZooKeeper=zookeeper-election \\
+        --protocol 'Lease={name: lock-server, ttl: 10s}' \\
+        --vary faults.0.clock.rate=0%,-10%,-50% -o plot.svg
 
-    Settings that a protocol does not have are left out, as are the scenario's `expect:` and `preconditions:`.
+    A name keeps those settings of the scenario that the protocol has, and a mapping replaces them all.
+    The scenario's `expect:` and `preconditions:` are left out.
     Every protocol is shown, but only those that pass and recover in every run are ranked. The command fails
     if there is none, or if a protocol violates one of its own guarantees.
     """

@@ -15,21 +15,19 @@ from leadersim._cli.output.console import (
     Exit,
     color_option,
     find_modules_here,
-    import_matplotlib,
     read_duration,
     say,
 )
-from leadersim._cli.output.documents import DOCUMENTS, write_document
+from leadersim._cli.output.documents import DOCUMENTS, PLOTS, write_document, write_plot
 from sim.errors import LeadersimError, UserError, one_line
-from sim.files import write_atomically, write_text
+from sim.files import write_text
 
 # Duplicated from `analysis.plots`, so that --help does not import matplotlib. A test keeps them equal.
 KINDS = (
-    "lanes", "cdf", "tail", "phases", "availability", "split-brain", "messages", "heatmap", "forest",
+    "lanes", "cdf", "tail", "phases", "availability", "split-brain", "messages", "heatmap", "comparison",
     "latency",
 )  # fmt: skip
 _FORMULA = r"^(?=[=@]|[+-].*[(|!])"
-PLOT_FORMATS = (".png", ".svg", ".pdf")
 
 
 @click.command()
@@ -44,7 +42,7 @@ PLOT_FORMATS = (".png", ".svg", ".pdf")
 )  # fmt: skip
 @click.option("--by", metavar="COLUMN", help="Draw a curve or bar per value of this column.")
 @click.option("--metric", metavar="NAME", help="The metric of a heatmap, or the duration for cdf and tail.")
-@click.option("--x", metavar="COLUMN", help="The horizontal axis of a heatmap.")
+@click.option("--x", metavar="COLUMN", help="The horizontal axis of a heatmap or a comparison.")
 @click.option("--y", metavar="COLUMN", help="The vertical axis of a heatmap.")
 @click.option("--from", "from_ns", metavar="TIME", type=read_duration, help="Start time of a .json trace.")
 @click.option("--to", "to_ns", metavar="TIME", type=read_duration, help="End time of a .json trace.")
@@ -67,7 +65,9 @@ def report(
     leadersim run leader-crash --trace full --out out
     leadersim report out -o report.html   everything, in a self-contained page
     leadersim report out -o report.md     the summary, for a ticket
-    leadersim report out -o lanes.png     who led when; for many runs, a CDF
+    leadersim report out -o lanes.png     who led when; for many runs, a CDF;
+                                          for several configurations, their
+                                          three results
     leadersim report out -o runs.csv      a row per run
     leadersim report out -o trace.json    for ui.perfetto.dev (messages need
                                           --trace full)
@@ -101,7 +101,7 @@ def report(
 
 def _refuse_unused_options(out: Path, options: Mapping[str, Any]) -> None:
     """Raise UserError for an unknown format, or for an option that has no effect on it."""
-    accepted: dict[str, Collection[str]] = dict.fromkeys(PLOT_FORMATS, options.keys() - {"from", "to"})
+    accepted: dict[str, Collection[str]] = dict.fromkeys(PLOTS, options.keys() - {"from", "to"})
     accepted |= {".csv": ["kind"], ".json": ["from", "to"], **dict.fromkeys(DOCUMENTS, ())}
     suffix = out.suffix.lower()
     if suffix not in accepted:
@@ -141,8 +141,8 @@ def _write_table(sources: Sequence[Any], out: Path, name: str) -> None:
         raise UserError(f"--kind {name}: expected one of {', '.join(tables)}")
     frame = tables[name](sources)
     column: str
-    for column in frame.select_dtypes("string"):  # escape cells that a spreadsheet would run as formulas
-        frame[column] = frame[column].str.replace(_FORMULA, "'", regex=True)
+    for column in frame.select_dtypes(["string", "category"]):  # a spreadsheet would run formulas
+        frame[column] = frame[column].astype("string").str.replace(_FORMULA, "'", regex=True)
     write_text(out, frame.to_csv(index=False, lineterminator="\n"))
 
 
@@ -160,17 +160,17 @@ def _write_trace(sources: Sequence[Any], out: Path, from_ns: int, to_ns: int | N
 
 def _draw(sources: Sequence[Any], out: Path, kind: str | None, options: Mapping[str, Any]) -> None:
     from analysis.result import Result
+    from analysis.sweep import Sweep
 
     if kind is not None and kind not in KINDS:
         raise UserError(f"--kind {kind}: expected one of {', '.join(KINDS)}")
-    is_single_run = len(sources) == 1 and isinstance(sources[0], Result)
-    import_matplotlib()
-    from analysis.plots import draw, save
-
-    plot = draw(
-        kind or ("lanes" if is_single_run else "cdf"), sources[0] if len(sources) == 1 else sources, **options
-    )
-    write_atomically(out, partial(save, plot, kind=out.suffix.lower().removeprefix(".")))
+    source = sources[0] if len(sources) == 1 else sources
+    default = "cdf"
+    if isinstance(source, Result):
+        default = "lanes"
+    elif isinstance(source, Sweep) and len(source.summaries) > 1:
+        default = "comparison"
+    write_plot(out, kind or default, source, **options)
 
 
 def _read(paths: Sequence[Path], leave_out: Collection[str], trusted: bool) -> list[Any]:

@@ -1,14 +1,15 @@
-"""The files that `-o` writes for people to read: a page, or Markdown."""
+"""The files that `-o` writes for people to read: a page, Markdown, or a plot."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from leadersim._cli.output.console import import_matplotlib
 from sim.errors import UserError
-from sim.files import check_writable, write_text
+from sim.files import check_writable, write_atomically, write_text
 
 if TYPE_CHECKING:
     from analysis.answers import Answer
@@ -16,16 +17,17 @@ if TYPE_CHECKING:
     from analysis.sweep import Sweep
 
 DOCUMENTS = (".html", ".md")
-_EXPORTS = (".png", ".svg", ".pdf", ".csv", ".json")
+PLOTS = (".png", ".svg", ".pdf")
+_EXPORTS = (*PLOTS, ".csv", ".json")
 _OTHER_FILES = (
     ".htm", ".markdown", ".txt", ".log", ".rst", ".xml", ".yaml", ".yml", ".toml", ".jsonl", ".parquet",
     ".tsv", ".xlsx", ".docx", ".ipynb", ".jpg", ".jpeg", ".gif", ".zip", ".gz",
 )  # fmt: skip
 
 
-def is_document(out: Path) -> bool:
-    """Return whether a path names a page or a Markdown file."""
-    return out.suffix.lower() in DOCUMENTS and not out.is_dir()
+def is_document(out: Path, suffixes: Sequence[str] = DOCUMENTS) -> bool:
+    """Return whether a path names a page or a Markdown file, or a file with one of other suffixes."""
+    return out.suffix.lower() in suffixes and not out.is_dir()
 
 
 def check_out(out: Path | None) -> None:
@@ -53,6 +55,14 @@ def write_document(out: Path, sources: Sequence[Result | Sweep]) -> None:
         write_text(out, report(sources))
     else:
         write_answers(out, [source._answer() for source in sources])
+
+
+def write_plot(out: Path, kind: str, source: Any, **options: Any) -> None:
+    """Write the plot that has this name in `analysis.plots.KINDS`."""
+    import_matplotlib()
+    from analysis.plots import draw, save
+
+    write_atomically(out, partial(save, draw(kind, source, **options), kind=out.suffix.lower()[1:]))
 
 
 def write_answers(out: Path, answers: Sequence[Answer]) -> None:

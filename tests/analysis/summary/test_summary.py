@@ -340,7 +340,7 @@ def test_a_configuration_that_fails_once_is_shown_but_not_ranked() -> None:
     assert [row[-1] for row in main_table(comparison).rows] == [
         "INCONCLUSIVE",
         "PASSED",
-        "PASSED, best",
+        "best",
     ]
 
 
@@ -350,7 +350,7 @@ def test_a_tie_is_called_a_tie(runs: int) -> None:
     comparison = Comparison([taking("a", 1000, runs), taking("b", 1001, runs, -1)], "compare")
 
     assert comparison.best == comparison.summaries
-    assert [row[-1] for row in main_table(comparison).rows] == ["PASSED, tie"] * 2
+    assert [row[-1] for row in main_table(comparison).rows] == ["tie"] * 2
 
 
 def test_tune_recommends_nothing_without_an_effect_or_enough_runs() -> None:

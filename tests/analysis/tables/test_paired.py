@@ -48,8 +48,8 @@ def test_settings_are_compared_within_each_protocol() -> None:
     found = tables.differences(runs, by="vary.x", baseline="2", metrics=["failover_time"])
 
     assert found[["other", "baseline", "within", "pairs", "difference"]].values.tolist() == [
-        ["1", "2", "a", 1, -3],
-        ["1", "2", "b", 1, -3],
+        ["1", "2", "protocol=a", 1, -3],
+        ["1", "2", "protocol=b", 1, -3],
     ]
 
 

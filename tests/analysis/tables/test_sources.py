@@ -304,7 +304,7 @@ def test_configurations_of_the_same_name_are_not_pooled(kind: str, tmp_path: Pat
     assert table["runs"].tolist() == [2, 2]
     assert table["downtime_s"][0] < 5 < 20 <= table["downtime_s"][1]
     for other in (tables.runs, tables.outages, tables.failover_phases, tables.distributions):
-        assert other(source)["vary.variant"].unique().tolist() == ["1", "2"]
+        assert other(source)["vary.settings"].unique().tolist() == ["ttl=3s", "ttl=30s"]
 
 
 def test_sweeps_are_pooled_on_request(swept: Path) -> None:

@@ -46,7 +46,7 @@ def test_a_page_has_the_verdict_and_shows_a_run(command: str, label: str, folder
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-@pytest.mark.parametrize("out", ["x.png", "x.JSON", "x.txt"])
+@pytest.mark.parametrize("out", ["x.jpg", "x.JSON", "x.txt"])
 def test_the_name_of_another_file_is_refused(command: str, out: str, folder: Path) -> None:
     """Nothing runs, and nothing is created."""
     done = leadersim(*command.split(), "-o", out, folder=folder)

@@ -21,7 +21,7 @@ from sim.trace.expectation import Condition
 from tests.support.cli_fakes import injected_crash, result
 
 TOY = from_dict({"protocol": "raft", "duration": "1s"})
-CELL = Configuration(TOY, {}, "text", ())
+CELL = Configuration(TOY, "raft", {}, {}, (), "text", ())
 COST = "messages_per_second"
 RUN = result(injected_crash())
 (USUAL,) = rows_of(RUN.metrics, RUN.verdict, METRICS, ())["runs"]
@@ -47,7 +47,7 @@ def summary(found: list[Row], *expect: Condition) -> Summary:
 
 def kept(found: list[Row], metric: str = COST) -> Recorded:
     """Return the baseline of these runs, for one metric."""
-    recorded = Recorded.of(CELL, summary(found), ())
+    recorded = Recorded.of(CELL, summary(found))
     return replace(
         recorded, metrics={name: mean for name, mean in recorded.metrics.items() if name == metric}
     )
@@ -189,7 +189,7 @@ def test_a_baseline_comes_back_as_it_was(tmp_path: Path) -> None:
     [
         ("", "not a baseline"),
         ("{}", "leadersim run --save-baseline makes one"),
-        ('{"format": "leadersim-baseline", "version": 9}', "version 9"),
+        ('{"format": "leadersim-baseline", "version": 99}', "version 99"),
         ('{"format": "leadersim-baseline", "version": 2}', "--save-baseline to renew it"),
         (f'{{"format": "leadersim-baseline", "version": {VERSION}, "configurations": [{{}}]}}', "damaged"),
         (f'{{"format": "leadersim-baseline", "version": {VERSION}}}', "damaged"),

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 import pytest
 
 from analysis.answers import Finding
+from leadersim._arguments import choices
 from leadersim._sweeps import plan
 from leadersim._sweeps.grid import configurations, split_vary
 from sim.errors import ScenarioError, UserError
@@ -69,7 +70,7 @@ def test_cells_are_the_cross_product_in_order() -> None:
 def test_replay_repeats_every_flag_that_changes_what_happens() -> None:
     """In the order in which they were applied: --set before what varies."""
     (configuration,) = configurations(
-        ["leader-crash-stop"], ["raft"], {"protocol.election_timeout": ["[1s, 2s]"]}, ["duration=3s"]
+        ["leader-crash-stop"], choices(["raft"]), {"protocol.election_timeout": ["[1s, 2s]"]}, ["duration=3s"]
     )
 
     assert configuration.summary().replay(7).split(" --seed ")[1] == (
@@ -90,7 +91,7 @@ def test_wrong_cells_are_refused_by_the_option_that_made_them(
 ) -> None:
     """A user of --vary has not written --set."""
     with pytest.raises(ScenarioError) as refused:
-        configurations([TOY], protocols, vary)
+        configurations([TOY], choices(protocols), vary)
 
     assert str(refused.value).startswith(message)
 
@@ -143,6 +144,6 @@ def test_if_all_is_skipped_the_error_has_each_reason() -> None:
     ]
     skipped: list[Finding] = []
     with pytest.raises(UserError) as raised:
-        configurations(scenarios, ["raft"], skipped=skipped)
+        configurations(scenarios, choices(["raft"]), skipped=skipped)
 
     assert [str(reason) in str(raised.value) for reason in skipped] == [True, True]

@@ -159,7 +159,7 @@ def test_frame_is_the_dataset(tmp_path: Path) -> None:
     stored = pq.read_table(tmp_path / "runs").to_pandas()
 
     assert list(frame["seed"]) == [3, 1, 3, 1]
-    assert list(frame["vary.network.loss"]) == ["0%", "0%", "1%", "1%"]
+    assert list(frame["vary.network.loss"]) == [0, 0, 0.01, 0.01]
     assert frame.equals(stored.astype(frame.dtypes.to_dict()))
     assert pq.read_schema(next((tmp_path / "runs").iterdir())).field("detail.latency.p50").metadata == {
         b"unit": b"seconds"

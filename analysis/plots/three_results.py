@@ -1,0 +1,410 @@
+"""The plot of a comparison: the three results of each protocol against a varied setting."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from copy import copy
+from dataclasses import dataclass
+from functools import partial
+from itertools import pairwise
+from math import ceil
+from textwrap import fill
+from typing import Any, NamedTuple
+
+import numpy as np
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
+from matplotlib.ticker import NullFormatter
+
+from analysis.formatting import counted, format_percent, format_seconds, listed
+from analysis.grouping import group_by
+from analysis.measures.distribution import Observed, format_observed
+from analysis.plots.style import (
+    ANOMALY,
+    SOFT,
+    axes_or_new,
+    line_style,
+    new_figure,
+    placeholder,
+    styled,
+    truncated,
+)
+from analysis.summary.dimensions import Dimension, described, differing, dimensions, joined
+from analysis.summary.figures import availability_title
+from analysis.summary.results import Spread, election_time, per_run
+from analysis.summary.summary import Summary
+from analysis.summary.varied import SETTINGS
+from analysis.sweep import Sweep, Variants, missing_runs
+from analysis.tables.per_run import Source, sweeps
+from sim.errors import UserError
+from sim.escaping import escape
+
+MAX_ROWS = 8
+LOG_RATIO = 30
+"""The axis of election times is logarithmic if the highest median is this many times the lowest."""
+_WIDTH_INCHES, _ROW_INCHES, _LINE_INCHES = 10.0, 3.0, 0.155
+_CHARACTERS, _LEGEND_CHARACTERS = 160, 135
+"""About how many characters of a note, and of the legend, fit across the figure."""
+_LABEL_CHARACTERS = 40
+"""About how many characters of labels fit below a panel."""
+_MARKERS = "osDPXv*"
+_UNSAFE: Any = {
+    "marker": "o",
+    "markersize": 10.5,
+    "markerfacecolor": "none",
+    "color": ANOMALY,
+    "linestyle": "",
+}
+_AXIS_UNITS: dict[str, dict[str, float]] = {
+    # For each unit of a setting, the units in which an axis can show it, from the smallest, with their sizes.
+    "": {"": 1},
+    "fraction": {"ppm": 1e-6, "%": 0.01},
+    "seconds": {"µs": 1e-6, "ms": 0.001, "s": 1},
+    "per_second": {"per year": 1 / (365 * 86400), "per hour": 1 / 3600, "per second": 1},
+    "bytes": {"B": 1, "kB": 1e3, "MB": 1e6},
+    "bits_per_second": {"bit/s": 1, "kbit/s": 1e3, "Mbit/s": 1e6},
+}
+
+
+class _Panel(NamedTuple):
+    """One of the three results. `scale` converts it to the unit of its axis."""
+
+    title: str
+    axis_label: str
+    spread: Callable[[Summary], Spread | None]
+    scale: float = 1
+    format: Callable[[Observed], str] = format_observed
+
+
+@styled
+def comparison(source: Source, x: str | None = None) -> Axes:
+    """Plot election time, split brain and availability against a varied setting, with a line per protocol.
+
+    The lines show the median election time, and the mean split brain and availability of a run. Bands or bars
+    reach from the lowest to the highest value of any run. A red ring marks an unsafe configuration in every
+    panel. An arrow marks a lower bound, where a run ended before the measured duration did. What was not
+    measured leaves a gap, and is named in a note.
+
+    Values that are not single quantities, such as ranges, are shown in their given order, and not connected.
+    Without a varied setting, the x axis has the scenarios or the protocols. Each combination of further
+    settings and scenarios gets a row of panels. With one protocol, the second setting gets the lines.
+
+    Args:
+        source: A `Sweep`, a `Result`, a path for `read`, or a list of these.
+        x: The path of the setting for the x axis, such as "network.latency", or "scenario" or "protocol".
+            The default is the first setting that was varied.
+
+    Returns:
+        The axes of the first panel. Their `figure` has all of them.
+
+    Raises:
+        UserError: `x` was not varied, or the source is a DataFrame.
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> sweep = leadersim.sweep("leader-crash-2s", seeds=2, vary={"network.latency": ["1ms", "10ms"]})
+        >>> leadersim.plots.comparison(sweep).get_xlabel()
+        'latency (ms)'
+    """
+    loaded = sweeps(source)
+    summaries = _summaries(loaded)
+    if not any(summary.runs for summary in summaries):
+        return placeholder(axes_or_new(None), "no runs")
+    across, lines, further = _arrangement(summaries, x)
+    rows = group_by(summaries, lambda each: joined([(d, d.label(d.text_of[each])) for d in further]))
+    panels = _panels(summaries)
+    notes = [missing_runs(each.summary.runs, each.planned).text for each in loaded if each.unfinished]
+    if len(rows) > MAX_ROWS:
+        notes.append(f"Only the first {MAX_ROWS} of {len(rows):,} rows of panels are shown.")
+        rows = dict([*rows.items()][:MAX_ROWS])
+    axis = _Axis.of(across)
+    notes += _notes(summaries, panels, axis)
+
+    figure = _figure(_title(summaries), _legend(summaries, lines, axis), notes, len(rows) * axis.row_inches)
+    grid = figure.subplots(len(rows), len(panels), sharey="col", squeeze=False)
+    for axes, (name, shown) in zip(grid, rows.items(), strict=True):
+        for ax, panel in zip(axes, panels, strict=True):
+            _draw_panel(ax, panel, shown, axis, lines)
+        if name:
+            _name_row(axes[0], name)
+    _set_limits(grid[0], summaries)
+    first: Axes = grid[0, 0]
+    return first
+
+
+def _figure(title: str, handles: Sequence[Line2D], notes: Sequence[str], panels_inches: float) -> Figure:
+    """Return a figure with the title and the legend above the room for its panels, and the notes below."""
+    text = "\n".join(fill(escape(note), _CHARACTERS) for note in notes)
+    longest = max(len(str(handle.get_label())) for handle in handles)
+    columns = min(len(handles), max(1, _LEGEND_CHARACTERS // (12 + longest)))
+    head, foot = 0.4 + 0.21 * ceil(len(handles) / columns), _LINE_INCHES * (text.count("\n") + 1.5)
+    height = head + panels_inches + foot
+    figure = new_figure(_WIDTH_INCHES, height)
+    figure.set_layout_engine("constrained", wspace=0.05, rect=(0, foot / height, 1, panels_inches / height))
+    figure.text(0.005, 1 - 0.05 / height, title, va="top", fontsize=12, fontweight="bold")
+    figure.legend(
+        handles=handles, loc="upper left", bbox_to_anchor=(0.005, 1 - 0.34 / height), ncols=columns,
+        fontsize=9, handlelength=3.5, borderpad=0, borderaxespad=0,
+    )  # fmt: skip
+    figure.text(0.005, (foot - 0.06) / height, text, va="top", fontsize=8, color=SOFT, linespacing=1.35)
+    return figure
+
+
+def _name_row(ax: Axes, name: str) -> None:
+    """Write the name of a row above its first panel. It may be wider than that panel."""
+    ax.set_title(f" \n\n{ax.get_title('left')}")
+    text = truncated(escape(name), 110)
+    label = ax.annotate(text, (0, 1), (0, 22), "axes fraction", "offset points", size=10, weight="bold")
+    label.set_in_layout(False)
+
+
+def _summaries(loaded: Sequence[Sweep]) -> list[Summary]:
+    """Return the configurations of all sweeps. Those that would have the same name are told apart."""
+    variants = Variants()
+    numbers = [pair for sweep in loaded for pair in variants.of_sweep(sweep).items()]
+    labels, summaries = variants.labels(), []
+    for original, number in numbers:
+        summaries.append(summary := copy(original))
+        if variants.are_needed:
+            summary.varied = {**summary.varied, SETTINGS: labels[number]}
+    return summaries
+
+
+def _arrangement(summaries: Sequence[Summary], x: str | None) -> tuple[Dimension, Dimension, list[Dimension]]:
+    """Return what varies along the x axis, from line to line, and from one row of panels to the next."""
+    scenario, protocol, *settings = dimensions(summaries)
+    several = [each for each in (*settings, scenario, protocol) if len(each.values) > 1]
+    across = next(iter(several), protocol)
+    if x is not None:
+        by_path = {each.path: each for each in (*settings, scenario, protocol)}
+        if not isinstance(x, str) or x not in by_path:
+            raise UserError(f"x: {x!r} was not varied; choose from {', '.join(by_path)}")
+        across = by_path[x]
+    others = [each for each in several if each is not across]
+    lines = protocol if protocol in others or not others else others[0]
+    return across, lines, [each for each in others if each is not lines]
+
+
+def _panels(summaries: Sequence[Summary]) -> list[_Panel]:
+    availability = availability_title(summaries).replace("\n", " ")
+    return [
+        _Panel("Election time", "median (s)", election_time),
+        _Panel("Split brain", "mean per run (s)", partial(per_run, metric="split_brain_time")),
+        _Panel(availability.capitalize(), "mean (%)", partial(per_run, metric="availability"), 100, _percent),
+    ]
+
+
+def _percent(share: Observed) -> str:
+    return format_percent(share.value)
+
+
+# The panels --------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class _Axis:
+    """The x axis: the position of each value of a dimension, in their order, and the label with its unit."""
+
+    dimension: Dimension
+    positions: dict[str, float]
+    label: str
+    is_to_scale: bool = False
+
+    @classmethod
+    def of(cls, dimension: Dimension) -> _Axis:
+        evenly = {text: float(index) for index, text in enumerate(dimension.values)}
+        if not dimension.numbers or len(evenly) == 1:
+            return cls(dimension, evenly, dimension.name)
+        numbers = [dimension.numbers[text] for text in evenly]
+        gaps = [abs(right.value - left.value) for left, right in pairwise(numbers)]
+        if min(gaps) < sum(gaps) / max(30, 4 * len(gaps)):  # the closest values would cover each other
+            return cls(dimension, evenly, f"{dimension.name} (not to scale)")
+        units, largest = _AXIS_UNITS[numbers[0].unit], max(abs(number.value) for number in numbers)
+        unit = next((unit for unit, size in reversed(units.items()) if size <= largest), next(iter(units)))
+        positions = {text: number.value / units[unit] for text, number in zip(evenly, numbers, strict=True)}
+        return cls(dimension, positions, f"{dimension.name} ({unit})" if unit else dimension.name, True)
+
+    @property
+    def is_connected(self) -> bool:
+        return bool(self.dimension.numbers) and len(self.positions) > 1
+
+    @property
+    def _texts(self) -> list[str]:
+        return [truncated(escape(text), 40) for text in self.positions]
+
+    @property
+    def _is_slanted(self) -> bool:
+        longest = max(len(word) for text in self._texts for word in text.split() or [""])
+        return not self.is_to_scale and (longest + 1) * len(self.positions) > _LABEL_CHARACTERS
+
+    @property
+    def row_inches(self) -> float:
+        """The height of a row of panels, with the room that slanted labels need."""
+        return _ROW_INCHES + (0.045 * max(map(len, self._texts)) if self._is_slanted else 0)
+
+    def offset(self, number: int, count: int) -> float:
+        """Return how far one of several lines is moved sideways, so that none hides another."""
+        step = min(0.2, 0.7 / count)
+        if self.is_connected:
+            ticks = list(self.positions.values())
+            closest = min((right - left for left, right in pairwise(ticks)), key=abs)
+            step = min((ticks[-1] - ticks[0]) * min(0.04, 0.15 / count), 0.75 * closest / count, key=abs)
+        return step * (number - (count - 1) / 2)
+
+    def draw(self, ax: Axes) -> None:
+        ticks = list(self.positions.values())
+        span = ticks[-1] - ticks[0]
+        margin = 0.1 * span if self.is_connected else 0.5
+        ax.set(xlim=(ticks[0] - margin, ticks[-1] + margin), xlabel=escape(self.label))
+        ax.grid(axis="x", visible=self.is_connected)
+        if self._is_slanted:
+            ax.set_xticks(ticks, self._texts, rotation=40, ha="right", rotation_mode="anchor")
+        elif not self.is_to_scale:
+            width = _LABEL_CHARACTERS // len(ticks)
+            ax.set_xticks(ticks, [fill(text, width, break_on_hyphens=False) for text in self._texts])
+        elif min(abs(right - left) for left, right in pairwise(ticks)) > abs(span) / 11:
+            ax.set_xticks(ticks, [f"{tick:g}" for tick in ticks])
+
+
+def _series_style(number: int, axis: _Axis) -> dict[str, Any]:
+    style = line_style(number) | {"marker": _MARKERS[number % len(_MARKERS)], "markersize": 4.5}
+    return style if axis.is_connected else style | {"linestyle": "", "markersize": 5.5}
+
+
+def _draw_panel(ax: Axes, panel: _Panel, shown: Sequence[Summary], axis: _Axis, lines: Dimension) -> None:
+    ax.set(title=panel.title, ylabel=panel.axis_label)
+    axis.draw(ax)
+    for number, name in enumerate(lines.values):
+        own = {axis.dimension.text_of[each]: each for each in shown if lines.text_of[each] == name}
+        offset = 0 if lines is axis.dimension else axis.offset(number, len(lines.values))
+        style, points = _series_style(number, axis), []
+        for text, position in axis.positions.items():
+            x, spread = position + offset, panel.spread(own[text]) if text in own else None
+            if spread is None:
+                points.append((x, np.nan, np.nan, np.nan))
+                continue
+            y, low, high = (
+                panel.scale * v for v in (spread.typical.value, spread.lowest, spread.highest.value)
+            )
+            points.append((x, y, low, high))
+            if own[text].unsafe:
+                ax.plot(x, y, label="unsafe", zorder=4, clip_on=False, **_UNSAFE)
+            if spread.highest.censored:
+                top = y if spread.typical.censored else high
+                ax.annotate("↑", (x, top), (0, 5), textcoords="offset points", ha="center", size=13)
+            if lines is axis.dimension:  # with one point for each place, there is room for its value
+                value = panel.format(spread.typical)
+                ax.annotate(value, (x, y), (7, 0), textcoords="offset points", va="center", size=7.5)
+        xs, ys, lows, highs = np.array(points).T
+        ax.vlines(xs, lows, highs, color=style["color"], linewidth=1, alpha=0.6)
+        if axis.is_connected:
+            ax.fill_between(xs, lows, highs, color=style["color"], alpha=0.12, linewidth=0)
+        ax.plot(xs, ys, label=lines.label(name), zorder=3, clip_on=False, **style)
+    if all(panel.spread(each) is None for each in shown):
+        ax.text(0.5, 0.5, "not measured", transform=ax.transAxes, ha="center", color=SOFT)
+
+
+def _set_limits(axes: Sequence[Axes], summaries: Sequence[Summary]) -> None:
+    """Let durations begin at zero, and availability end at 100 %."""
+    elections, split_brain, availability = axes
+    spreads = [spread for spread in map(election_time, summaries) if spread is not None]
+    medians = [spread.typical.value for spread in spreads]
+    if spreads and min(spread.lowest for spread in spreads) > 0 and max(medians) > LOG_RATIO * min(medians):
+        elections.set_yscale("log")
+        elections.margins(y=0.12)
+        elections.yaxis.set_major_formatter("{x:g}")
+        elections.yaxis.set_minor_formatter(NullFormatter())
+    else:
+        elections.set_ylim(0, 1.12 * max((spread.highest.value for spread in spreads), default=0) or 1)
+    longest = max((t for each in summaries for t in each.values("split_brain_time").values()), default=0) or 1
+    split_brain.set_ylim(-0.05 * longest, 1.12 * longest)
+    lowest = min((share for each in summaries for share in each.values("availability").values()), default=1)
+    depth = 100 * (1 - lowest) or 1
+    availability.set_ylim(100 - 1.06 * depth, 100 + 0.05 * depth)
+    availability.ticklabel_format(axis="y", useOffset=False)
+
+
+# The words ---------------------------------------------------------------------------------------
+
+
+def _title(summaries: Sequence[Summary]) -> str:
+    scenarios = {summary.scenario for summary in summaries}
+    title = summaries[0].title if len(scenarios) == 1 else counted(len(scenarios), "scenario")
+    return truncated(escape(title), 90)
+
+
+def _legend(summaries: Sequence[Summary], lines: Dimension, axis: _Axis) -> list[Line2D]:
+    handles = [
+        Line2D([], [], label=truncated(escape(lines.label(name)), 70), **_series_style(number, axis))
+        for number, name in enumerate(lines.values)
+    ]
+    if any(summary.unsafe for summary in summaries):
+        handles.append(Line2D([], [], label="unsafe", **_UNSAFE))
+    return handles
+
+
+def _notes(summaries: Sequence[Summary], panels: Sequence[_Panel], axis: _Axis) -> Iterator[str]:
+    """Yield how to read the figure, what is unsafe or missing in it, and what was simulated."""
+    by = differing(summaries)
+
+    def where(some: Sequence[Summary]) -> str:
+        return described(some, summaries, by) or "every configuration"
+
+    seeds = listed(list(dict.fromkeys(summary.seeds for summary in summaries)), "or")
+    reading = f"Each point summarises the runs with {seeds}, simulated by leadersim."
+    if periods := [period for summary in summaries for period in summary.values("period_s").values()]:
+        reading += f" Availability refers to up to {format_seconds(max(periods))} of a run."
+    yield reading
+    if axis.is_connected:
+        yield "Bands reach from the lowest to the highest value. Lines are shifted sideways so that all show."
+    else:
+        yield "Bars reach from the lowest to the highest value."
+    if unsafe := [summary for summary in summaries if summary.unsafe]:
+        titles = dict.fromkeys(finding.title for summary in unsafe for finding in summary.unsafe)
+        yield f"Unsafe, because of {listed(list(titles), 'or')}: {where(unsafe)}."
+    if any(summary.runs_with("split_brain_time") for summary in summaries):
+        yield "Split brain can raise the availability, since clients of either leader count as served."
+    yield from _caveats(summaries, where)
+    spreads = [panel.spread(summary) for panel in panels for summary in summaries]
+    if any(spread.highest.censored for spread in spreads if spread):
+        yield "↑ marks a lower bound: a run ended before the election or the split brain did."
+    yield from _unmeasured(summaries, where)
+    for label, own in group_by(summaries, lambda each: each.protocol).items():
+        system = own[0].system
+        if any(summary.system != system for summary in own):
+            yield f"{where(own[:1])}: {system}"
+        else:
+            yield system if system.startswith(f"{label},") else f"{label}: {system}"
+
+
+def _caveats(summaries: Sequence[Summary], where: Callable[[Sequence[Summary]], str]) -> Iterator[str]:
+    """Yield the serious findings of the configurations that have no ring, since a figure travels alone."""
+    by_caveat: dict[str, list[Summary]] = {}
+    for summary in (each for each in summaries if not each.unsafe):
+        caveats = [f"Warning of {finding.title}" for finding in summary.findings if finding.is_serious]
+        if summary.disqualification is not None:
+            caveats = [f"Ruled out, because of {summary.disqualification.title}"]
+        for caveat in caveats:
+            by_caveat.setdefault(caveat, []).append(summary)
+    yield from (f"{caveat}: {where(some)}." for caveat, some in by_caveat.items())
+
+
+def _unmeasured(summaries: Sequence[Summary], where: Callable[[Sequence[Summary]], str]) -> Iterator[str]:
+    none, partly = [], []
+    for summary in summaries:
+        seeds = {seed for row in summary.times("election_time") for seed in row.by_seed}
+        if not seeds:
+            none.append(summary)
+        elif len(seeds) < len(summary.values("period_s")):
+            partly.append(summary)
+    if none:
+        yield f"No election time, since no run had a leader change to time: {where(none)}."
+    if partly:
+        yield f"The election time covers only the runs that had a leader change to time: {where(partly)}."
+    if any(len(summary.times("election_time")) > 1 for summary in summaries):
+        yield "Where leaders changed in several ways, the median is that of the slowest."
+    if errors := sum(bool(run["error"]) for summary in summaries for run in summary.rows("runs")):
+        total = counted(sum(summary.runs for summary in summaries), "run")
+        yield f"Left out: {errors:,} of {total}, which ended with an error."

@@ -1,0 +1,58 @@
+"""The three results of a configuration with their spread, which `Sweep.configurations` and its plot show."""
+
+from __future__ import annotations
+
+from statistics import fmean
+from typing import NamedTuple
+
+from analysis.measures.columns import AT_LEAST, Row
+from analysis.measures.distribution import Observed
+from analysis.summary.runs import Runs
+from analysis.summary.summary import Summary
+
+
+class Spread(NamedTuple):
+    """A typical value, and the lowest and the highest one that any run had."""
+
+    typical: Observed
+    lowest: float
+    highest: Observed
+
+
+def election_time(runs: Runs) -> Spread | None:
+    """Return the median and the range of the election times, or None if no leader had to be replaced."""
+    median, longest = (runs.percentile("election_time", name) for name in ("p50", "max"))
+    if median is None or longest is None:
+        return None
+    return Spread(median, min(row.observations[0].value for row in runs.times("election_time")), longest)
+
+
+def per_run(runs: Runs, metric: str) -> Spread | None:
+    """Return the mean and the range of a total per run, or None if no run measured it."""
+    values, is_censored = runs.values(metric).values(), bool(runs.lower_bounds(metric))
+    if not values:
+        return None
+    return Spread(Observed(fmean(values), is_censored), min(values), Observed(max(values), is_censored))
+
+
+def results_of(summary: Summary) -> Row:
+    """Return the columns of `RESULTS` that do not depend on other configurations. Unknown ones are absent."""
+    row: Row = {
+        "runs": summary.runs,
+        "verdict": summary.status,
+        "unsafe": bool(summary.unsafe),
+        "ruled_out_by": summary.disqualification.code if summary.disqualification else "",
+        "split_brain_runs": summary.runs_with("split_brain_time"),
+    }
+    spreads = {
+        ("election", "_s"): election_time(summary),
+        ("split_brain", "_s"): per_run(summary, "split_brain_time"),
+        ("downtime", "_s"): per_run(summary, "downtime"),
+        ("availability", ""): per_run(summary, "availability"),
+    }
+    for (name, unit), spread in spreads.items():
+        if spread is not None:
+            row[f"{name}_min{unit}"] = spread.lowest
+            for column, observed in ((name + unit, spread.typical), (f"{name}_max{unit}", spread.highest)):
+                row[column + AT_LEAST if observed.censored else column] = observed.value
+    return row

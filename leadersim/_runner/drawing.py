@@ -1,0 +1,21 @@
+"""What `Sweep.plot` calls. A sweep belongs to a lower layer than the plots, so it is given this function."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from matplotlib.axes import Axes
+
+    from analysis.sweep import Sweep
+
+
+def draw(sweep: Sweep, path: Path | str | None, x: str | None) -> Axes:
+    """Draw the three results of a sweep, and save the figure if there is a path."""
+    from analysis import plots  # imported late, since matplotlib takes long to load
+
+    ax = plots.comparison(sweep, x)
+    if path is not None:
+        plots.save(ax, path)
+    return ax

@@ -1,0 +1,112 @@
+"""Protocols over a range of values: the table, the conclusion, the DataFrame and the plot."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+import numpy as np
+import pytest
+from matplotlib.axes import Axes
+
+from analysis import plots
+from analysis.answers import terminal
+from analysis.summary.dimensions import described, differing
+from analysis.summary.summary import Summary
+from analysis.summary.varied import Number
+from analysis.sweep import Sweep
+from sim.errors import UserError
+from sim.trace.records import Record
+from tests.support.answers import codes
+from tests.support.cli_fakes import S
+from tests.support.handmade_runs import elected
+from tests.support.handmade_summaries import failover, summary_of
+
+LATENCY = "network.latency"
+
+
+def at(label: str, latency_ms: int, *runs: Iterable[Record]) -> Summary:
+    """Return a configuration with these runs, each of which has nine seconds with a first leader."""
+    summary = summary_of(runs.__getitem__, len(runs), label, needs_quorum_to_serve=False)
+    summary.varied = {LATENCY: f"{latency_ms}ms"}
+    summary.numbers = {LATENCY: Number(latency_ms / 1000, "seconds")}
+    return summary
+
+
+def rival(at_s: int) -> list[Record]:
+    """Return a second leader, which leads beside the first from then until the run ends at 10 s."""
+    return list(elected(at_s * S, "n2", 2))
+
+
+@pytest.fixture(scope="module")
+def sweep() -> Sweep:
+    """Return a lease that is faster at 10 ms and unsafe beyond, and a steady protocol. 40 ms is not last."""
+    steady = [at("Steady", ms, failover(2 * S), failover(3 * S), failover(4 * S)) for ms in (10, 40, 20, 30)]
+    unsafe = [at("Lease", ms, *[rival(10 - ms // 10)] * 3) for ms in (40, 20, 30)]
+    return Sweep([*steady, at("Lease", 10, *[failover(S)] * 3), *unsafe], "compare")
+
+
+def drawn(ax: Axes, label: str) -> list[Any]:
+    return [np.asarray(line.get_ydata()).tolist() for line in ax.get_lines() if line.get_label() == label]
+
+
+def test_the_frame_has_a_row_for_each_configuration(sweep: Sweep) -> None:
+    table: Any = sweep.configurations.set_index(["protocol", f"vary.{LATENCY}_s"])
+    steady, lease = table.loc[("Steady", 0.02)], table.loc[("Lease", 0.02)]
+
+    assert steady[["election_min_s", "election_s", "election_max_s", "downtime_s"]].tolist() == [2, 3, 4, 3]
+    assert (steady["availability"], steady["best"], steady["unsafe"]) == (pytest.approx(6 / 9), True, False)
+    assert (lease["unsafe"], lease["best"], lease["split_brain_s.at_least"]) == (True, False, 2)
+    assert np.isnan(lease["split_brain_s"])
+
+
+def test_the_plot_has_the_three_results_in_the_order_of_the_values(sweep: Sweep) -> None:
+    elections, split_brain, availability = plots.comparison(sweep).figure.axes
+
+    assert (elections.get_xlabel(), list(elections.get_xticks())) == ("latency (ms)", [10, 20, 30, 40])
+    assert drawn(elections, "Steady") == [[3, 3, 3, 3]]
+    assert drawn(split_brain, "Lease") == [[0, 2, 3, 4]]
+    assert [text.get_text() for text in split_brain.texts] == ["↑"] * 3
+    assert drawn(availability, "unsafe") == [[100]] * 3
+
+
+def test_what_was_not_measured_is_a_gap_with_a_note_and_a_lower_bound_has_an_arrow() -> None:
+    ax = plots.comparison(Sweep([at("A", 10, []), at("A", 20, failover(S)), at("A", 30, failover(None))]))
+
+    np.testing.assert_array_equal(drawn(ax, "A"), [[np.nan, 1, 6]])
+    assert [(text.get_text(), getattr(text, "xy", None)) for text in ax.texts] == [("↑", (30, 6))]
+    assert any("latency=10ms" in text.get_text() for text in ax.figure.texts)
+
+
+def test_an_axis_that_was_not_varied_is_refused(sweep: Sweep) -> None:
+    with pytest.raises(UserError, match=LATENCY):
+        plots.comparison(sweep, x="latency")
+
+
+def test_the_conclusion_names_ranges_and_findings_are_not_repeated(sweep: Sweep) -> None:
+    conclusion = sweep._answer().conclusion
+    assert conclusion is not None
+    (finding,) = (each for each in sweep.summary.findings if each.code == "split-brain")
+
+    assert conclusion.text.count("from 20ms to 40ms") == 2  # where one is unsafe, and the other the best
+    assert "30ms" not in conclusion.text
+    assert (finding.fields["duration"], finding.place.count("Lease")) == (4, 3)
+    assert "also-found" not in codes(sweep.summary)
+
+
+def test_values_that_are_not_adjacent_are_no_range(sweep: Sweep) -> None:
+    everything = sweep.summaries
+    some = [each for each in everything if each.varied[LATENCY] != "20ms"]
+
+    assert described(some, everything, differing(everything)) == "latency=10ms, 30ms or 40ms"
+
+
+def test_a_narrow_terminal_has_one_table_and_a_verbose_one_every_column(sweep: Sweep) -> None:
+    def headers(verbose: bool) -> list[str]:
+        screen = terminal.render(sweep._answer(verbose))
+        return [line for line in screen.splitlines() if line.split()[:1] == ["latency"]]
+
+    (only,) = headers(verbose=False)
+    assert {"p50", "brain", "downtime", "verdict"} <= set(only.split())
+    assert "outage" not in only
+    assert "outage" in "".join(headers(verbose=True))
