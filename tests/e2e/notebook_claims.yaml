@@ -1,6 +1,21 @@
 # For each notebook: phrases of its prose, and for each a Python expression that is true after the last cell has run.
 # The bounds are what the wording allows. If a model changes and a claim fails, correct the notebook and the claim.
-1-first-run:
+1-which-protocol:
+  all three have a new leader after 3 to 4 s: drift.configurations.election_s.round().between(3, 4).all()
+  The lease is safe within its bound of 10%, and unsafe at -20%: >-
+    (unsafe := drift.configurations.groupby("protocol").unsafe.agg(list))["Lease"] == [False] * 3 + [True] * 2
+  it is still safe at -30%: not any(unsafe["ZooKeeper"])
+  Raft is unsafe even with a perfect clock: all(unsafe["Raft"])
+  The unsafe configurations have the highest: >-
+    drift.configurations.query("unsafe").availability.min() > drift.configurations.query("not unsafe").availability.max()
+  Latency does not change which protocols are safe: distance.configurations.eval("unsafe == (protocol == 'Raft')").all()
+  less downtime than ZooKeeper at every latency, and its lead grows: >-
+    (lead := distance.configurations.pivot(index="vary.network.latency_s", columns="protocol", values="downtime_s")
+    .eval("ZooKeeper - Lease")).gt(0).all() and lead.idxmax() > lead.idxmin()
+  all three are unsafe after a pause, and with them none is: paused.configurations.eval("unsafe != `vary.workload.fenced`").all()
+  it has the least downtime of the safe choices: drift.configurations.query("protocol == 'Lease' and not unsafe").best.all()
+
+2-first-run:
   0.22 s after the crash, and 0.31 s after the partition: >-
     failovers.set_index("cause").answered_s.round(2).to_dict() == {"crash": 0.22, "partition": 0.31}
   Most of that time was spent waiting: >-
@@ -16,7 +31,7 @@
   add up to 0.5 s, which is an availability of 95%: >-
     round(result.outages.duration_s.sum(), 1) == 0.5 and round(result.metrics["availability"], 2) == 0.95
 
-2-how-long:
+3-how-long:
   the fastest, with a median of 0.17 s: times["50%"].idxmin() == "[150ms, 300ms]" and round(times["50%"].min(), 2) == 0.17
   The narrow range detects the crash sooner: >-
     (phases := leadersim.phases(sweep, by=timeout).pivot(index=timeout, columns="phase", values="mean_s"))
@@ -30,45 +45,29 @@
     round((narrow := paper.runs.groupby(timeout).get_group("[150ms, 155ms]").election_time.dropna()).median(), 2) == 0.16
   About half of the elections need a second round: 0.4 < narrow.gt(0.2).mean() < 0.6
 
-3-split-brain:
+4-split-brain:
   for 2.9 s after it was replaced: all(round(each.metrics["stale_leader_time"], 1) == 2.9 for each in (log, store))
   With the Raft log that is harmless: log.split_brain.empty and not log.violations
   accepts 58 stale writes: store.metrics["stale_writes"] == 58
   a pause that outlasts the lease causes one stale write: >-
-    (stale := pauses.runs.pivot_table("stale_writes", "vary.faults.0.for", "vary.workload.fenced"))
-    .loc[["6s", "8s"], "false"].round().eq(1).all()
-  harmless only because the lease survives it: pauses.runs.query("`vary.faults.0.for` == '2s'").leader_changes.eq(0).all()
-  A 4 s pause is sometimes enough: 0 < stale.loc["4s", "false"] < 1
-  With fencing there are no stale writes: stale["true"].eq(0).all()
-  Within the bound of 1% there is no overlap: overlap["-1%"] == 0 and overlap.iloc[1:].gt(0).all()
-  for 1.5 s if its clock is 25% slow: round(overlap["-25%"], 1) == 1.5
-
-4-which-protocol:
-  The partition and the pause last 25 s: runs.leader_changes.ge(1).all() and fenced.leader_changes.ge(1).all()
-  Raft elects a new leader in 0.2 s: election.filter(like="raft").round(1).eq(0.2).all()
-  take 9 to 12 s: election.drop(["raft", "raft-check-quorum"]).round().between(9, 12).all()
-  Plain Raft is always available, but it has 25 s of split brain: >-
-    partitioned.availability["raft"] == 1 and round(partitioned.split_brain_time["raft"]) == 25
-  ZooKeeper, Kubernetes and the lock server have no split brain, and pay for that with a gap: >-
-    partitioned.loc[["zookeeper", "kubernetes", "lock-server"]].eval("split_brain_time == 0 and availability < 1").all()
-  A crashed leader writes nothing: stale.crash.eq(0).all()
-  about 250 stale writes: round(stale.partition["raft"], -1) == 250
-  fewer than one per run: 0 < stale.partition["raft-check-quorum"] < 1
-  The etcd client notices slightly late: 0 < stale.partition["etcd"] < 10
-  ZooKeeper, Kubernetes and the lock server stop in time: stale.partition[["zookeeper", "kubernetes", "lock-server"]].eq(0).all()
-  Most make one or two stale writes: stale.pause.drop("kubernetes").round().between(1, 2).all()
-  Kubernetes makes about 70: round(stale.pause["kubernetes"], -1) == 70
-  With fencing, no protocol makes a stale write: fenced.stale_writes.eq(0).all()
+    (stale := pauses.runs.pivot_table("stale_writes", "vary.faults.0.for_s", "vary.workload.fenced"))
+    .loc[[6, 8], False].round().eq(1).all()
+  harmless only because the lease survives it: pauses.runs.query("`vary.faults.0.for_s` == 2").leader_changes.eq(0).all()
+  A 4 s pause is sometimes enough: 0 < stale.loc[4, False] < 1
+  With fencing there are no stale writes: stale[True].eq(0).all()
+  Within the bound of 1% there is no overlap: >-
+    (overlap := clocks.configurations.set_index("vary.faults.0.clock.rate").split_brain_max_s)[-0.01] == 0 and overlap.iloc[1:].gt(0).all()
+  for 1.5 s if its clock is 25% slow: round(overlap[-0.25], 1) == 1.5
 
 5-choosing-timeouts:
   The shortest timeout is the fastest at 1 ms and 15 ms: >-
-    (means := grid.runs.pivot_table("failover_time", f"vary.{timeout}", f"vary.{latency}"))
-    .idxmin()[["1ms", "15ms"]].eq("[50ms, 100ms]").all()
+    (means := grid.runs.pivot_table("failover_time", f"vary.{timeout}", f"vary.{latency}_s"))
+    .idxmin()[[0.001, 0.015]].eq("[50ms, 100ms]").all()
   in most runs no leader lasts long enough to commit anything: >-
-    (cell := grid.runs.groupby([f"vary.{timeout}", f"vary.{latency}"]).get_group(("[50ms, 100ms]", "40ms")))
+    (cell := grid.runs.groupby([f"vary.{timeout}", f"vary.{latency}_s"]).get_group(("[50ms, 100ms]", 0.04)))
     .availability.median() == 0
   most of its failovers never ended: cell["failover_time.at_least"].notna().mean() > 0.5
-  150 to 300 ms is the best of the three: means["40ms"].idxmin() == "[150ms, 300ms]"
+  150 to 300 ms is the best of the three: means[0.04].idxmin() == "[150ms, 300ms]"
   each of the five stalls replaces a healthy leader. The longer timeouts tolerate them all: changes.tolist() == [5, 0, 0]
 
 6-your-own-protocol:
@@ -88,7 +87,8 @@
   span a factor of three: year.table.loc[figures].eval("high / low").round().eq(3).all()
   mostly because the rate comes from only 12 observed faults: all(year.figures[name].by_rates for name in figures)
   A freeze of up to 15 s is downtime, but the leader keeps its lease: >-
-    runs[seconds <= 15].leader_changes.eq(0).all() and cost.downtime.loc[:15].round().tolist() == [5, 10, 15]
+    (cost := freezes.runs.groupby("vary.faults.0.for_s").mean(numeric_only=True)).leader_changes.loc[:15].eq(0).all()
+    and cost.downtime.loc[:15].round().tolist() == [5, 10, 15]
   takes over after about 18 s: cost.downtime.loc[20:].round().eq(18).all()
   10 s of split brain, however long the freeze was: cost.split_brain_time.loc[20:].round().eq(10).all()
   halves the split brain and the stale writes: >-
