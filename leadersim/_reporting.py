@@ -61,11 +61,12 @@ def _rerun(values: Mapping[str, Any], seed: int, trusted: Trusted) -> Result:
 def report(source: Source, *, trusted: Trusted = False) -> str:
     """Return a self-contained HTML report on one run, many runs or a comparison.
 
-    The report opens with the verdict, the three results and the findings. For one run, what happened and the
-    lanes follow; for many runs, the distributions of the times and the worst run. Metrics, settings and
-    messages are folded away. A run has the messages of its most notable election or stale write. With trace
-    level `full` it also has those of its first 20 elections, and those that precede the first violation of
-    each invariant.
+    The report of one run opens with the lanes and the verdict, and then says what happened, for how long, and
+    what was harmed. `Explanation.write` writes the same page with what would have prevented it. That of many
+    runs has the verdict, the three results, the distributions of the times and the worst run. Metrics,
+    settings and messages are folded away. A run has the messages of its most notable election or stale write.
+    With trace level `full` it also has those of its first 20 elections, and those that precede the first
+    violation of each invariant.
 
     Args:
         source: A `Result`, a `Sweep`, a path that `read` accepts, or a list of these. Single results are

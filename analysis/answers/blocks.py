@@ -62,7 +62,7 @@ class Table:
 
 @dataclass(frozen=True, slots=True)
 class Lanes:
-    """Who led when in one run. It is left out of Markdown and JSON, and of a pipe unless `with_faults`.
+    """Who led when in one run. As a block, it is not in Markdown or JSON, nor in a pipe unless `with_faults`.
 
     Attributes:
         metrics: The metrics of the run.

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from analysis.answers.blocks import Lanes
 from analysis.answers.lanes.element import asset, element
+from analysis.answers.lanes.text import plain_picture
 from analysis.answers.model import Answer
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import nodes_of
@@ -60,6 +61,7 @@ def _body(answer: Answer, level: int, lanes: Callable[[Lanes], str]) -> str:
         answer=answer,
         level=level,
         lanes=lanes,
+        plain_picture=plain_picture,
         kind=lambda block: type(block).__name__,
         base64=lambda data: b64encode(data).decode(),
     )

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import html
 import re
 from collections.abc import Iterator, Sequence
 
 from analysis.answers.blocks import Block, Code, Paragraph, Section, Table
 from analysis.answers.finding import Finding
+from analysis.answers.lanes.text import plain_picture
 from analysis.answers.model import Answer
 from sim.escaping import escape, escape_lines, without_ci_commands
 
@@ -16,8 +18,10 @@ _LIST_MARKER = re.compile(r"^(\d+(?=[.)] )|(?=[-+]))")
 
 
 def render(answer: Answer) -> str:
-    """Return an answer as Markdown, with its conclusion first. Lanes and plots are left out."""
+    """Return an answer as Markdown, in the order of a page. Of lanes and plots it has only the `picture`."""
     parts = [f"## {_escaped(answer.title)}"] if answer.title else []
+    if answer.picture:
+        parts.append(_fenced(plain_picture(answer.picture.metrics.facts)))
     if conclusion := answer.conclusion:
         parts.append(f"**{_escaped(conclusion.label)}** {_escaped(conclusion.sentences)}".rstrip())
     parts += _blocks([*answer.subject, *answer.figures], level=3)
@@ -55,6 +59,10 @@ def _blocks(blocks: Sequence[Block], level: int) -> Iterator[str]:
                 yield _fenced(block.text)
             case Table() if block.rows:
                 yield _table(block)
+            case Section(folded=True):
+                if inner := list(_blocks(block.blocks, level + 1)):
+                    title = html.escape(escape(" ".join(block.title.split())))
+                    yield from (f"<details><summary>{title}</summary>", *inner, "</details>")
             case Section():
                 yield f"{'#' * level} {_escaped(block.title)}"
                 yield from _blocks(block.blocks, level + 1)

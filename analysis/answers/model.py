@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from analysis.answers.blocks import Block, Code, Paragraph, Section, Table
+from analysis.answers.blocks import Block, Code, Lanes, Paragraph, Section, Table
 from analysis.answers.catalogue import Severity
 from analysis.answers.finding import Finding
 
@@ -69,6 +69,7 @@ class Answer:
         conclusion: The verdict, if there is one.
         steps: What the reader can do next.
         verbose: Whether findings of the severity "detail" are shown.
+        picture: The lanes with which a page or a Markdown file begins, ahead of the conclusion.
     """
 
     title: str = ""
@@ -79,6 +80,7 @@ class Answer:
     conclusion: Conclusion | None = None
     steps: Sequence[Step] = ()
     verbose: bool = False
+    picture: Lanes | None = None
 
     @property
     def listed(self) -> list[Finding]:

@@ -139,7 +139,7 @@ class _Writer:
 
     def _lanes(self, block: Lanes) -> str:
         look, lines = self._look, []
-        for line in picture(block.metrics.facts.run.records, look.width, look.unicode, block.with_faults):
+        for line in picture(block.metrics.facts, look.width, look.unicode, block.with_faults):
             if len(line) == 1 and _width(line[0][0]) > look.width:
                 lines.append(self._prose(*line[0]))
             else:

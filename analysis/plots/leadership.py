@@ -97,9 +97,9 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
         legend[name] = Line2D([], [], color=color, linewidth=12 * height, solid_capstyle="butt")
         legend[part.condition] = swatch("", QUIET, hatch)
     for outage in outages(facts):
-        hatch = "" if outage.length else "\\\\\\"
+        hatch = "" if outage.recovered else "\\\\\\"
         span(-0.17, outage, 0.3, SOFT, hatch)
-        legend["outage" if outage.length else outage.what] = swatch("", SOFT, hatch)
+        legend[outage.what] = swatch("", SOFT, hatch)
     for incident in facts.split_brain:
         span(0.17, incident, 0.3, INK)
         legend["split brain"] = swatch("", INK)

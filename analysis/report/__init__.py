@@ -1,5 +1,5 @@
 """Results as files for other programs: the HTML report (`page`) and traces for Perfetto (`perfetto`)."""
 
-from analysis.report.page import report
+from analysis.report.page import of_only_run, report
 
-__all__ = ["report"]
+__all__ = ["of_only_run", "report"]

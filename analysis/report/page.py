@@ -29,6 +29,7 @@ from analysis.summary.comparison import Comparison
 from analysis.summary.details import of_one_run
 from analysis.summary.events import events_table
 from analysis.summary.figures import has_slow_failover
+from analysis.summary.incident import Analysis, incident_page
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from analysis.tables.per_run import Source, sweeps
@@ -50,11 +51,28 @@ def report(source: Source) -> str:
             whole, *parts = _comparison(sweep, sweep.summary)
             answers.append(whole)
             configurations += parts
+        elif incident := of_only_run(sweep):
+            answers.append(incident)
         else:
             answers.append(_configuration(sweep, sweep.summary, sweep._answer(), is_alone=True))
     if not answers:
         raise UserError("there are no runs to report on")
     return html.page(answers, configurations)
+
+
+def of_only_run(sweep: Sweep, analysis: Analysis | None = None) -> Answer | None:
+    """Return the page of a sweep's only run, or None if it has several or that run cannot be repeated."""
+    summary = sweep.summary
+    if isinstance(summary, Comparison) or summary.runs != 1:
+        return None
+    try:
+        run = sweep.result()
+    except UserError:
+        return None
+    answer = replace(sweep._answer(), steps=_with_replay(run._answer().steps, run.replay))
+    # An analysis has its own lanes with all messages, so the run need not be repeated for them.
+    picture = Lanes(run.metrics, () if analysis else run.close_up)
+    return incident_page(picture, answer, [*_details(run), *_settings(sweep, summary)], analysis)
 
 
 def _comparison(sweep: Sweep, comparison: Comparison) -> Iterator[Answer]:
@@ -97,13 +115,6 @@ def _configuration(sweep: Sweep, summary: Summary, answer: Answer, is_alone: boo
     if is_alone and summary.runs > 1:
         subject += _faults([summary])
         blocks += _distributions({summary: ""})
-    elif is_alone:
-        subject.append(
-            Paragraph(
-                "This is one simulated run. With another seed, the same faults can have another outcome.",
-                minor=True,
-            )
-        )
     settings = _settings(sweep, summary)
     try:
         run = sweep.result(summary=summary)
@@ -175,18 +186,22 @@ def _results(run: Result) -> list[Block]:
 
 def _run(run: Result, settings: Sequence[Block] = ()) -> list[Block]:
     """Return what happened in a run and who led when, followed by folded details."""
-    facts = run.metrics.facts
     blocks: list[Block] = []
-    if events := events_table(facts, MAX_EVENTS):
+    if events := events_table(run.metrics.facts, MAX_EVENTS):
         blocks.append(Section("What happened", events))
     blocks.append(Section("Who led when", [Lanes(run.metrics, run.close_up)]))
+    return [*blocks, Section("Details", [*_details(run), *settings])]
+
+
+def _details(run: Result) -> list[Block]:
+    """Return the plots and tables of a run that are folded away."""
     details: list[Block] = []
-    if any(change.recovered for change in facts.leader_changes):
+    if any(change.recovered for change in run.metrics.facts.leader_changes):
         details.append(_folded(_plot("Phases of each failover", plots.failover_phases(run))))
     if any(type(record) is Message for record in run.details):
         details.append(_folded(_plot("Messages by type", plots.message_cost(run))))
     details += of_one_run(run.metrics, run.verdict, with_definitions=True)
-    return [*blocks, Section("Details", [*details, *settings])]
+    return details
 
 
 def _folded(plot: Plot) -> Section:

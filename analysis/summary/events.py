@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import re
+from bisect import bisect_right
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from math import inf, isclose
 from operator import attrgetter
 
 from analysis.answers import Block, Column, Paragraph, Table
+from analysis.answers.downtime import downtime_of, remarks_on
 from analysis.answers.finding import violation_code
 from analysis.answers.lanes import first_anomalies
 from analysis.formatting import (
@@ -22,25 +25,17 @@ from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.outages import Outage
 from analysis.measures.state_history import FaultSpan
-from analysis.measures.timeline import Interruption, OutageReason
+from analysis.measures.timeline import Interruption
 from protocols.api import SECOND
 from sim.trace.records import AnomalyDetected, Exited, Led, Logged, Violated
 
 _NEGLIGIBLE = 0.2
 """Times that differ by less than this fraction are not both shown."""
-_OUTAGES = {
-    OutageReason.NO_QUORUM: "there was no quorum",
-    OutageReason.NO_ELECTION: "no election was possible",
-    OutageReason.UNREACHABLE: "the leader was not reachable",
-    OutageReason.NO_STORE: "the leader could not reach the store",
-    OutageReason.STALLED: "the leader's writes stalled",
-    OutageReason.FAILING: "requests failed although there was a leader",
-}
 
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """An event and its effects, such as `n5 crashed` and `n2 elected after 0.24 s`.
+    """An event and its effects, such as `n5 crashed`, `downtime 0.24 s` and `n2 leads`.
 
     If there is no room for all events, those with the highest `weight` are shown.
     """
@@ -51,9 +46,9 @@ class Event:
     weight: float = 0
 
 
-def events_table(facts: Facts, limit: int | None) -> list[Block]:
+def events_table(facts: Facts, limit: int | None, brief: bool = False) -> list[Block]:
     """Return the table of the events of a run, or of the `limit` most serious ones."""
-    found = events(facts)
+    found = events(facts, brief)
     if not found:
         return []
     shown = sorted(sorted(found, key=lambda event: -event.weight)[:limit], key=lambda event: event.at_ns)
@@ -63,26 +58,26 @@ def events_table(facts: Facts, limit: int | None) -> list[Block]:
     ]
     blocks: list[Block] = [Table([Column(kind="number"), Column(), Column()], rows)]
     if len(shown) < len(found):
-        blocks.append(
-            Paragraph(
-                f"These are the {len(shown)} most serious of {len(found):,} events. --verbose shows all.",
-                minor=True,
-            )
-        )
+        text = f"These are the {len(shown)} most serious of {len(found):,} events."
+        blocks.append(Paragraph(text if brief else f"{text} --verbose shows all.", minor=True))
     return blocks
 
 
-def events(facts: Facts) -> list[Event]:
-    """Return the events of a run. What a fault led to at once is an effect of that fault."""
-    outages = [outage for outage in facts.outages if not outage.leader_change]
+def events(facts: Facts, brief: bool = False) -> list[Event]:
+    """Return the events of a run. What a fault led to at once is an effect of that fault.
+
+    The downtime of each outage is told once: with the first change of leader in it, or else by itself.
+    `brief` is for a reader who does not operate the system. It leaves out the other durations of an outage,
+    and what programs reported.
+    """
+    untold = {outage.from_ns: outage for outage in facts.outages}
     by_fault: dict[int, list[Event]] = {id(span.start): [] for span in facts.faults}
     interruptions = {(each.node, each.from_ns): each for each in facts.timeline.interruptions}
     found = []
-    previous_end_ns = 0
     for change in facts.leader_changes:
-        # If a successor is replaced before it has served, the downtime belongs to both changes.
-        is_shared = change.downtime_ns > 0 and change.from_ns < previous_end_ns
-        event, previous_end_ns = _leader_change(change, facts, is_shared), change.to_ns
+        during = (each for each in _outages_during(change, facts) if each.leader_change)
+        own = next((untold.pop(each.from_ns) for each in during if each.from_ns in untold), None)
+        event = _leader_change(change, facts, own, brief)
         # The times count from the onset, which may be a last contact well before the fault.
         margin_ns = _NEGLIGIBLE * change.election.value * SECOND
         if interruption := interruptions.pop((change.old.node, change.onset_ns), None):
@@ -91,22 +86,30 @@ def events(facts: Facts) -> list[Event]:
             by_fault[id(change.fault)].append(event)
         else:
             found.append(event)
-    for outage in outages:
+    for outage in untold.values():
+        event = _outage(outage, brief)
         simultaneous = [key for key in interruptions if key[1] == outage.from_ns]
         if simultaneous:  # of several, the outage is listed after the last
             interruption = interruptions.pop(simultaneous[-1])
-            found.append(replace(_outage(outage), what=_interruption(interruption).what))
+            found.append(replace(event, what=_interruption(interruption).what))
         # An effect is shown at the time of its fault, so an outage that began much later is its own event.
         elif outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:
-            by_fault[id(outage.fault)].append(_outage(outage))
+            by_fault[id(outage.fault)].insert(0, event)
         elif outage.fault:
             name = outage.fault.description or outage.fault.noun
-            found.append(replace(_outage(outage), what=f"an outage began (cause: {name})"))
+            found.append(replace(event, what=f"an outage began (cause: {name})"))
         else:
-            found.append(_outage(outage))
+            found.append(event)
     faults = [_fault(span, by_fault[id(span.start)], facts) for span in facts.faults]
     found += map(_interruption, interruptions.values())
-    return sorted([*faults, *found, *_programs(facts), *_harms(facts)], key=lambda event: event.at_ns)
+    if not brief:
+        found += _programs(facts)
+    return sorted([*faults, *found, *_harms(facts)], key=lambda event: event.at_ns)
+
+
+def _outages_during(change: LeaderChange, facts: Facts) -> list[Outage]:
+    first = bisect_right(facts.outages, change.from_ns, key=attrgetter("to_ns"))
+    return facts.outages[first : bisect_right(facts.outages, change.to_ns, key=attrgetter("from_ns"))]
 
 
 def _interruption(interruption: Interruption) -> Event:
@@ -115,7 +118,7 @@ def _interruption(interruption: Interruption) -> Event:
         return Event(from_ns, f"{node} crashed" if interruption.is_crash else f"{node} was paused")
     duration = format_duration(to_ns - from_ns)
     if interruption.is_crash:
-        return Event(from_ns, f"{node} crashed, down for {duration}")
+        return Event(from_ns, f"{node} crashed, back after {duration}")
     return Event(from_ns, f"{node} was paused for {duration}")
 
 
@@ -124,7 +127,7 @@ def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
     if not (fault.at_once or fault.missed) and fault.at_ns < span.to_ns < facts.duration_ns:
         duration = format_duration(span.to_ns - fault.at_ns)
         if fault.category == "crash" and not fault.custom:
-            what = f"{what}, down for {duration}"
+            what = f"{what}, back after {duration}"
         else:
             what = f"{what} for {duration}"
     if fault.description:
@@ -148,48 +151,45 @@ def _step_down(change: LeaderChange, facts: Facts) -> list[str]:
     return [f"{old.node} stopped leading after {format_duration(went_on_ns)}"]
 
 
-def _leader_change(change: LeaderChange, facts: Facts, is_shared: bool) -> Event:
-    old, new, onset_ns = change.old.node, change.new, change.onset_ns
-    downtime = f"downtime {format_duration(change.downtime_ns)}"
-    if is_shared:
-        downtime += ", in the same outage"
+def _other_time(change: LeaderChange, outage: Outage | None) -> list[str]:
+    """Return the election or handover time of a change, if the downtime does not already tell it."""
+    name, time = "election time", change.election
+    if change.planned:
+        name, time = "handover time", change.failover
+    downtime_ns = outage.downtime_ns if outage else 0
+    if time.censored or isclose(time.value * SECOND, downtime_ns, rel_tol=_NEGLIGIBLE):
+        return []
+    return [f"{name} {format_seconds(time.value)}"]
+
+
+def _leader_change(change: LeaderChange, facts: Facts, outage: Outage | None, brief: bool) -> Event:
+    """Return the event of a change. `outage` is the one whose downtime it tells, if any."""
+    old, new = change.old.node, change.new
+    effects: list[str] = []
+    if outage:
+        effects += _outage(outage, brief).effects
+    elif not _outages_during(change, facts):
+        effects.append("no outage")
     if new is None:
-        effects = ["no new leader until the run ended"]
-    elif change.planned and change.recovered:
-        effects = [f"{new.node} took over after {format_seconds((change.to_ns - onset_ns) / SECOND)}"]
+        effects.append("no new leader")
     else:
-        elapsed_ns = new.since_ns - onset_ns
-        elapsed = format_duration(elapsed_ns)
-        effects = [
-            f"{old} elected again after {elapsed}"
-            if new.node == old
-            else f"{new.node} elected after {elapsed}"
-        ]
-        if change.blocked_ns:
-            effects.append(f"no election was possible for {format_duration(change.blocked_ns)} of that")
-        if not isclose(change.downtime_ns, elapsed_ns, rel_tol=_NEGLIGIBLE):
-            effects.append(downtime)
-    weight = change.to_ns - change.from_ns if change.recovered else inf
-    what = f"{old} was replaced" if new and new.node != old else f"{old} lost its role"
-    if change.from_last_contact and onset_ns == change.last_contact_ns:
-        what = f"last contact with the leader {old}"
+        effects.append(f"{old} leads again" if new.node == old else f"{new.node} leads")
+    if not brief:
+        effects += _other_time(change, outage) + _step_down(change, facts)
     if change.cause == "unknown":
         effects.append("cause unknown")
-    return Event(onset_ns, what, (*_step_down(change, facts), *effects), weight)
+    weight = change.to_ns - change.from_ns if change.recovered else inf
+    what = f"{old} was replaced" if new and new.node != old else f"{old} lost its role"
+    if change.from_last_contact and change.onset_ns == change.last_contact_ns:
+        what = f"last contact with the leader {old}"
+    return Event(change.onset_ns, what, tuple(effects), weight)
 
 
-def _outage(outage: Outage) -> Event:
-    duration = format_duration(outage.duration_ns)
-    if outage.is_partial and outage.recovered:
-        effects = [f"some clients were not served for {duration}"]
-    elif outage.is_partial:
-        effects = ["some clients were not served until the run ended"]
-    else:
-        effects = [f"no service for {duration}" if outage.recovered else "no service until the run ended"]
-    if outage.main_reason:
-        effects.append(_OUTAGES[outage.main_reason])
+def _outage(outage: Outage, brief: bool) -> Event:
+    downtime = f"downtime {downtime_of(outage)}"
+    effects = (downtime,) if brief else (downtime, *remarks_on(outage))
     weight = outage.duration_ns if outage.recovered else inf
-    return Event(outage.from_ns, "an outage began", tuple(effects), weight)
+    return Event(outage.from_ns, "an outage began", effects, weight)
 
 
 def _programs(facts: Facts) -> Iterator[Event]:
@@ -231,7 +231,12 @@ def _stale_writes(facts: Facts) -> Iterator[Event]:
     located = [record for record in facts.of(AnomalyDetected) if record.made_at]
     places = {(record.node, record.term): record.made_at for record in reversed(located)}
     for (node, term), writes in group_by(facts.stale_writes, attrgetter("node", "term")).items():
-        effects = [f"the store accepted {counted(len(writes), 'write')}"]
+        effects = [f"{store_name(writes[0].resource)} accepted {counted(len(writes), 'write')}"]
         if place := places.get((node, term)):
             effects.append(f"made at {place}")
         yield Event(writes[0].at_ns, f"{node} wrote as a stale leader", tuple(effects), inf)
+
+
+def store_name(node: str) -> str:
+    """Return the user's name for a store. A default name such as r1 would not say what it is."""
+    return "the store" if re.fullmatch(r"[rs]\d+", node) else node

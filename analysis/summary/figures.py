@@ -1,4 +1,4 @@
-"""`FIGURES`: the main results, in the order in which every answer shows them.
+"""`FIGURES`: the main results, in the order in which answers show them. One run leads with its downtime.
 
 Each figure says how it appears for one run, for many runs and in a comparison. `layout` builds the three
 tables from that. A metric that is declared with a `label` needs no entry here.
@@ -14,6 +14,7 @@ from operator import attrgetter
 from statistics import fmean, median
 from typing import NamedTuple
 
+from analysis.answers.downtime import NOTABLE, REASONS, part_of
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import counted, format_percent, format_seconds, format_share
 from analysis.grouping import group_by
@@ -23,41 +24,31 @@ from analysis.measures.metrics import METRICS, labelled
 from analysis.measures.timeline import OutageReason
 from analysis.summary.goal import Goal
 from analysis.summary.runs import Runs, anomaly_title
+from protocols.api import SECOND
 from sim.trace.expectation import DETAIL, PERCENTILES
 
 _LISTED_MAX = 4
 """Up to this many times of one run are listed one by one."""
-_NOTABLE = 1.1
-"""A failover that takes this many times as long as its election is shown too."""
-_OUTAGE_REASONS = {
-    # The label among many runs, and the words after the downtime of one run.
-    OutageReason.NO_QUORUM: ("without a quorum", "of it for lack of a quorum"),
-    OutageReason.NO_ELECTION: ("no election possible", "of it because no election was possible"),
-    OutageReason.UNREACHABLE: ("leader not reachable", "of it with a leader that clients could not reach"),
-    OutageReason.NO_STORE: ("store not reachable", "of it with a leader that could not reach the store"),
-    OutageReason.STALLED: ("writes stalled", "of it with a leader whose writes stalled"),
-    OutageReason.FAILING: ("a leader, but no answers", "of it with a leader, but failing requests"),
-}
 
 
 def has_slow_failover(runs: Runs) -> bool:
     """Return whether a failover took notably longer than its election, so that both times must be shown."""
     for election, failover in zip(runs.times("election_time"), runs.times("failover_time"), strict=True):
         elected, served = election.percentile("p50"), failover.percentile("p50")
-        if elected is not None and served is not None and served.value > _NOTABLE * elected.value:
+        if elected is not None and served is not None and served.value > NOTABLE * elected.value:
             return True
     return False
 
 
 def has_partial_outages(runs: Runs) -> bool:
     """Return whether some clients were served during an outage of others, for a notable part of it."""
-    return any(_NOTABLE * row["unserved"] < 1 for row in runs.rows("outages"))
+    return any(NOTABLE * row["unserved"] < 1 for row in runs.rows("outages"))
 
 
 def _downtime_by_reason(runs: Runs) -> Iterator[tuple[OutageReason, Distribution]]:
     """Yield each reason that accounts for a notable part of the downtime, with that part in each run."""
     total = sum(runs.values("downtime").values())
-    for reason, (label, _) in _OUTAGE_REASONS.items():
+    for reason, (label, _) in REASONS.items():
         by_seed: Counter[int] = Counter()
         for row in runs.rows("outages"):
             if row["reason"] == reason and row["reason_downtime_s"]:
@@ -88,11 +79,14 @@ def _elections(runs: Runs) -> Iterator[str]:
     delayed = [row for row in elected if row["blocked_s"] and not row["planned"]]
     lacked_quorum = OutageReason.NO_QUORUM in reasons and OutageReason.NO_ELECTION not in reasons
     for times in _listed(delayed, "election_time"):
-        blocked = format_seconds(sum(row["blocked_s"] for row in delayed))
+        # As a duration, this would compete with the part of the downtime that has the same reason.
+        blocked = format_share(
+            sum(row["blocked_s"] for row in delayed) / sum(row["election_s"] for row in delayed)
+        )
         if lacked_quorum:
-            yield f"{times}, of which {blocked} without a quorum"
+            yield f"{times}, {blocked} of it without a quorum"
         else:
-            yield f"{times}, of which {blocked} with no election possible"
+            yield f"{times}, {blocked} of it with no election possible"
     for times in _listed(elected, "handover_time"):
         yield f"planned handover: {times}"
     if len(elected) < len(changes):
@@ -133,8 +127,7 @@ def _downtime(runs: Runs) -> Iterator[str]:
     yield f"{downtime} of {period} ({_availability(runs)})"
     for reason, times in _downtime_by_reason(runs):
         (observed,) = times.observations
-        part = "nearly all" if _NOTABLE * observed.value >= run["downtime"] else format_observed(observed)
-        yield f"{part} {_OUTAGE_REASONS[reason][1]}"
+        yield part_of(run["downtime"] * SECOND, observed.value * SECOND, reason)
     outages = runs.rows("outages")
     longest = max(outages, key=lambda row: row["duration_s"], default=None)
     # A run that `stop_when` ends at an election is not known to have had a lasting outage.
@@ -144,9 +137,9 @@ def _downtime(runs: Runs) -> Iterator[str]:
             yield f"the last outage had lasted {duration} when the extended run was given up"
         else:
             yield f"the last outage had lasted {duration} when the run ended"
-    elif longest is not None and longest["duration_s"] > _NOTABLE * longest["downtime_s"]:
+    elif longest is not None and longest["duration_s"] > NOTABLE * longest["downtime_s"]:
         duration = format_seconds(longest["duration_s"])
-        if _NOTABLE * longest["unserved"] < 1:
+        if NOTABLE * longest["unserved"] < 1:
             yield f"this is the mean of all clients; an outage lasted {duration}"
         else:
             yield f"one outage outlasted the scenario's duration, and took {duration} in all"
@@ -396,7 +389,10 @@ def _of_metric(name: str) -> Figure:
 
 
 def _failovers(runs: Runs) -> Iterable[str]:
-    return _listed(runs.rows("leader_changes"), "failover_time") if has_slow_failover(runs) else []
+    """Return the failover times, unless the election times or the downtime already tell them."""
+    changes = runs.rows("leader_changes")
+    exceeds_downtime = any((row["failover_s"] or 0) > NOTABLE * row["downtime_s"] for row in changes)
+    return _listed(changes, "failover_time") if exceeds_downtime and has_slow_failover(runs) else []
 
 
 FIGURES = (

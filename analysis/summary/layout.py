@@ -25,9 +25,10 @@ def figures(runs: Runs) -> list[Block]:
 
 
 def _of_one_run(runs: Runs) -> Table:
+    downtime_first = sorted(FIGURES, key=lambda figure: figure.label != "downtime")
     rows = [
         ["" if number else figure.label, line]
-        for figure in FIGURES
+        for figure in downtime_first
         for number, line in enumerate(figure.one_run(runs))
     ]
     return Table([Column(), Column()], rows)

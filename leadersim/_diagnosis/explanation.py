@@ -7,9 +7,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.answers import Answer, Displayed, Finding, html
+from analysis.answers import Answer, Displayed, Finding, html, markdown
 from analysis.result import Result
 from analysis.summary.summary import Summary
+from analysis.sweep import gather
 from leadersim import _replay_command as replay_command
 from leadersim._arguments import Overrides, Source, checked
 from leadersim._cases.editing import Case
@@ -218,12 +219,14 @@ class Explanation(Displayed):
         path = page_or_scenario(path).absolute()
         if self._explained is None:
             raise UserError(f"{path.name} was not written: there is nothing to explain")
-        if path.suffix == ".html":
-            write_text(path, html.page([screen.as_page(self.incident, self._explained)]))
-        elif path.suffix == ".md":
-            write_text(path, self.as_markdown())
-        else:
+        if path.suffix in (".yaml", ".yml"):
             write_text(path, to_yaml(self._explained.story.minimal))
+            return
+        from analysis.report import of_only_run  # imported late: it needs matplotlib
+
+        page = of_only_run(gather([self.incident]), screen.for_page(self.incident, self._explained))
+        assert page is not None  # the sweep keeps its only run
+        write_text(path, html.page([page]) if path.suffix == ".html" else markdown.render(page))
 
     def _answer(self, verbose: bool = False) -> Answer:
         if self._explained is None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields
 from itertools import pairwise
 from typing import Any
 
@@ -24,6 +24,7 @@ from analysis.answers import (
 from analysis.formatting import counted, format_duration, format_instant, format_seconds, listed
 from analysis.result import Result
 from analysis.summary.findings import UNTESTED
+from analysis.summary.incident import Analysis
 from leadersim._diagnosis.ablation import Ablation, Diagnosis
 from leadersim._diagnosis.blame import Blame
 from leadersim._diagnosis.injected import InjectedFault
@@ -33,6 +34,7 @@ from leadersim._diagnosis.story import Story
 from leadersim._replay_command import quoted
 from protocols.api import SECOND
 from sim.invariants import PROPERTIES
+from sim.scenario import Scenario
 
 CHECKING_SEEDS = 300
 """With how many seeds the user is advised to try a mitigation."""
@@ -140,17 +142,53 @@ def answer(incident: Result, explained: Explained, verbose: bool = False) -> Ans
     return Answer(own.title, own.subject, [happened], blocks, others, conclusion, list(_steps(explained)))
 
 
-def as_page(incident: Result, explained: Explained) -> Answer:
-    """Return the answer with the lanes and the raw steps."""
-    shown, story = answer(incident, explained), explained.story
-    blocks = list(shown.blocks)
+def for_page(incident: Result, explained: Explained) -> Analysis:
+    """Return what `explain` adds to the page of a run."""
+    diagnosis, story, finding = explained.diagnosis, explained.story, explained.finding
+    # The page does not number the faults, so only their times tell those of the same name apart.
+    names = [fault.name for fault in explained.faults]
+    names = [f.name if names.count(f.name) == 1 else f"{f.name} ({f.timing})" for f in explained.faults]
+    causes = list(_causes(explained, names))
+    if diagnosis.necessary and not diagnosis.significant:
+        causes.append(_too_few(diagnosis))
+    if explained.blame not in (None, Blame.ASSUMPTION):  # a fault beyond the assumptions is the usual case
+        causes.append(_BLAMES[explained.blame].format(protocol=incident.summary.protocol))
+    details = [Section("Step by step", list(_what_happened(incident, explained, False)), folded=True)]
     if story.traced is not None:
-        blocks.append(Section("Who led when", [Lanes(story.traced)]))
-    if any(step.is_raw for step in story.steps):
-        blocks.append(
-            Section("The steps with their messages and timers", [_chain(incident, story.steps)], folded=True)
-        )
-    return replace(shown, blocks=blocks)
+        raw: list[Block] = [_chain(incident, story.steps), Lanes(story.traced)]
+        details.append(Section("The steps with their messages and timers", raw, folded=True))
+    experiments = [*_faults(explained), *_conditions(diagnosis)]
+    details.append(Section("How the cause was found", experiments, folded=True))
+    return Analysis(
+        finding, " ".join(causes), list(_remedies(incident, explained)), details, list(_steps(explained))
+    )
+
+
+def _remedies(incident: Result, explained: Explained) -> Iterator[Block]:
+    """Yield what was searched for, what prevents it, and what the best setting means."""
+    finding = explained.finding
+    if finding.metric == "longest_outage":
+        goal = f"keeps the longest outage below {format_seconds(finding.fields['threshold'])}"
+    else:
+        goal = f"prevents the main harm ({finding.title})"
+    yield Paragraph(f"The incident was simulated again with other settings, in search of one that {goal}.")
+    if explained.blame is Blame.BUG:
+        yield Paragraph("No setting fixes a bug. A setting can at most hide it.")
+    for section in _prevention(explained):
+        yield from section.blocks
+    if advice := _advice(explained):
+        assert incident.scenario is not None  # `explain` has loaded it
+        yield from _meanings(incident.scenario, advice)
+        if titles := _remaining(incident, explained):
+            yield Paragraph(f"The following may still happen: {listed(titles)}.")
+
+
+def _meanings(scenario: Scenario, advice: str) -> Iterator[Paragraph]:
+    """Yield the description of each parameter that the advice sets."""
+    for section, component in (("protocol", scenario.protocol), ("workload", scenario.workload)):
+        for field in fields(component.parameters) if component else ():
+            if f"{section}.{field.name}=" in advice:
+                yield Paragraph(f"What {section}.{field.name} means: {field.metadata['doc']}")
 
 
 # What happened --------------------------------------------------------------------------------------
@@ -297,11 +335,12 @@ def _prevention(explained: Explained) -> Iterator[Section]:
 def _conclusion(incident: Result, explained: Explained) -> Conclusion:
     """Return a paragraph that can stand alone, at the top of a page or in a post-mortem."""
     diagnosis, summary = explained.diagnosis, incident.summary
-    sentences = [explained.finding.text, *_causes(explained)]
+    names = [f"{fault.name} (fault {number})" for number, fault in enumerate(explained.faults, 1)]
+    sentences = [explained.finding.text, *_causes(explained, names)]
     label = "CONCLUSION"
     if diagnosis.necessary and not diagnosis.significant:
-        label, runs = "TENTATIVE", _of_runs(diagnosis.failures, diagnosis.runs)
-        sentences.append(f"It happened in {runs}, which is too few to rule out chance.")
+        label = "TENTATIVE"
+        sentences.append(_too_few(diagnosis))
     if explained.blame is not None:
         sentences.append(_BLAMES[explained.blame].format(protocol=summary.protocol))
     if setting := _advice(explained):
@@ -326,15 +365,21 @@ def _remaining(incident: Result, explained: Explained) -> list[str]:
     return [finding.title for finding in others if finding.severity in (Severity.UNSAFE, Severity.ERROR)]
 
 
-def _causes(explained: Explained) -> Iterator[str]:
-    """Yield the sentences that name the necessary faults."""
+def _too_few(diagnosis: Diagnosis) -> str:
+    return (
+        f"It happened in {_of_runs(diagnosis.failures, diagnosis.runs)}, which is too few to rule out chance."
+    )
+
+
+def _causes(explained: Explained, named: Sequence[str]) -> Iterator[str]:
+    """Yield the sentences that name the necessary faults. `named` has what to call each fault."""
     necessary = explained.diagnosis.necessary
     if not necessary:
         if fault := explained.finding.fields.get("fault"):
             yield f"In this run it began with: {fault}."
         yield _without_cause(explained)
         return
-    singles = _named(explained, [each.faults[0] for each in necessary if len(each.faults) == 1])
+    singles = [named[each.faults[0]] for each in necessary if len(each.faults) == 1]
     groups = [each for each in necessary if len(each.faults) > 1]
     # Otherwise a fault that is not needed by itself may have a share in it.
     is_complete = len(singles) + len(explained.diagnosis.irrelevant) == len(explained.faults)
@@ -347,7 +392,7 @@ def _causes(explained: Explained) -> Iterator[str]:
     elif singles:
         yield f"This needs all of these faults: {listed(singles)}."
     for index, group in enumerate(groups):
-        names = _named(explained, group.faults)
+        names = [named[fault] for fault in group.faults]
         if group.any_is_enough:
             yield f"Each of these faults can cause this by itself: {listed(names)}."
         elif singles or index:
@@ -364,10 +409,6 @@ def _without_cause(explained: Explained) -> str:
             runs = _of_runs(ablation.failures_without, explained.diagnosis.runs)
             return f"This also happens without any of the faults, in {runs}."
     return "No fault could be singled out as the cause."
-
-
-def _named(explained: Explained, indexes: Sequence[int]) -> list[str]:
-    return [f"{explained.faults[index].name} (fault {index + 1})" for index in indexes]
 
 
 def _advice(explained: Explained) -> str:

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { type Drawing, type Excerpt, type Part, counted, excerptHue, formatInstant, formatPeriod, hue, onHue } from './drawing';
-import { type Layout, type Row, clockTicks, fitting, layout, textWidth, ticks, useWidth } from './layout';
+import { type Band, type Layout, type Row, clockTicks, fitting, layout, textWidth, ticks, useWidth } from './layout';
 
 interface Props {
   drawing: Drawing;
@@ -35,7 +35,7 @@ export function Lanes({ drawing, fenced, open, onOpen, overlay, onBackground }: 
   return (
     <div class="lanes" ref={ref}>
       {g && (
-        <svg width={width} height={g.height} role="group" aria-label="Leadership over time"
+        <svg width={width} height={g.height} viewBox={`0 0 ${width} ${g.height}`} role="group" aria-label="Leadership over time"
           onPointerDown={(e) => e.target === e.currentTarget && onBackground?.()}>
           {run}
           {overlay?.(g)}
@@ -57,11 +57,8 @@ function Legend({ drawing, fenced }: { drawing: Drawing; fenced?: boolean }) {
     const name = condition || { leads: 'leader', follows: leadership < 0 ? 'not leading' : 'follower', campaigns: 'candidate', serves: 'leader of the servers', none: '' }[role];
     if (name !== 'not started' && !keys.has(name)) keys.set(name, <Segment x={0} to={22} y={7} part={part} thick={12} />);
   }
-  const band = (kind: string) => <g class={`band ${kind}`}><rect class="cap" y="1" width="22" height="12" rx="3" /></g>;
   const others: [name: string, isDrawn: unknown, symbol: ComponentChildren][] = [
-    ['outage', drawing.outages.length, band('none')],
-    ['split brain', drawing.split_brain.length, band('split-brain')],
-    ['anomaly or violation', drawing.anomalies.length, band('anomaly')],
+    ['outage', drawing.outages.length, <g class="band"><rect class="cap" y="1" width="22" height="12" rx="2" /></g>],
     ['store, in the colour of its newest writer', drawing.resources.length && drawing.owners.length, <rect y="1" width="22" height="12" fill={hue(0)} />],
     ['stale write', drawing.stale.length, <path class="stale-write" d="M11 0v14" />],
     ['write rejected by fencing', drawing.refused.length, <><path class="write-path" d="M11 0v11" /><path class="fence" d="M0 12h22" /></>],
@@ -72,7 +69,7 @@ function Legend({ drawing, fenced }: { drawing: Drawing; fenced?: boolean }) {
   return (
     <div class="legend" aria-hidden="true">
       {[...keys, ...others.filter(([, isDrawn]) => isDrawn).map(([name, , symbol]) => [name, symbol])].map(([name, symbol]) => <span><svg width="22" height="14">{symbol}</svg>{name}</span>)}
-      <p>Each leadership has its own colour, which its followers share.</p>
+      <p>Only the leader does the work. Each leadership has its own colour, which its followers share.</p>
       <p>{drawing.roles.map((role) => <span>{role}</span>)}</p>
     </div>
   );
@@ -125,38 +122,68 @@ function shortened(text: string, room: number): string {
   return `${characters.join('')}…`;
 }
 
-/** The labelled bands above the lanes: outages, split brain and other anomalies. */
+/** The outages above the lanes, and a row for each kind of harm below them. */
 function Annotations({ g, drawing }: { g: Layout; drawing: Drawing }) {
-  const bands = [
-    ...drawing.outages.map(([from, to, label, lasted, why]) => ({ kind: 'none', label, lasted, why, from, to })),
-    ...drawing.split_brain.map(([from, to, lasted]) => ({ kind: 'split-brain', label: 'split brain', lasted, why: '', from, to })),
-    ...drawing.anomalies.map(([at, label]) => ({ kind: 'anomaly', label, lasted: '', why: '', from: at, to: at })),
-  ].sort((a, b) => a.from - b.from);
-  let free = 0; // the x coordinate up to which labels have been placed
+  const outages = drawing.outages.map(([from, to, what, downtime, remarks]) => {
+    const labels = downtime ? [`downtime ${downtime}`, downtime] : [what];
+    if (remarks) labels.unshift(`downtime ${downtime}, ${remarks}`);
+    return { from, to, labels };
+  });
+  return <>
+    <Bands g={g} kind="none" y={g.top - 24} bands={outages} />
+    {g.harms.map((harm) => <Bands key={harm.y} g={g} {...harm} />)}
+  </>;
+}
+
+/** The width in pixels below which a band would be overlooked. */
+const VISIBLE = 5;
+
+/** One row of bands. Those of a harm reach up into the lanes. */
+function Bands({ g, kind, y, bands }: { g: Layout; kind: string; y: number; bands: Band[] }) {
+  const boxes = bands.map(({ from, to }) => {
+    const x = Math.min(g.x(from), g.width - VISIBLE);
+    return { x, w: Math.max(VISIBLE, g.x(to) - x) };
+  });
+  const labels = placeLabels(bands, boxes, g.width);
   return <>{bands.map((band, i) => {
-    const { kind, label, lasted, why, from, to } = band, x = g.x(from), w = Math.max(2, g.x(to) - x);
-    const length = lasted && ` ${lasted}`, reason = why && `: ${why}`;
-    // Split brain can overlap a failover. The shorter band is then drawn as a line without a label.
-    const under = bands.some((other) => other !== band && other.to - other.from > to - from && 2 * (Math.min(to, other.to) - Math.max(from, other.from)) > to - from);
-    const next = bands.slice(i + 1).find((other) => other.to > to), room = next ? g.x(next.from) : g.width;
-    // The label of a sliver would be taken for that of a longer band right beside it.
-    const crowded = w < 12 && bands.some((other) => other.kind === kind && other.to - other.from > to - from && g.x(other.from) - 12 < x + w && g.x(other.to) + 12 > x);
-    // Include the duration and the reason if they fit, inside the band or beside it.
-    const placement = under || crowded ? undefined : [label + length + reason, label + length, label].flatMap((text) => [
-      { text, x: x + w / 2, anchor: 'middle', fits: textWidth(text) + 10 < w, to: 0 },
-      { text, x: x - 5, anchor: 'end', fits: x - 6 - textWidth(text) > free, to: 0 },
-      { text, x: x + w + 5, anchor: 'start', fits: x + w + 8 + textWidth(text) < room && x >= free, to: textWidth(text) + 4 },
-    ]).find(({ fits }) => fits);
-    free = Math.max(free, x + w + 4 + (placement?.to ?? 0));
+    const { x, w } = boxes[i], label = labels[i];
     return (
-      <g class={`band ${kind}`} key={kind + from}>
-        <title>{`${label}${length}${reason}, ${formatPeriod(from, to, g.timeOfDay)}`}</title>
-        {kind !== 'none' && <rect class="tint" x={x} width={w} y={g.top - 6} height={(g.captions[0]?.y ?? g.bottom) - g.top + 6} />}
-        <rect class="cap" x={x} width={w} y={under ? g.top - 10 : g.top - 24} height={under ? 3 : 17} rx={Math.min(3, w / 2)} />
-        {placement && <text class={placement.anchor === 'middle' ? '' : 'beside'} x={placement.x} y={g.top - 11} text-anchor={placement.anchor}>{placement.text}</text>}
+      <g class={`band ${kind}`} key={band.from}>
+        <title>{`${band.labels[0]}, ${formatPeriod(band.from, band.to, g.timeOfDay)}`}</title>
+        {kind === 'split-brain' && <rect class="tint" x={x} width={w} y={g.top} height={y - g.top} />}
+        <rect class="cap" x={x} width={w} y={y} height="17" rx="2" />
+        {label && <text class={label.inside ? '' : 'beside'} x={label.x} y={y + 13}>{label.text}</text>}
       </g>
     );
   })}</>;
+}
+
+interface Box { x: number; w: number }
+interface Label extends Box { text: string; inside: boolean }
+
+/**
+ * Return a label for each band that has room for one, inside or beside it.
+ * The longest bands choose first, and all get their shortest label before any gets a longer one.
+ */
+function placeLabels(bands: Band[], boxes: Box[], width: number): (Label | undefined)[] {
+  const labels: (Label | undefined)[] = bands.map(() => undefined);
+  const place = (i: number, text: string): Label | undefined => {
+    const box = boxes[i], w = textWidth(text);
+    if (w + 10 < box.w) return { text, w, x: box.x + (box.w - w) / 2, inside: true };
+    // A label keeps its distance from other bands, so that it is not taken for theirs.
+    const others = [...boxes.filter((_, j) => j !== i), ...labels.filter((label, j) => label && j !== i)] as Box[];
+    const x = [box.x + box.w + 4, box.x - 4 - w].find((x) =>
+      x >= 0 && x + w <= width && others.every((other) => other.x > x + w + 12 || other.x + other.w < x - 12));
+    return x === undefined ? undefined : { text, w, x, inside: false };
+  };
+  const longestFirst = [...bands.keys()].sort((a, b) => bands[b].to - bands[b].from - (bands[a].to - bands[a].from));
+  for (const fromEnd of [1, 2, 3]) {
+    for (const i of longestFirst) {
+      const text = bands[i].labels.at(-fromEnd);
+      if (text) labels[i] = place(i, text) ?? labels[i];
+    }
+  }
+  return labels;
 }
 
 function Name({ g, row }: { g: Layout; row: Row }) {
@@ -175,7 +202,8 @@ function Lane({ g, row, drawing, parts }: { g: Layout; row: Row; drawing: Drawin
       {parts.filter((part) => exitReason(drawing, part)).map((part) => {
         // A process often restarts at once, so its label may cover the thin line that follows.
         const next = parts.find(([, role, , , from]) => from > part[4] && (role === 'leads' || role === 'none')), x = g.x(part[4]) + 16;
-        const label = fitting(['exited by itself', 'exited'], g.x(next?.[4] ?? drawing.end) - x, 12);
+        const fault = drawing.faults.find(([, , , lanes, from]) => from > part[4] && lanes.includes(part[0]));
+        const label = fitting(['exited by itself', 'exited'], g.x(Math.min(next?.[4] ?? drawing.end, fault?.[4] ?? drawing.end)) - x, 12);
         return label && <text class="exit" x={x} y={row.mid + 4}>{label}</text>;
       })}
     </g>
@@ -294,7 +322,7 @@ function ScreenReaderTable({ drawing }: { drawing: Drawing }) {
   const span = (from: number, to: number) => formatPeriod(from, to, drawing.time_of_day);
   const writes = (list: Drawing['stale'], what: string) => (list.length ? [`${counted(list.length, what)} ${span(list[0][1], list.at(-1)![1])}`] : []);
   const all = [
-    ...drawing.outages.map(([from, to, what, lasted, why]) => `${what}${lasted && ` of ${lasted}`} ${span(from, to)}${why && ` (${why})`}`),
+    ...drawing.outages.map(([from, to, what, downtime, remarks]) => [`${what} ${span(from, to)}`, downtime && `downtime ${downtime}`, remarks].filter(Boolean).join(', ')),
     ...drawing.split_brain.map(([from, to]) => `split brain ${span(from, to)}`),
     ...drawing.anomalies.map(([when, what]) => `${what} ${span(when, when)}`), ...writes(stale, 'stale write'), ...writes(refused, 'refused write'),
     ...drawing.faults.filter(([, , description]) => description).map(([, , description, , from, to]) => `${description} ${span(from, to)}`),

@@ -35,8 +35,8 @@ export interface Drawing {
   owners: [leadership: number, from: number][];
   faults: Fault[];
   roles: string[];
-  /** Durations are text, so that they equal the summary's. An outage that did not end has none. */
-  outages: [from: number, to: number, what: string, length: string, why: string][];
+  /** Durations are text, so that they equal the summary's. A run that never had a leader has none. */
+  outages: [from: number, to: number, what: string, downtime: string, remarks: string][];
   split_brain: [from: number, to: number, length: string][];
   stale: [lane: number, at: number][];
   refused: [lane: number, at: number][];

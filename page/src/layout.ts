@@ -5,9 +5,13 @@ import { type Drawing, type Fault, formatInstant } from './drawing';
 export interface Row { name: string; kind: 'node' | 'server' | 'store'; y: number; height: number; mid: number }
 /** A row below the lanes for a fault that the user has described, with each of its occurrences. */
 export interface Caption { description: string; y: number; occurrences: Fault[] }
+/** A period with its labels, the most complete first. */
+export interface Band { from: number; to: number; labels: string[] }
+/** A row below the lanes for one kind of harm. Below them, it does not move the lanes when it comes and goes in `play`. */
+export interface HarmRow { kind: 'split-brain' | 'anomaly'; y: number; bands: Band[] }
 export interface Layout {
   end: number; width: number; height: number; left: number; top: number; bottom: number; rows: Row[]; narrow: boolean;
-  captions: Caption[]; timeOfDay: number | null;
+  harms: HarmRow[]; captions: Caption[]; timeOfDay: number | null;
   /** Whether the names stand above their lanes, because they are too long to stand beside them. */
   namesAbove: boolean;
   x(us: number): number;
@@ -16,7 +20,7 @@ export interface Layout {
   lane(y: number): number;
 }
 
-const HEIGHT = { node: 48, server: 18, store: 30, name: 16, caption: 26 };
+const HEIGHT = { node: 48, server: 18, store: 30, name: 16, harm: 21, caption: 26 };
 const MANY_NODES = 9; // with this many contenders, lanes are low and faults have no labels
 
 const ruler = document.createElement('canvas').getContext('2d')!;
@@ -37,6 +41,17 @@ export function margin(names: string[], width: number): { left: number; namesAbo
   return { left: Math.max(width < 560 ? 30 : 52, Math.ceil(needed)), namesAbove: false };
 }
 
+function harmsOf({ split_brain, stale, anomalies }: Drawing): Omit<HarmRow, 'y'>[] {
+  const harms: Omit<HarmRow, 'y'>[] = [];
+  if (split_brain.length) {
+    harms.push({ kind: 'split-brain', bands: split_brain.map(([from, to, lasted]) => ({ from, to, labels: [`split brain ${lasted}`, 'split brain'] })) });
+  }
+  // Only the first occurrence of these is marked, since there may be good times between it and the last.
+  if (stale.length) anomalies = [[stale[0][1], 'stale writes'], ...anomalies];
+  for (const [at, what] of anomalies) harms.push({ kind: 'anomaly', bands: [{ from: at, to: at, labels: [what] }] });
+  return harms;
+}
+
 export function layout(drawing: Drawing, width: number): Layout {
   const narrow = width < 560, right = narrow ? 4 : 12, top = 32;
   // Unlike a name that the user chose, the default one does not say what the lane is.
@@ -52,6 +67,8 @@ export function layout(drawing: Drawing, width: number): Layout {
     rows.push({ name, kind, y, height, mid: y + (height === HEIGHT.node ? 30 : height / 2) });
     y += height;
   });
+  const harms = harmsOf(drawing).map((harm, i) => ({ ...harm, y: y + 2 + i * HEIGHT.harm }));
+  y += harms.length * HEIGHT.harm;
   const captions = new Map<number, Caption>();
   for (const fault of drawing.faults) {
     const [number, , description] = fault;
@@ -64,7 +81,7 @@ export function layout(drawing: Drawing, width: number): Layout {
   const scale = (width - left - right) / drawing.end;
   return {
     end: drawing.end, width, left, top, rows, narrow, bottom: y, height: y + 24,
-    captions: [...captions.values()], timeOfDay: drawing.time_of_day, namesAbove,
+    harms, captions: [...captions.values()], timeOfDay: drawing.time_of_day, namesAbove,
     x: (us) => left + us * scale,
     at: (x) => (x - left) / scale,
     lane: (py) => rows.findIndex((row) => row.kind === 'node' && py >= row.y && py < row.y + row.height),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import combinations
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +14,9 @@ from analysis.sweep import gather
 from leadersim import run
 from sim.trace.records import Violated
 from tests.e2e.browsing import Page
+from tests.support.paths import ROOT
 
+PAYOUTS = ROOT / "tests" / "data" / "payouts.yaml"
 NODES = ("n1", "n2", "n3", "n4", "n5")
 EVIL = "<script>window.pwned = true</script><img src=x onerror='window.pwned = true'>"
 
@@ -140,3 +143,23 @@ def test_fits_a_phone(browser: Any, file: Path) -> None:
 
     assert opened.page.evaluate("document.documentElement.scrollWidth") <= 390
     assert opened.complaints == []
+
+
+@pytest.mark.parametrize("width", [390, 1000])
+def test_labels_do_not_collide_and_a_short_split_brain_is_seen(
+    browser: Any, tmp_path: Path, width: int
+) -> None:
+    """Within half a minute of twenty there are an outage, split brain, stale writes and duplicate jobs."""
+    (tmp_path / "payouts.html").write_text(report(run(PAYOUTS)))
+    opened = Report(browser, (tmp_path / "payouts.html").as_uri(), viewport={"width": width, "height": 800})
+    boxes = [label.bounding_box() for label in opened.page.locator(".lanes > svg text").all()]
+    split_brain = opened.page.locator(".band.split-brain")
+
+    for one, other in combinations(boxes, 2):
+        assert any(
+            one[start] + one[size] <= other[start] or other[start] + other[size] <= one[start]
+            for start, size in (("x", "width"), ("y", "height"))
+        )
+    assert split_brain.locator(".cap").bounding_box()["width"] >= 4
+    assert split_brain.locator("text").text_content() == "split brain 10.0 s"
+    assert opened.page.locator(".band.anomaly text").count() == 2

@@ -82,8 +82,8 @@ def record(bug: Bug) -> Recording:
     releases = {version: run_release(bug, version) for version in (*bug.introduced, bug.affected, bug.fixed)}
     lanes = []
     if seeds := releases[bug.affected].with_symptom:
-        records = leadersim.run(from_dict(bug.scenario), seed=seeds[0]).records
-        lines = picture(records, WIDTH, unicode=True, with_faults=True)
+        facts = leadersim.run(from_dict(bug.scenario), seed=seeds[0]).metrics.facts
+        lines = picture(facts, WIDTH, unicode=True, with_faults=True)
         lanes = ["".join(text for text, _ in line).rstrip() for line in lines]
     return Recording(checksum(bug), releases, lanes)
 

@@ -12,13 +12,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
+from analysis.answers.downtime import downtime_of, remarks_on
 from analysis.answers.finding import CODE_OF_ANOMALY, Finding
 from analysis.formatting import format_duration
 from analysis.measures.facts import Facts
 from analysis.measures.leaderships import Leadership, leaderships
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import end_ns, fault_spans, nodes_of, started, state_spans
-from analysis.measures.timeline import OutageReason
 from sim.trace.records import (
     AnomalyDetected,
     Campaigned,
@@ -146,45 +146,32 @@ def _abridged(nodes: Sequence[str]) -> str:
 
 @dataclass(frozen=True, slots=True)
 class OutageBand:
-    """A period in which some client was not served, with its name, its duration and its reason in words.
-
-    The reason is "" if the clients mainly waited for an election.
-    """
+    """A period in which some client was not served, with its name, its downtime and remarks on that."""
 
     from_ns: int
     to_ns: int
     what: str
-    length: str = ""
-    why: str = ""
-
-
-_OUTAGE_REASONS = {
-    OutageReason.NO_QUORUM: "no quorum",
-    OutageReason.NO_ELECTION: "no election possible",
-    OutageReason.UNREACHABLE: "leader not reachable",
-    OutageReason.NO_STORE: "store not reachable",
-    OutageReason.STALLED: "writes stalled",
-    OutageReason.FAILING: "a leader, but no answers",
-}
+    recovered: bool = False
+    downtime: str = ""
+    remarks: str = ""
 
 
 def outages(facts: Facts) -> list[OutageBand]:
-    """Return the outages, or the whole run if no leader ever served. A censored one shows no duration."""
+    """Return the outages, or the whole run if no leader ever served."""
     if facts.first_leader_ns is None:
         what = "the leader never served" if facts.of(Led) else "never had a leader"
         return [OutageBand(0, facts.duration_ns, what)]
-    periods = []
+    bands = []
     for each in facts.outages:
-        what, length = ("partial outage" if each.is_partial else "outage"), ""
         if each.recovered:
-            length = format_duration(each.duration_ns)
+            what = "outage"
         elif facts.was_stopped or facts.timeline.moments[-1].reached:
-            what = f"{what} until the end"
+            what = "outage until the end"
         else:
             what = "not recovered"
-        why = _OUTAGE_REASONS[each.main_reason] if each.main_reason else ""
-        periods.append(OutageBand(each.from_ns, each.to_ns, what, length, why))
-    return periods
+        remarks = "; ".join(remarks_on(each))
+        bands.append(OutageBand(each.from_ns, each.to_ns, what, each.recovered, downtime_of(each), remarks))
+    return bands
 
 
 # Faults ------------------------------------------------------------------------------------------
@@ -262,7 +249,7 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
             for hit in strikes(records)
         ],
         "roles": roles(records),
-        "outages": [[*_times(period), period.what, period.length, period.why] for period in outages(facts)],
+        "outages": [[*_times(band), band.what, band.downtime, band.remarks] for band in outages(facts)],
         "split_brain": [[*_times(each), format_duration(each.duration_ns)] for each in facts.split_brain],
         "stale": [[lane[r.node], _us(r.at_ns)] for r in judged if r.is_stale],
         "refused": [[lane[r.node], _us(r.at_ns)] for r in judged if not r.accepted],

@@ -10,6 +10,7 @@ from analysis.answers.finding import violation_code
 from analysis.answers.lanes import NOBODY, LaneSegment, parts, roles
 from analysis.formatting import filled, format_duration, format_time_of_day, round_steps
 from analysis.grouping import group_by
+from analysis.measures.facts import Facts
 from analysis.measures.state_history import FaultSpan, end_ns, fault_spans, nodes_of, started
 from sim.trace.records import FaultStarted, LinksCut, Record, Violated
 
@@ -211,13 +212,15 @@ def _labels_fit(step: int, scale: Scale) -> bool:
 # The whole picture ----------------------------------------------------------------------------------
 
 LANES_MAX = 40
+_MARKS = {"^": "split brain", "!": "invariant violated"}
 COLUMNS_MIN, COLUMNS_MAX = 20, 400
 Line = list[tuple[str, str]]
 """The stretches of a line of text, each with its rich style."""
 
 
-def picture(records: Sequence[Record], width: int, unicode: bool, with_faults: bool) -> Iterator[Line]:
+def picture(facts: Facts, width: int, unicode: bool, with_faults: bool) -> Iterator[Line]:
     """Yield the lines of the lanes, their time axis and their legend, within `width` columns."""
+    records = facts.run.records
     names = [*nodes_of(records), "faults"] if with_faults else nodes_of(records)
     margin = max(map(len, names)) + 2
     scale = Scale.of(records, min(COLUMNS_MAX, max(COLUMNS_MIN, width - margin - 1)))
@@ -234,15 +237,25 @@ def picture(records: Sequence[Record], width: int, unicode: bool, with_faults: b
         yield [(f"and {len(by_node) - LANES_MAX} more nodes", "")]
     states = {cell.state for lane in by_node.values() for cell in lane}
     keys = [f"{symbols[state]} {state.name}" for state in STATES[:-1] if state in states]
-    if broken := violations(records, scale):
-        marks = "".join("!" if column in broken else " " for column in range(scale.columns))
-        yield [(" " * margin, ""), (marks, "bold red")]
-        keys.append("! invariant violated")
+    marks: dict[int, str] = {}
+    for incident in facts.split_brain:
+        marks |= dict.fromkeys(range(scale.column(incident.from_ns), scale.column(incident.to_ns) + 1), "^")
+    marks |= dict.fromkeys(violations(records, scale), "!")
+    if marks:
+        row = "".join(marks.get(column, " ") for column in range(scale.columns))
+        yield [(" " * margin, ""), (row, "bold red")]
+        keys += [f"{mark} {meaning}" for mark, meaning in _MARKS.items() if mark in row]
     yield from _legend(keys, width)
     if len(named := roles(records)) > 1:
         yield from _legend(named, width)
     for key in fault_keys(faults, records):
         yield [(key, "")]
+
+
+def plain_picture(facts: Facts) -> str:
+    """Return the lanes as text without colours, for a document that cannot draw them."""
+    lines = picture(facts, 100, unicode=False, with_faults=False)
+    return "\n".join("".join(text for text, _ in line).rstrip() for line in lines)
 
 
 def _legend(entries: Sequence[str], width: int) -> list[Line]:

@@ -9,7 +9,7 @@ import click
 
 from analysis.formatting import format_value
 from leadersim._cli.options import Request
-from leadersim._cli.output.console import Exit, color_option, json_of, read_seed, rendered
+from leadersim._cli.output.console import Exit, color_option, import_matplotlib, json_of, read_seed, rendered
 from leadersim._cli.output.progress import Line
 from sim.files import check_writable
 
@@ -67,6 +67,7 @@ def explain(
     if explained.finding is None:
         return Exit.INCONCLUSIVE
     if out is not None:  # last, so that a full disk does not cost the explanation
+        import_matplotlib()
         explained.write(out)
     return Exit.PASS
 

@@ -47,12 +47,15 @@ def check_out(out: Path | None) -> None:
 
 
 def write_document(out: Path, sources: Sequence[Result | Sweep]) -> None:
-    """Write the report on some results as a page, or what the terminal shows of them as Markdown."""
-    if out.suffix.lower() == ".html":
-        import_matplotlib()
-        from analysis.report import report
+    """Write the report on some results as a page or as Markdown. Of many runs, that has only the screen."""
+    import_matplotlib()
+    from analysis.report import of_only_run, report
+    from analysis.tables.per_run import sweeps
 
+    if out.suffix.lower() == ".html":
         write_text(out, report(sources))
+    elif len(sources) == 1 and (incident := of_only_run(sweeps(sources)[0])):
+        write_answers(out, [incident])
     else:
         write_answers(out, [source._answer() for source in sources])
 

@@ -116,12 +116,12 @@ def test_a_violation_names_the_assumption_that_was_broken() -> None:
 
 
 def test_report_opens_on_the_story() -> None:
-    """What happened, the lanes, and the election after the first failover, though no message was kept."""
+    """The lanes come first, with the election after the first failover, though no message was kept."""
     found = run("leader-crash")
     page = report([found])
     (data,) = viewer_data(page)
     ((index, messages),) = data["messages"]
-    parts = ["</h1>", 'class="conclusion', "election time</th>", "n5 crashed", "<leader-lanes>", "<details>"]
+    parts = ["</h1>", "<leader-lanes>", 'class="conclusion', "n5 crashed", "<details>", "election time</th>"]
 
     assert [page.index(part) for part in parts] == sorted(map(page.index, parts))
     assert index == 1
@@ -162,11 +162,14 @@ def test_run_in_which_nothing_happened_has_a_report() -> None:
     assert viewer_data(page)[0]["outages"] == [[0, 1_000_000, "never had a leader", "", ""]]
 
 
-def test_an_outage_that_did_not_end_has_no_duration_in_the_lanes() -> None:
+def test_an_outage_that_did_not_end_has_only_a_lower_bound_in_the_lanes() -> None:
     """The leaders crash at 10 s and at 25 s of 30 s."""
     (data,) = viewer_data(report(three_elections()))
 
-    assert [outage[2:4] for outage in data["outages"]] == [["outage", "0.28 s"], ["not recovered", ""]]
+    assert [outage[2:4] for outage in data["outages"]] == [
+        ["outage", "0.28 s"],
+        ["not recovered", "at least 5.0 s"],
+    ]
 
 
 def test_metrics_are_shown_in_their_units() -> None:

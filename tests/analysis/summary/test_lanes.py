@@ -7,9 +7,11 @@ from typing import Any
 
 import pytest
 
+from analysis.answers.downtime import REASONS
 from analysis.answers.lanes import drawing, first_anomalies, outages, parts, roles, strikes
 from analysis.answers.lanes.messages import HIDDEN, messages
 from analysis.examples import split_brain, three_elections
+from analysis.measures.timeline import OutageReason
 from leadersim import run
 from protocols.api import MS
 from sim.trace.records import AnomalyDetected, Message, Saved, Synced, TimerFired
@@ -121,7 +123,7 @@ def test_an_outage_with_a_leader_says_why() -> None:
         run(SHORT | {"workload": {"name": "database-primary"}, "faults": [fault]}).metrics.facts
     )
 
-    assert outage.why == "leader not reachable"
+    assert outage.remarks.endswith(REASONS[OutageReason.UNREACHABLE].clause)
 
 
 def test_only_serious_anomalies_are_marked_in_red() -> None:

@@ -70,7 +70,7 @@ def test_one_run_names_the_cause_the_duration_and_the_period() -> None:
         "writes": ["not checked, since no workload writes"],
     }
     assert (event.at_ns, event.what) == (4 * S, run.metrics.facts.faults[0].start.event)
-    assert event.effects == (f"{'n2'} elected after {format_seconds(0.9)}",)
+    assert event.effects == (f"downtime {format_seconds(0.9)}", "n2 leads")
 
 
 def test_an_unrecovered_outage_is_never_a_duration() -> None:
@@ -383,7 +383,7 @@ def test_a_tie_goes_to_the_configuration_without_anomalies() -> None:
     assert finding_of(missing, "missed-job").title in conclusion(comparison)
 
 
-def test_downtime_that_two_changes_share_is_marked() -> None:
+def test_downtime_that_two_changes_share_is_told_once() -> None:
     """n2 is deposed before it serves, and n3 serves from 8 s. The two downtimes must not be added."""
     deposed = [Led(5 * S, "n2", 2), Followed(6 * S, "n2", 2, "higher term")]
     run = ten_seconds(*failover(None), *deposed, Led(7 * S, "n3", 3), Served(8 * S, "n3", 3))
@@ -391,4 +391,4 @@ def test_downtime_that_two_changes_share_is_marked() -> None:
 
     assert (run.leader_changes["downtime_s"].tolist(), run.metrics["downtime"]) == ([4, 3], 4)
     assert f"downtime {format_seconds(4)}" in first.effects
-    assert f"downtime {format_seconds(3)}, in the same outage" in second.effects
+    assert not any("downtime" in effect or "outage" in effect for effect in second.effects)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from analysis.answers.lanes.text import STATES, Scale, lanes, violations
+from analysis.answers.lanes.text import STATES, Scale, lanes, plain_picture, violations
 from analysis.measures.state_history import STATES as NAMES
 from sim.trace.records import (
     Campaigned,
@@ -20,8 +20,8 @@ from sim.trace.records import (
     RunEnded,
     Started,
 )
-from tests.support.cli_fakes import NODES, S, all_started, begun, leader_crash, violated
-from tests.support.handmade_runs import assessed
+from tests.support.cli_fakes import NODES, S, all_started, begun, leader_crash, result, violated
+from tests.support.handmade_runs import assessed, elected
 
 
 def drawn(records: list[Record], columns: int = 10) -> dict[str, str]:
@@ -162,3 +162,11 @@ def test_end_of_the_run_is_in_the_last_column(at_ns: int, column: int) -> None:
 def test_run_without_length_has_a_chart() -> None:
     """A run that stopped at once must not cause a division by zero."""
     assert drawn([begun(), RunEnded(0, "stopped")], 3) == dict.fromkeys(NODES, "   ")
+
+
+def test_a_split_brain_that_is_shorter_than_a_column_is_marked() -> None:
+    """n1 leads on for 1 ms after n2 has been elected in the same term."""
+    run = result(ten_seconds(*elected(4 * S, "n2", 1), Followed(4 * S + 10**6, "n1", 1, "lease lost")))
+
+    assert "^" in [line.strip() for line in plain_picture(run.metrics.facts).splitlines()]
+    assert "^" not in plain_picture(result(ten_seconds()).metrics.facts)

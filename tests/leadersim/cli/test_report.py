@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from leadersim import read, run
+from leadersim import run
 from leadersim._cli import status
 from tests.support.program import leadersim
 
@@ -85,12 +85,15 @@ def test_result_that_is_not_there_is_named(tmp_path: Path, capsys: Capture) -> N
     )
 
 
-def test_markdown_has_the_verdict(folder: Path, tmp_path: Path) -> None:
-    """The file has the Markdown that the saved result gives in Python."""
+def test_markdown_of_a_run_has_the_order_of_its_page(folder: Path, tmp_path: Path) -> None:
+    """The lanes as text, the verdict, the four parts, and the folded details."""
     out = tmp_path / "report.md"
 
     assert status(["report", str(folder), "-o", str(out)]) == 0
-    assert out.read_text("utf-8") == read(folder).as_markdown()
+    text = out.read_text("utf-8")
+    assert text.index("```") < text.index("**PASSED**") < text.index("### ")
+    assert text.partition("<details>")[0].count("\n### ") == 4
+    assert text.count("<details>") == text.count("</details>") > 1
 
 
 @pytest.mark.slow

@@ -41,11 +41,11 @@ def test_results_come_first_and_lanes_only_on_a_terminal() -> None:
     lines, watched = shown(run, verbose=False), shown(run, Look(watched=True), verbose=False)
 
     assert squeezed(lines[3:6]) == [
+        "downtime 2.0 s of 8.0 s (availability 75%)",
         "election time 2.0 s",
         "split brain none",
-        "downtime 2.0 s of 8.0 s (availability 75%)",
     ]
-    assert "5.0 s n1 crashed n2 elected after 2.0 s" in squeezed(lines)
+    assert "5.0 s n1 crashed downtime 2.0 s; n2 leads" in squeezed(lines)
     assert (lines[-3].split()[0], "--seeds 100" in lines[-1]) == ("PASSED", True)
     assert [line[:2] for line in watched if line.startswith(NODES)] == list(NODES)
     assert not [line for line in lines if line.startswith(NODES)]

@@ -1,0 +1,285 @@
+"""The page of one run, for someone who was not there. `run` and `explain` both write it.
+
+It begins with the picture and the verdict. Four parts follow in plain words: what happened, for how long,
+what was harmed, and what would have prevented it. All else is folded away, except for warnings.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from operator import attrgetter
+
+from analysis.answers import (
+    Answer,
+    Block,
+    Code,
+    Column,
+    Conclusion,
+    Finding,
+    Lanes,
+    Paragraph,
+    Section,
+    Severity,
+    Step,
+    Table,
+)
+from analysis.answers.downtime import downtime_of, remarks_on
+from analysis.findings import ANOMALY_CODES
+from analysis.formatting import (
+    capitalised,
+    counted,
+    format_duration,
+    format_instant,
+    format_percent,
+    format_seconds,
+    format_share,
+    listed,
+)
+from analysis.measures.facts import Facts
+from analysis.measures.metrics import Metrics
+from analysis.measures.outages import Outage
+from analysis.summary.events import events_table, store_name
+from analysis.summary.runs import anomaly_title
+from analysis.summary.summary import explaining
+
+_EVENTS_MAX = 12
+_ALL_EVENTS_MAX = 500
+_OUTAGES_MAX = 6
+_HARMS = (
+    *ANOMALY_CODES.values(), "anomaly", "subscriber-outdated", "fenced-split-brain", "job-overlap",
+    "split-brain-at-end",
+)  # fmt: skip
+"""The findings that report harm, besides those that are unsafe or errors."""
+_NOTES_ON_DOWNTIME = (
+    "quorum-lost", "failover-impossible", "leader-never-served", "first-leader-disturbed",
+    "only-leadership-measured", "rare-requests",
+)  # fmt: skip
+_NOTES_ON_HARM = ("writes-not-replicated", "asynchronous-replication")
+_LEFT_OPEN_BY = {
+    "split_brain_time": ("ended-too-early",),
+    "stale_writes": ("ended-too-early", "stale-writes-pending", "nothing-written"),
+}
+"""The findings with which it proves nothing that a metric is 0."""
+_SIMULATION = (
+    "This is a simulation, and no record of a real system. It shows one run; with other timing, the same "
+    "faults can have another outcome."
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Analysis:
+    """What `explain` has found out by simulating a run again.
+
+    Attributes:
+        finding: What it explains.
+        cause: The sentences that name the faults that were needed for it.
+        prevention: What would have prevented it, at which price.
+        details: Folded sections with the evidence.
+        steps: What the reader can do next.
+    """
+
+    finding: Finding
+    cause: str
+    prevention: Sequence[Block]
+    details: Sequence[Block]
+    steps: Sequence[Step]
+
+
+def incident_page(
+    picture: Lanes, answer: Answer, details: Sequence[Block], analysis: Analysis | None = None
+) -> Answer:
+    """Return the page of a run.
+
+    Args:
+        picture: The lanes of the run.
+        answer: What its summary says, with the steps of the run.
+        details: Further folded sections.
+        analysis: What `explain` has found out, if it has been asked.
+    """
+    metrics, facts, findings = picture.metrics, picture.metrics.facts, answer.findings
+    if analysis is None:
+        prevention = list(_without_search(facts, answer.steps))
+    else:
+        prevention = list(analysis.prevention)
+        details = [*analysis.details, *details]
+        answer = replace(answer, steps=list(dict.fromkeys([*analysis.steps, *_replay(answer.steps)])))
+    happened = events_table(facts, _EVENTS_MAX, brief=True)
+    blocks = [
+        Section("What happened", happened or [Paragraph("No fault struck, and the leader did not change.")]),
+        Section("For how long", [*_downtime(metrics), *_notes(findings, _NOTES_ON_DOWNTIME)]),
+        Section("What was harmed", [*_harm(metrics, findings), *_notes(findings, _NOTES_ON_HARM)]),
+        Section("What would have prevented it", prevention),
+        Section(
+            "Details for engineers",
+            [*_for_engineers(facts, answer), *details, *_commands(answer.steps)],
+            folded=True,
+        ),
+    ]
+    subject = [*(each for each in answer.subject if not each.minor), Paragraph(_SIMULATION, minor=True)]
+    warnings = [finding for finding in answer.listed if finding.is_serious and not _is_harm(finding)]
+    conclusion = answer.conclusion and _conclusion(answer.conclusion, metrics, analysis)
+    return Answer(answer.title, subject, (), blocks, warnings, conclusion, picture=picture)
+
+
+def _conclusion(verdict: Conclusion, metrics: Metrics, analysis: Analysis | None) -> Conclusion:
+    """Return the verdict in the user's names, followed by the cause if that is known."""
+    sentences = [_in_own_names(verdict.finding, metrics) if verdict.finding else "", verdict.text]
+    label = verdict.label
+    if analysis is not None:
+        if analysis.finding.code != (verdict.finding and verdict.finding.code):  # say whose cause it is
+            sentences.append(_subject(analysis.finding, metrics))
+        sentences.append(analysis.cause)
+        if verdict.status == "pass":  # an incident that is worth explaining is nothing that one passes
+            label = "CONCLUSION"
+    return Conclusion(verdict.status, label, " ".join(filter(None, sentences)))
+
+
+def _subject(finding: Finding, metrics: Metrics) -> str:
+    """Return the sentence that says what `explain` has explained, or "" if there is only one candidate."""
+    facts = metrics.facts
+    if finding.metric != "longest_outage":
+        return _in_own_names(finding, metrics)
+    if len(facts.outages) == 1:
+        return ""
+    longest = max(facts.outages, key=attrgetter("duration_ns"))
+    return f"The longest outage began at {_time(longest.from_ns, facts)}."
+
+
+def _time(at_ns: int, facts: Facts) -> str:
+    return format_instant(at_ns, facts.start.time_of_day_ns)
+
+
+def _notes(findings: Sequence[Finding], codes: Sequence[str]) -> list[Paragraph]:
+    return [Paragraph(str(finding), minor=True) for finding in findings if finding.code in codes]
+
+
+# For how long ---------------------------------------------------------------------------------------
+
+
+def _downtime(metrics: Metrics) -> Iterator[Block]:
+    facts, outages = metrics.facts, metrics.facts.outages
+    if metrics["availability"] is None:
+        yield Paragraph("The downtime was not measured.")
+        return
+    period = f"from {_time(facts.period[0], facts)} to {_time(facts.period[1], facts)}"
+    if not facts.downtime_ns and not outages:
+        yield Paragraph(f"There was no downtime {period}.")
+        return
+    total = f"The downtime was {format_duration(facts.downtime_ns)}"
+    if outages:
+        total += f", in {counted(len(outages), 'outage')}"
+    share = format_percent(metrics["availability"])
+    if facts.has_workload:
+        yield Paragraph(f"{total}. The service was available {share} of the time {period}.")
+    else:
+        yield Paragraph(f"{total}. There was a leader {share} of the time {period}.")
+    longest = sorted(outages, key=attrgetter("downtime_ns"), reverse=True)[:_OUTAGES_MAX]
+    rows = []
+    for outage in sorted(longest, key=attrgetter("from_ns")):
+        cause = "; ".join([_cause(outage), *remarks_on(outage)])
+        rows.append([_time(outage.from_ns, facts), downtime_of(outage), cause])
+    yield Table([Column("from", "number"), Column("downtime", "number"), Column("cause")], rows)
+    if len(rows) < len(outages):
+        yield Paragraph(f"These are the {len(rows)} outages with the most downtime.", minor=True)
+    if any(outage.is_partial for outage in longest):
+        yield Paragraph("Downtime is the time that the average client was not served.", minor=True)
+
+
+def _cause(outage: Outage) -> str:
+    if outage.fault:
+        return outage.fault.description or outage.fault.noun
+    return "no fault" if outage.cause == "none" else outage.cause
+
+
+# What was harmed ------------------------------------------------------------------------------------
+
+
+def _is_harm(finding: Finding) -> bool:
+    return finding.severity in (Severity.UNSAFE, Severity.ERROR) or finding.code in _HARMS
+
+
+def _harm(metrics: Metrics, findings: Sequence[Finding]) -> Iterator[Block]:
+    facts = metrics.facts
+    harms = [_in_own_names(finding, metrics) for finding in findings if _is_harm(finding)]
+    if share := metrics["failed_writes"]:
+        timeout = format_duration(facts.start.client_timeout_ns)
+        harms.append(f"{format_share(share)} of the requests failed, were lost or took over {timeout}.")
+    yield from map(Paragraph, harms or ["No harm was found, apart from any downtime."])
+    titles = {"split_brain_time": "split brain (two leaders that act at once)"} | {
+        name: anomaly_title(name) for name in ANOMALY_CODES
+    }
+    codes = {finding.code for finding in findings}
+    absent, unchecked = [], []
+    for name, title in titles.items():
+        is_open = not codes.isdisjoint(_LEFT_OPEN_BY.get(name, ()))
+        if name == "stale_writes" and metrics["same_term"]:  # a store cannot tell such leaders apart
+            is_open = True
+        if metrics[name] == 0 and not is_open:
+            absent.append(title)
+        elif metrics[name] == 0 or (metrics[name] is None and name in ("stale_writes", "lost_writes")):
+            unchecked.append(title)
+    if absent:
+        yield Paragraph(f"Checked, and not found: {listed(absent)}.")
+    if unchecked:
+        yield Paragraph(f"This simulation cannot tell whether there were {listed(unchecked, 'or')}.")
+
+
+def _in_own_names(finding: Finding, metrics: Metrics) -> str:
+    """Return the text of a finding, with the nodes and times that the catalogue does not know."""
+    facts = metrics.facts
+    if finding.code == "lost-write" and (period := metrics["lost_write_period"]):
+        return f"{finding} It had confirmed them over a period of {format_seconds(period)}."
+    if finding.code == "stale-write" and facts.stale_writes:
+        writes = facts.stale_writes
+        nodes = listed(list(dict.fromkeys(write.node for write in writes)))
+        accepted = f"{store_name(writes[0].resource)} accepted {counted(len(writes), 'write')}"
+        return capitalised(f"{accepted} from {nodes}, which had already been replaced as leader.")
+    if finding.code == "split-brain":
+        nodes = listed(list(dict.fromkeys(node for each in facts.split_brain for node in each.nodes)))
+        duration = format_seconds(finding.fields["duration"])
+        return f"For {duration}, more than one node acted as leader (split brain): {nodes}."
+    return str(finding)
+
+
+# What would have prevented it -----------------------------------------------------------------------
+
+
+def _replay(steps: Sequence[Step]) -> list[Step]:
+    return [step for step in steps if step.label == "replay"]
+
+
+def _without_search(facts: Facts, steps: Sequence[Step]) -> Iterator[Block]:
+    """Yield the usual remedy, if the run knows one, and the command that searches for others."""
+    if not facts.outages and all(step.label != "why" for step in steps):
+        yield Paragraph("This run had no outage, and no harm whose cause could be searched for.")
+        return
+    for step in steps:
+        if step.label == "fix":
+            yield Paragraph(f"The usual remedy is this. {step.text}")
+    text = "No change was tested for this page."
+    if replay := _replay(steps):
+        yield Paragraph(
+            f"{text} This command searches for one, and adds the cause, the remedy and its price:"
+        )
+        yield Code(f"{explaining(replay[0].command)} -o post-mortem.html")
+    else:
+        yield Paragraph(f"{text} `leadersim explain` searches for one, and adds the cause and the price.")
+
+
+# Details --------------------------------------------------------------------------------------------
+
+
+def _for_engineers(facts: Facts, answer: Answer) -> Iterator[Section]:
+    system = [each for each in answer.subject if each.minor]
+    yield Section("The system and its results", [*system, *answer.figures], folded=True)
+    if events := events_table(facts, _ALL_EVENTS_MAX):
+        yield Section("All events", events, folded=True)
+    if rows := [[finding.severity, str(finding), finding.code] for finding in answer.findings]:
+        table = Table([Column(), Column(), Column()], rows)
+        yield Section("Findings and notes", [table, *answer.details], folded=True)
+
+
+def _commands(steps: Sequence[Step]) -> Iterator[Section]:
+    if rows := [[step.label, f"{step.text} {step.command}".strip()] for step in steps]:
+        yield Section("Commands", [Table([Column(), Column()], rows)], folded=True)

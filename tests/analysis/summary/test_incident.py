@@ -1,0 +1,122 @@
+"""The page of one run: what stands above the fold, and that its picture agrees with its tables."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+
+import pytest
+
+import leadersim
+from analysis.answers import Answer, Finding, Lanes, Section, Severity, Table, markdown
+from analysis.answers.catalogue import catalogue
+from analysis.answers.lanes import drawing
+from analysis.formatting import format_seconds
+from analysis.summary import incident
+from analysis.summary.events import events
+from leadersim import Result
+from sim.trace.records import AnomalyTotal
+from tests.property import generated_scenarios as generated
+from tests.support.cli_fakes import S
+from tests.support.handmade_summaries import failover, ten_seconds
+from tests.support.paths import ROOT
+
+PAYOUTS = ROOT / "tests" / "data" / "payouts.yaml"
+
+
+def page_of(run: Result, *more: Finding) -> Answer:
+    """Return the page of a run that also has some further findings."""
+    answer = run._answer()
+    return incident.incident_page(Lanes(run.metrics), replace(answer, findings=[*answer.findings, *more]), [])
+
+
+def unfolded(page: Answer) -> str:
+    """Return what a reader sees without opening anything."""
+    return markdown.render(page).partition("<details>")[0]
+
+
+def outage_rows(page: Answer) -> list[list[str]]:
+    """Return the rows of the table in the second part."""
+    part = page.blocks[1]
+    assert isinstance(part, Section)
+    return [list(row) for block in part.blocks if isinstance(block, Table) for row in block.rows]
+
+
+@pytest.mark.slow
+def test_the_page_has_the_users_names_and_one_duration_for_an_outage() -> None:
+    """The API server is down for 40 s from 09:52:00, and the leader goes on for a part of that."""
+    run = leadersim.run(PAYOUTS)
+    page, last = page_of(run), run.outages.iloc[-1]
+    text, back_s = unfolded(page), 12 * 60 + 40
+
+    assert not re.search(
+        r"\b[nsrc]\d\b|the store|stale-write|lease_duration", text.partition("### What would")[0]
+    )
+    assert page.conclusion is not None
+    assert {"bank-gateway", "payouts-0,"} <= set(page.conclusion.text.split())
+    assert format_seconds(run.leader_changes["election_s"].iloc[-1]) not in text
+    *_, downtime, remarks = drawing(run.metrics)["outages"][-1]
+    assert downtime == format_seconds(last["to_s"] - last["from_s"])
+    assert remarks.startswith(format_seconds(back_s - last["from_s"]))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "number", [pytest.param(n, marks=pytest.mark.soak) if n >= 8 else n for n in range(80)]
+)
+def test_the_picture_the_table_and_the_events_have_the_same_downtimes(number: int) -> None:
+    """Each has the downtime of each outage once, and a reason only with the part that it accounts for."""
+    run = leadersim.run(generated.mixed(number))
+    outages, page = run.outages.to_dict("records"), page_of(run)
+    expected = [format_seconds(outage["downtime_s"]) for outage in outages]
+    bands = [band[3:] for band in drawing(run.metrics)["outages"] if band[3]]
+    effects = [effect for event in events(run.metrics.facts) for effect in event.effects]
+
+    assert [downtime.removeprefix("at least ") for downtime, _ in bands] == expected
+    assert sorted(each for each in effects if each.startswith("downtime")) == sorted(
+        f"downtime {downtime}" for downtime, _ in bands
+    )
+    assert bool(outage_rows(page)) == bool(bands)
+    for _, shown, cause in outage_rows(page):
+        assert any(shown == downtime and cause.endswith(remarks) for downtime, remarks in bands)
+    for outage, (_, remarks) in zip(outages, bands, strict=True):
+        if " of it " in remarks and outage["reason_downtime_s"] < 0.9 * outage["downtime_s"]:
+            assert remarks.startswith(format_seconds(outage["reason_downtime_s"]))
+
+
+def test_no_serious_finding_is_folded_away() -> None:
+    """Harm has its own part, and any other warning stands at the top. Notes are for engineers."""
+    run = ten_seconds(*failover(S), AnomalyTotal(10 * S, "jobs_missed", 4))
+    warning, note = Finding("outage-outlasts-duration"), Finding("same-leader-again")
+    page = page_of(run, warning, note)
+
+    assert page.listed == [warning]
+    assert Finding("missed-job", {"count": 4}).text in unfolded(page)
+    assert (note.text in unfolded(page), note.text in markdown.render(page)) == (False, True)
+
+
+def test_what_was_left_open_is_not_called_checked() -> None:
+    """A write that is still on its way at the end of the run may yet be stale."""
+    run = leadersim.run({"duration": "3s", "protocol": "kubernetes", "workload": "external-store"})
+    pending = Finding("stale-writes-pending", {"count": 1})
+
+    assert re.search("Checked.*stale writes", unfolded(page_of(run)))
+    assert not re.search("Checked.*stale writes", unfolded(page_of(run, pending)))
+    assert not re.search("Checked.*writes", unfolded(page_of(ten_seconds())))
+
+
+def test_a_run_gives_the_command_that_completes_its_page_if_there_is_something_to_explain() -> None:
+    quiet = leadersim.run("initial-election", overrides=["duration=1s"])
+    crashed = leadersim.run("leader-crash-stop")
+
+    assert "leadersim explain" not in leadersim.report(quiet)
+    assert "leadersim explain" in leadersim.report(crashed).partition("<details>")[0]
+
+
+def test_the_page_names_only_findings_that_exist() -> None:
+    """A note that was renamed would otherwise disappear behind the fold."""
+    left_open = [code for codes in incident._LEFT_OPEN_BY.values() for code in codes]
+    notes = [*incident._NOTES_ON_DOWNTIME, *incident._NOTES_ON_HARM]
+
+    assert {*incident._HARMS, *left_open} <= catalogue().keys()
+    assert {catalogue()[code].severity for code in notes} == {Severity.NOTE}
