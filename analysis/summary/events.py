@@ -31,6 +31,8 @@ from sim.trace.records import AnomalyDetected, Exited, Led, Logged, Violated
 
 _NEGLIGIBLE = 0.2
 """Times that differ by less than this fraction are not both shown."""
+_ALIKE_MAX = 3
+"""How many events of one harm outweigh all others. More would crowd out the faults that led to them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,7 +136,9 @@ def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
         what = f"{fault.description}: {what}"
     effects = tuple(effect for event in caused for effect in event.effects)
     # The user's own account of an incident is kept whole, however little a part of it mattered.
-    least = SECOND if fault.description else 0
+    least: float = SECOND if fault.description else 0
+    if any(incident.fault is fault for incident in facts.split_brain[:_ALIKE_MAX]):
+        least = inf
     return Event(fault.at_ns, what, effects, max([least, *(event.weight for event in caused)]))
 
 
@@ -207,10 +211,11 @@ def _programs(facts: Facts) -> Iterator[Event]:
 
 
 def _harms(facts: Facts) -> Iterator[Event]:
-    for incident in facts.split_brain:
+    for number, incident in enumerate(facts.split_brain):
         nodes, duration = list(dict.fromkeys(incident.nodes)), incident.duration_ns / SECOND
         effect = f"{listed(nodes)} led for {format_seconds(duration)}"
-        yield Event(incident.from_ns, "split brain began", (effect,), inf)
+        weight = inf if number < _ALIKE_MAX else incident.duration_ns
+        yield Event(incident.from_ns, "split brain began", (effect,), weight)
     for lost in facts.of(AnomalyDetected):
         if lost.anomaly == "updates_lost" and lost.since_ns >= 0:
             effect = f"{counted(lost.amount, 'write was', 'writes were')} lost"
@@ -218,6 +223,8 @@ def _harms(facts: Facts) -> Iterator[Event]:
                 lost.since_ns, f"{lost.node} confirmed the first write that was later lost", (effect,), inf
             )
     for violation in {each.property: each for each in reversed(facts.of(Violated))}.values():
+        if violation.property == "exclusive_leadership" and facts.split_brain:  # that has its event above
+            continue
         if violation_code(violation) in ("invariant-violated", "assumption-broken", "liveness-violated"):
             yield Event(violation.at_ns, f"{violation.property} was violated", (), inf)
     for mark in first_anomalies(facts.run.records):
@@ -230,11 +237,13 @@ def _stale_writes(facts: Facts) -> Iterator[Event]:
     """Yield an event for each leadership with stale writes, with the line of code that made the first."""
     located = [record for record in facts.of(AnomalyDetected) if record.made_at]
     places = {(record.node, record.term): record.made_at for record in reversed(located)}
-    for (node, term), writes in group_by(facts.stale_writes, attrgetter("node", "term")).items():
+    by_leadership = group_by(facts.stale_writes, attrgetter("node", "term"))
+    for number, ((node, term), writes) in enumerate(by_leadership.items()):
         effects = [f"{store_name(writes[0].resource)} accepted {counted(len(writes), 'write')}"]
         if place := places.get((node, term)):
             effects.append(f"made at {place}")
-        yield Event(writes[0].at_ns, f"{node} wrote as a stale leader", tuple(effects), inf)
+        weight = inf if number < _ALIKE_MAX else SECOND
+        yield Event(writes[0].at_ns, f"{node} wrote as a stale leader", tuple(effects), weight)
 
 
 def store_name(node: str) -> str:

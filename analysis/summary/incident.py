@@ -62,7 +62,7 @@ _LEFT_OPEN_BY = {
 }
 """The findings with which it proves nothing that a metric is 0."""
 _SIMULATION = (
-    "This is a simulation, and no record of a real system. It shows one run; with other timing, the same "
+    "This is a simulation, not a record of a real system. It shows one run; with other timing, the same "
     "faults can have another outcome."
 )
 
@@ -204,8 +204,9 @@ def _harm(metrics: Metrics, findings: Sequence[Finding]) -> Iterator[Block]:
     harms = [_in_own_names(finding, metrics) for finding in findings if _is_harm(finding)]
     if share := metrics["failed_writes"]:
         timeout = format_duration(facts.start.client_timeout_ns)
-        harms.append(f"{format_share(share)} of the requests failed, were lost or took over {timeout}.")
-    yield from map(Paragraph, harms or ["No harm was found, apart from any downtime."])
+        failed = "failed, were lost" if metrics["lost_writes"] else "failed"
+        harms.append(f"{format_share(share)} of the requests {failed} or took over {timeout}.")
+    yield from map(Paragraph, dict.fromkeys(harms) or ["No harm was found, apart from any downtime."])
     titles = {"split_brain_time": "split brain (two leaders that act at once)"} | {
         name: anomaly_title(name) for name in ANOMALY_CODES
     }
@@ -235,9 +236,10 @@ def _in_own_names(finding: Finding, metrics: Metrics) -> str:
         nodes = listed(list(dict.fromkeys(write.node for write in writes)))
         accepted = f"{store_name(writes[0].resource)} accepted {counted(len(writes), 'write')}"
         return capitalised(f"{accepted} from {nodes}, which had already been replaced as leader.")
-    if finding.code == "split-brain":
+    is_overlap = finding.fields.get("property") == "exclusive_leadership"
+    if facts.split_brain and (is_overlap or finding.code == "split-brain"):
         nodes = listed(list(dict.fromkeys(node for each in facts.split_brain for node in each.nodes)))
-        duration = format_seconds(finding.fields["duration"])
+        duration = format_seconds(metrics["split_brain_time"] or 0)
         return f"For {duration}, more than one node acted as leader (split brain): {nodes}."
     return str(finding)
 

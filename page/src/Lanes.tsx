@@ -125,8 +125,9 @@ function shortened(text: string, room: number): string {
 /** The outages above the lanes, and a row for each kind of harm below them. */
 function Annotations({ g, drawing }: { g: Layout; drawing: Drawing }) {
   const outages = drawing.outages.map(([from, to, what, downtime, remarks]) => {
-    const labels = downtime ? [`downtime ${downtime}`, downtime] : [what];
-    if (remarks) labels.unshift(`downtime ${downtime}, ${remarks}`);
+    if (!downtime) return { from, to, labels: [what] };
+    const named = what === 'outage' ? `downtime ${downtime}` : `${what}, downtime ${downtime}`;
+    const labels = remarks ? [`downtime ${downtime}, ${remarks}`, named, downtime] : [named, downtime];
     return { from, to, labels };
   });
   return <>

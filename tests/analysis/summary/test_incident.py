@@ -13,7 +13,7 @@ from analysis.answers.catalogue import catalogue
 from analysis.answers.lanes import drawing
 from analysis.formatting import format_seconds
 from analysis.summary import incident
-from analysis.summary.events import events
+from analysis.summary.events import events, events_table
 from leadersim import Result
 from sim.trace.records import AnomalyTotal
 from tests.property import generated_scenarios as generated
@@ -120,3 +120,14 @@ def test_the_page_names_only_findings_that_exist() -> None:
 
     assert {*incident._HARMS, *left_open} <= catalogue().keys()
     assert {catalogue()[code].severity for code in notes} == {Severity.NOTE}
+
+
+def test_repeated_harm_does_not_crowd_out_its_faults() -> None:
+    """Each of eight pauses ends in split brain, and the table has room for seven events."""
+    pause = {"every": "1min", "pause": "leader", "for": "25s"}
+    run = leadersim.run({"duration": "9min", "protocol": "kubernetes", "faults": [pause]})
+    table, _ = events_table(run.metrics.facts, 7, brief=True)
+
+    assert isinstance(table, Table)
+    assert run.metrics["split_brain_incidents"] > 7
+    assert table.rows[0][1].startswith(run.metrics.facts.faults[0].start.event)
