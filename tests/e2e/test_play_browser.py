@@ -76,9 +76,9 @@ SAFE = "Nothing unsafe happened"
 LESSONS = [
     # The button, and a part of the verdict before and after it is clicked.
     ("Elect a leader", "The cluster lost", SAFE),
-    ("Crash the leader", SAFE, "outage"),
-    ("Crash the leader", SAFE, "outage"),
-    ("Crash the holder", SAFE, "outage"),
+    ("Crash the leader", SAFE, "downtime"),
+    ("Crash the leader", SAFE, "downtime"),
+    ("Crash the holder", SAFE, "downtime"),
     ("Use the correct recipe", "More than one node", SAFE),
     ("Crash the second leader", SAFE, SAFE),
     ("Partition the leader", SAFE, SAFE),
@@ -198,7 +198,7 @@ def test_a_partition_causes_stale_writes_and_fencing_prevents_them(browser: Any,
     opened.page.get_by_role("button", name="Partition n5").click()
     opened.headline("FAILED")
     assert opened.page.locator("h1 .anomaly").count() == 1
-    assert opened.page.locator("dt").all_inner_texts()[:3] == ["election time", "split brain", "downtime"]
+    assert opened.page.locator("dt").all_inner_texts()[:3] == ["downtime", "election time", "split brain"]
     assert opened.page.locator(".findings [data-code=split-brain]").count() == 1
     assert "outside the replicated log" in opened.page.locator(".findings").inner_text()
     opened.until(lambda: "partition=" in opened.page.url)
