@@ -106,7 +106,7 @@ def incident_page(
         answer = replace(answer, steps=list(dict.fromkeys([*analysis.steps, *_replay(answer.steps)])))
     happened = events_table(facts, _EVENTS_MAX, brief=True)
     blocks = [
-        Section("What happened", happened or [Paragraph("No fault struck, and the leader did not change.")]),
+        Section("What happened", happened or [Paragraph("No fault struck, and no leader was replaced.")]),
         Section("For how long", [*_downtime(metrics), *_notes(findings, _NOTES_ON_DOWNTIME)]),
         Section("What was harmed", [*_harm(metrics, findings), *_notes(findings, _NOTES_ON_HARM)]),
         Section("What would have prevented it", prevention),

@@ -129,5 +129,5 @@ def test_repeated_harm_does_not_crowd_out_its_faults() -> None:
     table, _ = events_table(run.metrics.facts, 7, brief=True)
 
     assert isinstance(table, Table)
-    assert run.metrics["split_brain_incidents"] > 7
+    assert len(run.split_brain) > 7
     assert table.rows[0][1].startswith(run.metrics.facts.faults[0].start.event)
