@@ -213,7 +213,7 @@ def _harm(metrics: Metrics, findings: Sequence[Finding]) -> Iterator[Block]:
     codes = {finding.code for finding in findings}
     absent, unchecked = [], []
     for name, title in titles.items():
-        is_open = not codes.isdisjoint(_LEFT_OPEN_BY.get(name, ()))
+        is_open = not codes.isdisjoint(("simulation-failed", *_LEFT_OPEN_BY.get(name, ())))
         if name == "stale_writes" and metrics["same_term"]:  # a store cannot tell such leaders apart
             is_open = True
         if metrics[name] == 0 and not is_open:

@@ -293,7 +293,8 @@ class Summary(Runs, Displayed):
         status, deciding = self.status, self.deciding
         if status != "pass":
             may_be_unsafe = any(
-                finding.severity is Severity.UNSAFE or finding.code == "invariants-not-checked"
+                finding.severity is Severity.UNSAFE
+                or finding.code in ("invariants-not-checked", "simulation-failed")
                 for finding in self.findings
             )
             is_safe = self.runs and not may_be_unsafe and not any(run["error"] for run in self.rows("runs"))

@@ -15,7 +15,7 @@ from analysis.formatting import format_seconds
 from analysis.summary import incident
 from analysis.summary.events import events, events_table
 from leadersim import Result
-from sim.trace.records import AnomalyTotal
+from sim.trace.records import AnomalyTotal, Violated
 from tests.property import generated_scenarios as generated
 from tests.support.cli_fakes import S
 from tests.support.handmade_summaries import failover, ten_seconds
@@ -103,6 +103,13 @@ def test_what_was_left_open_is_not_called_checked() -> None:
     assert re.search("Checked.*stale writes", unfolded(page_of(run)))
     assert not re.search("Checked.*stale writes", unfolded(page_of(run, pending)))
     assert not re.search("Checked.*writes", unfolded(page_of(ten_seconds())))
+
+
+def test_a_run_that_an_exception_ended_gives_no_reassurance() -> None:
+    """`explain` shows such a run up to its exception."""
+    text = unfolded(page_of(ten_seconds(Violated(9 * S, "exception", (), "KeyError", ""))))
+
+    assert not re.search("Checked|Nothing unsafe", text)
 
 
 def test_a_run_gives_the_command_that_completes_its_page_if_there_is_something_to_explain() -> None:
