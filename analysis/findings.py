@@ -7,10 +7,14 @@ adds those that only all runs together can show.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import asdict
 from operator import attrgetter
 
-from analysis.answers.finding import CODE_OF_ANOMALY, Finding, violation_code
+from analysis.answers.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
+from analysis.formatting import format_seconds, format_value
 from analysis.grouping import group_by
+from analysis.measures.assumptions import bounds
+from analysis.measures.columns import Row
 from analysis.measures.expectations import ConditionOutcome
 from analysis.measures.facts import Facts
 from analysis.measures.leader_changes import TIMES
@@ -18,12 +22,14 @@ from analysis.measures.metrics import NEEDS_WORKLOAD, Metrics, anomaly_metric
 from analysis.measures.timeline import OutageReason
 from protocols.api import SECOND
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX
-from sim.trace.records import Logged, ProcessRaised, ProcessWaiting, Violated
+from sim.trace.records import BoundMeasured, Logged, ProcessRaised, ProcessWaiting, Violated
 
 ANOMALY_CODES = {anomaly_metric(anomaly): code for anomaly, code in CODE_OF_ANOMALY.items()}
 """The metrics that count anomalies, the most severe first, each with the code of its finding."""
 _STUCK = ("convergence", "lasting_split")
 """The liveness properties that a hosted program violates by waiting forever."""
+_PAUSES = ("pause", "freeze")
+_BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
 
 
 def findings_of(
@@ -35,6 +41,7 @@ def findings_of(
     yield from _exceptions(facts)
     yield from _anomalies(metrics)
     yield from _split_brain(metrics)
+    yield from _exceeded_assumptions(facts)
     yield from _recovery(metrics)
     yield from _untested(metrics)
     for outcome in preconditions:
@@ -45,6 +52,7 @@ def findings_of(
             yield unmet(outcome)
     if any(change.new and change.new.node == change.old.node for change in facts.leader_changes):
         yield Finding("same-leader-again")
+    yield from _caveats(facts)
 
 
 # Safety ---------------------------------------------------------------------------------------------
@@ -117,6 +125,39 @@ def _split_brain(metrics: Metrics) -> Iterator[Finding]:
         yield Finding("split-brain-at-end")
 
 
+def _exceeded_assumptions(facts: Facts) -> Iterator[Finding]:
+    """Yield the limits of the protocol that the run exceeded, if they can explain its stale leaders."""
+    writers = {(write.node, write.term) for write in facts.stale_writes}
+    faults = [
+        change.fault for change in facts.leader_changes if (change.old.node, change.old.term) in writers
+    ]
+    faults += [incident.fault for incident in facts.split_brain]
+    if not faults or (facts.start.fenced and facts.start.resources):
+        return
+    is_relevant = {
+        "pause": any(fault is None or fault.custom or fault.action in _PAUSES for fault in faults),
+        "delay": any(fault is None or fault.action not in _PAUSES for fault in faults),
+    }
+    for held in bounds(facts.of(BoundMeasured)):
+        if held.exceeded_by and is_relevant.get(held.bound, True):  # a clock is wrong whatever else happens
+            yield Finding("assumption-exceeded", bound_fields(facts.start.protocol, asdict(held)))
+
+
+def bound_fields(protocol: str, row: Row) -> dict[str, str]:
+    """Return the fields of a finding on a row of the table `assumptions`."""
+
+    def text(value: float) -> str:
+        return format_seconds(value) if row["unit"] == "s" else format_value(float(f"{value:.3g}"), "ppm")
+
+    return {
+        "protocol": protocol,
+        "bound": _BOUNDS.get(row["bound"], row["bound"]),
+        "assumed": text(row["assumed"]),
+        "measured": text(row["measured"]),
+        "where": row["worst_of"].replace(">", " to "),  # a link is named n1>s1
+    }
+
+
 # Recovery -------------------------------------------------------------------------------------------
 
 
@@ -181,6 +222,25 @@ def _untested(metrics: Metrics) -> Iterator[Finding]:
         yield Finding("liveness-not-checked", {"properties": ", ".join(facts.end.skipped)})
     if count := metrics["detail.at_end.pending_writes"]:
         yield Finding("stale-writes-pending", {"count": count})
+
+
+def _caveats(facts: Facts) -> Iterator[Finding]:
+    """Yield what limits the figures: known deviations, faults that did little, and harm that goes unseen."""
+    yield from map(model_limit, facts.end.deviations)
+    for note in facts.end.notes:
+        yield Finding("fault-effect", {"notice": note})
+    if facts.may_miss_outages:
+        names = {each.fault: each.name for each in facts.listed_faults}
+        causes = [names[span.start.fault] for span in facts.unseen_faults]
+        if facts.start.background_faults:
+            causes.append("the scenario's lossy or slow network or machines")
+        yield Finding("only-leadership-measured", {"causes": list(dict.fromkeys(causes))})
+
+
+def model_limit(deviation: tuple[str, str]) -> Finding:
+    """Return the finding for one of `RunEnded.deviations`."""
+    name, warning = deviation
+    return Finding(MODEL_LIMIT, {"name": name, "notice": warning})
 
 
 def unmet(outcome: ConditionOutcome) -> Finding:

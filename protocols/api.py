@@ -760,8 +760,6 @@ class ProtocolSpec:
             value that the real program derives, rounds or caps, and for each default that is unsafe. A line
             that holds for the defaults too should be a `Remark`, and one that the settings are unsafe
             a `Hazard`.
-        loss_notice: A function from the parameters to what the user should know if the scenario has packet
-            loss, such as a limit of the model, or to an empty string.
         not_modelled: The keys of settings that users expect and the model lacks, each with an explanation.
         restart: How a process is restarted after `Host.exit`, unless the scenario sets `nodes.restart`.
             "kubelet": after 1 s, and then with a back-off from 10 s to 5 min. "systemd": after 100 ms, but at
@@ -797,7 +795,6 @@ class ProtocolSpec:
     workload: Workload | None = None
     hosting: Hosting | None = None
     notices: Callable[[Any], Iterable[str]] = lambda parameters: ()
-    loss_notice: Callable[[Any], str] = lambda parameters: ""
     not_modelled: tuple[tuple[str, str], ...] = ()
     restart: RestartPolicy = "systemd"
 

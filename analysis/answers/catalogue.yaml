@@ -194,10 +194,11 @@ needs-workload:
   severity: inconclusive
   title: limits that need a workload
   one: >-
-    Whether {name} is {expected} cannot be decided, because only frequent requests or writes show what packet
-    loss, latency, slow machines and custom faults do to clients.
+    Whether {name} is {expected} cannot be decided, because only frequent requests or writes show all that
+    this scenario does to clients.
   about: >-
-    Without them, downtime counts only the time without a leader, and the true figure may be worse. Add a
+    Without them, downtime counts only the time without a leader, and misses what packet loss, latency, slow
+    machines and custom faults do to requests. Add a
     `workload:` such as `database-primary`, raise its rate, or put the limit on `no_leader_share`. The writes of a hosted
     service to its own servers do not count here, because their replies are not timed.
 too-few-runs:
@@ -444,6 +445,15 @@ unsafe-settings:
   about: >-
     These settings allow split brain or stale reads, whether or not this scenario brings that about or checks
     for it, and no store checks fencing tokens. They are never recommended.
+model-limit:
+  severity: warning
+  title: a limit of the model
+  one: "{notice}"
+  many: "In {runs:,} of {total:,} runs: {notice}"
+  about: >-
+    The run met a condition under which the model is known to differ from the real system, and the warning says
+    which figure is off. It changes neither the verdict nor a ranking, so confirm that figure on the real system
+    before you rely on it. `leadersim show PROTOCOL -v` lists the deviations.
 outage-outlasts-duration:
   severity: warning
   title: outages beyond the duration
@@ -542,11 +552,16 @@ only-leadership-measured:
   severity: note
   title: only leadership was measured
   one: >-
-    Downtime may miss what packet loss, latency, slow machines or custom faults do to clients.
-    To see that, use a workload
-    with frequent requests, such as database-primary.
+    Downtime may miss what this does to clients: {causes:and}. To see that, use a workload with frequent
+    requests, such as database-primary.
   about: >-
     A leader can keep its role while no request succeeds. Only the requests or writes of a `workload:` show that.
+fault-effect:
+  severity: note
+  title: faults with less effect than expected
+  one: "{notice:sentence}."
+  many: "In {runs:,} of {total:,} runs {notice}."
+  about: A fault struck, but did less than its name suggests, so the run may not have tested what you meant.
 rare-requests:
   severity: note
   title: rare requests
@@ -596,6 +611,9 @@ assumption-exceeded:
   severity: note
   title: an exceeded assumption
   one: Without fencing, {protocol} is not safe under a {bound} of {measured} ({where}).
+  many: >-
+    Without fencing, {protocol} is not safe under a {bound} such as {measured} ({where}), as in {runs:,} of
+    {total:,} runs.
   about: >-
     A protocol's assumptions are sufficient for its safety. Exceeding one need not do harm, but voids the
     guarantee.
@@ -869,9 +887,7 @@ notice:
   severity: note
   title: notices on the settings
   one: "{notice:sentence}."
-  about: >-
-    A setting or a fault does something other than its name suggests, a setting is unsafe, or the model is known
-    to deviate from the real system under this scenario's faults.
+  about: A setting does something other than its name suggests, or is unsafe.
 model-remark:
   severity: detail
   title: remarks on the model

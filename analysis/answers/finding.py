@@ -10,6 +10,8 @@ from analysis.answers.catalogue import Severity, catalogue, fill
 from analysis.measures.metrics import LIVENESS
 from sim.trace.records import Violated
 
+MODEL_LIMIT = "model-limit"
+"""The one warning that is about the model, and so never counts against the system that is simulated."""
 CODE_OF_ANOMALY = {
     "updates_lost": "lost-write",
     "stale_writes": "stale-write",

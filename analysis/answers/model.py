@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from typing import Any
 
 from analysis.answers.blocks import Block, Code, Lanes, Paragraph, Section, Table
 from analysis.answers.catalogue import Severity
-from analysis.answers.finding import Finding
+from analysis.answers.finding import MODEL_LIMIT, Finding
 
 LABELS = {
     "crashed": "CRASHED",
@@ -45,6 +45,13 @@ class Conclusion:
     def sentences(self) -> str:
         """The finding and the text."""
         return " ".join(str(part) for part in (self.finding, self.text) if part)
+
+    def qualified_by(self, findings: Iterable[Finding]) -> Conclusion:
+        """Return the conclusion with a last sentence if the runs met a known limit of the model."""
+        if all(finding.code != MODEL_LIMIT for finding in findings):
+            return self
+        caveat = "Mind the warning on a known limit of the model."
+        return replace(self, text=f"{self.text} {caveat}".strip())
 
 
 @dataclass(frozen=True, slots=True)

@@ -88,10 +88,14 @@ class Facts:
         return bool(self.start.clients or self.start.resources)
 
     @property
+    def unseen_faults(self) -> list[FaultSpan]:
+        """The occurrences of faults whose harm only requests or writes can show, such as loss or latency."""
+        return [span for span in self.faults if not (span.start.missed or span.is_visible_without_requests)]
+
+    @property
     def may_miss_outages(self) -> bool:
         """Whether requests and writes were too rare to show the harm of a fault such as loss or latency."""
-        unseen = [span for span in self.faults if not (span.start.missed or span.is_visible_without_requests)]
-        lengths_ns = [span.to_ns - span.from_ns for span in unseen]
+        lengths_ns = [span.to_ns - span.from_ns for span in self.unseen_faults]
         if self.start.background_faults:
             lengths_ns.append(self.period[1])
         # A service's write to its own server is timed only until that has read it, so a slow reply is unseen.

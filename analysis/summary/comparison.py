@@ -23,6 +23,7 @@ from analysis.answers import (
     by_severity,
     rank_of,
 )
+from analysis.answers.finding import MODEL_LIMIT
 from analysis.confidence import FEWEST_FOR_A_MEAN
 from analysis.formatting import (
     counted,
@@ -277,9 +278,8 @@ class Comparison(Displayed):
         blocks = self._systems() if scenarios == 1 else []
         if verbose:
             blocks = [_section(name, summary._answer(verbose)) for summary, name in names.items()]
-        return Answer(
-            title, subject, figures, blocks, self.findings, self._conclusion(), self._steps(), verbose
-        )
+        conclusion = self._conclusion().qualified_by(self.findings)
+        return Answer(title, subject, figures, blocks, self.findings, conclusion, self._steps(), verbose)
 
     def _systems(self) -> list[Block]:
         """Return what was simulated. Among many configurations, only each protocol's best or first."""
@@ -486,8 +486,8 @@ def _reasons(excluded: Sequence[Summary]) -> str:
 
 
 def _serious(summary: Summary) -> dict[str, str]:
-    """Return the titles of a configuration's serious findings, by code."""
-    return {finding.code: finding.title for finding in summary.findings if finding.is_serious}
+    """Return the titles of a configuration's serious findings, by code. A limit of the model is none."""
+    return {f.code: f.title for f in summary.findings if f.is_serious and f.code != MODEL_LIMIT}
 
 
 def _verdict(summary: Summary) -> str:

@@ -9,7 +9,7 @@ from statistics import fmean
 from typing import Any
 
 from analysis.answers import Finding, Severity
-from analysis.formatting import format_seconds, format_value
+from analysis.findings import bound_fields
 from analysis.grouping import group_by
 from analysis.measures.columns import Row
 from analysis.summary.rows import findings_in
@@ -19,7 +19,7 @@ from sim.trace.expectation import VIOLATION_PREFIX
 UNTESTED = ("no-fault-struck", "first-leader-late", "ended-too-early", "nothing-written")
 """The warnings that the runs may not have tested what they were meant to."""
 _RULING_OUT = (*UNTESTED, "unsafe-settings", "stale-writes-pending")
-_SUBJECTS = ("name", "expected", "fault", "reason")
+_SUBJECTS = ("name", "expected", "fault", "reason", "notice", "bound")
 """The fields that tell apart findings which share a code, but are each about something else."""
 _SUMMED = {"fenced-split-brain": "rejected", "uncaught-exception": "count", "program-exited": "count"}
 """The fields that are totals over all runs. Any other field is that of the run with the finding's seed."""
@@ -27,7 +27,6 @@ _RANKED_BY = {"not-recovered": "downtime", "job-overlap": "split_brain_time"}
 """The metric by which the worst run is chosen, for findings without a `duration` or a `count`."""
 _ONLY_AS_REASON = ("expectations-unknown", "liveness-not-checked")
 """The findings that are left out unless they decide the verdict of their run."""
-_BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
 
 
 def disqualification(found: Iterable[Finding], tolerated: Container[str] = ()) -> Finding | None:
@@ -167,8 +166,6 @@ def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
         yield Finding("client-timeout", {"timeout": runs.setting("timeout_s")})
     else:
         yield Finding("no-workload")
-    if runs.runs_with("may_miss_outages"):
-        yield Finding("only-leadership-measured")
     intervals = runs.values("detail.operations.interval").values()
     if intervals and has_faults and fmean(intervals) > runs.setting("timeout_s"):
         yield Finding("rare-requests", {"interval": fmean(intervals)})
@@ -177,12 +174,15 @@ def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
     if has_no_writes and not runs.values("lost_writes") and not _never_served(runs):
         yield Finding("nothing-written")
     interval = runs.setting("health_check_s")
-    if interval is not None:  # there is a primary with replicas
+    if interval is None:  # there is no primary with replicas
+        return
+    changes = runs.rows("leader_changes")
+    if changes:
         yield Finding("health-check", {"interval": interval}) if interval else Finding("no-health-check")
-        if runs.runs_with("lost_writes"):
-            yield Finding("writes-not-replicated")
-        elif runs.rows("leader_changes"):
-            yield Finding("asynchronous-replication")
+    if runs.runs_with("lost_writes"):
+        yield Finding("writes-not-replicated")
+    elif any(not change["planned"] for change in changes):
+        yield Finding("asynchronous-replication")
 
 
 def on_assumptions(runs: Runs, protocol: str, was_unsafe: bool) -> Iterator[Finding]:
@@ -190,20 +190,10 @@ def on_assumptions(runs: Runs, protocol: str, was_unsafe: bool) -> Iterator[Find
     rows = (row for row in runs.rows("assumptions") if row["assumed"] is not None and row["measured"])
     for group in group_by(rows, itemgetter("bound")).values():
         worst = max(group, key=lambda row: row["measured"])
-        fields = {
-            "protocol": protocol,
-            "bound": _BOUNDS.get(worst["bound"], worst["bound"]),
-            "assumed": _bound_text(worst["assumed"], worst["unit"]),
-            "measured": _bound_text(worst["measured"], worst["unit"]),
-            "where": worst["worst_of"].replace(">", " to "),  # a link is named n1>s1
-        }
+        fields = bound_fields(protocol, worst)
         is_notable = worst["bound"] != "delay" or worst["measured"] >= worst["assumed"] / 10
         if worst["exceeded_by"] and runs.setting("fencing") != "fenced":
-            code = "assumption-exceeded" if was_unsafe else "safety-not-guaranteed"
-            yield Finding(code, fields, worst["seed"])
+            if not was_unsafe:  # otherwise each run has named the limits that can explain its harm
+                yield Finding("safety-not-guaranteed", fields, worst["seed"])
         elif is_notable:  # every run has some delay
             yield Finding("safety-margin", fields, worst["seed"])
-
-
-def _bound_text(value: float, unit: str) -> str:
-    return format_seconds(value) if unit == "s" else format_value(float(f"{value:.3g}"), "ppm")

@@ -16,7 +16,7 @@ Describe = Callable[[Sequence[Summary]], str]
 _SEPARATE_MAX = 3
 """A finding is repeated with the figures of up to this many scenarios or causes."""
 _NAMED_MAX = 4
-_SUBJECTS = ("name", "property", "fault", "notice")
+_SUBJECTS = ("name", "property", "fault", "notice", "bound")
 """The fields that tell apart findings which share a code, but are each about something else."""
 _CAUSES = ("protocol", "bound", "exception", "message", "reason", "expected")
 """The further fields that are not figures, so that one finding cannot stand for another if they differ."""

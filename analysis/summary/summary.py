@@ -24,6 +24,7 @@ from analysis.answers import (
     rank_of,
 )
 from analysis.answers.catalogue import catalogue
+from analysis.answers.finding import MODEL_LIMIT
 from analysis.confidence import Estimate
 from analysis.findings import ANOMALY_CODES, unmet
 from analysis.formatting import format_seconds
@@ -182,7 +183,7 @@ class Summary(Runs, Displayed):
     def deciding(self) -> Finding | None:
         """The finding that decides `status`. For runs that pass, it is their most severe warning, if any."""
         status = self.status
-        serious = [finding for finding in self.findings if finding.is_serious]
+        serious = [finding for finding in self.findings if finding.is_serious and finding.code != MODEL_LIMIT]
         if status in ACCEPTED:
             return next(iter(serious), None)
         worst = next((run for run in self.rows("runs") if run["verdict"] == status), None)
@@ -285,9 +286,8 @@ class Summary(Runs, Displayed):
         subject.append(Paragraph(f"{self.system}; {self.seeds}", minor=True))
         blocks: list[Block] = of_many_runs(self) if verbose and self.runs > 1 else []
         steps = list(self._steps()) if self.runs else []
-        return Answer(
-            self.title, subject, figures(self), blocks, self.findings, self._conclusion(), steps, verbose
-        )
+        conclusion = self._conclusion().qualified_by(self.findings)
+        return Answer(self.title, subject, figures(self), blocks, self.findings, conclusion, steps, verbose)
 
     def _conclusion(self) -> Conclusion:
         status, deciding = self.status, self.deciding

@@ -26,17 +26,22 @@ def of_incidents(rows: Sequence[Row], samples: Sequence[StratumSample]) -> Itera
     Its other fields are those of an example. That comes from the stratum which contributes most, because the
     first incident, or the worst, may be of a kind that occurs once in a thousand years.
     """
-    for code in dict.fromkeys(finding.code for row in rows for finding in row["findings"]):
+    for kind in dict.fromkeys(_kind(finding) for row in rows for finding in row["findings"]):
         per_year: Counter[int] = Counter()
         examples: dict[int, Finding] = {}
         for row in rows:
-            if finding := next((each for each in row["findings"] if each.code == code), None):
+            if finding := next((each for each in row["findings"] if _kind(each) == kind), None):
                 stratum = (row["seed"] - 1) % len(samples)
                 per_year[stratum] += samples[stratum].kind.per_year / samples[stratum].size
                 examples.setdefault(stratum, finding)
         example = examples[max(per_year, key=per_year.__getitem__)]
         fields = {**example.fields, "per_year": per_year.total()}
         yield replace(example, fields=fields, place=f"Incident {example.seed}")
+
+
+def _kind(finding: Finding) -> tuple[str, str]:
+    """Return the code, and what tells apart the limits of the model and the notes on faults."""
+    return finding.code, finding.fields.get("notice", "")
 
 
 def of_missed_faults(rows: Sequence[Row]) -> Iterator[Finding]:

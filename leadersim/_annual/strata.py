@@ -248,16 +248,17 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
 
 
 def _judged(metrics: Metrics, figures: Row) -> Row:
-    """Return the serious `findings` of an incident, its `verdict`, the `reason` for that, and `violations`.
+    """Return the `findings` of an incident, its `verdict`, the `reason` for that, and `violations`.
 
-    Two kinds of findings do not count: those about the start-up, which the figures leave out, and warnings
-    about what the run tested, which only all incidents together can settle.
+    The findings are the serious ones, and the notes on its faults. Two kinds do not count: those about the
+    start-up, which the figures leave out, and warnings about what the run tested, which only all incidents
+    together can settle.
     """
     start, verdict = metrics.facts.start, judge(metrics, (), ())
     summary = Summary("incident", start.protocol).add(rows_of(metrics, verdict, SUMMARY_METRICS, TABLES))
     absent = {metric_of(name) for name, value in figures.items() if not value}
-    serious = (finding for finding in summary.findings if finding.is_serious)
-    certain = (f for f in serious if f.severity is not Severity.INCONCLUSIVE and f.code not in _ABOUT_ONE_RUN)
+    kept = (finding for finding in summary.findings if finding.is_serious or finding.code == "fault-effect")
+    certain = (f for f in kept if f.severity is not Severity.INCONCLUSIVE and f.code not in _ABOUT_ONE_RUN)
     findings = [finding for finding in certain if finding.metric not in absent]
     codes = {finding.code for finding in findings}
     reason = next((reason for reason in verdict.reasons if reason in codes), "")

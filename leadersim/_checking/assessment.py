@@ -7,6 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
+from analysis.answers.finding import MODEL_LIMIT
+from analysis.findings import model_limit
 from analysis.formatting import listed
 from leadersim._checking import rules
 from leadersim._checking.deployment import Deployment, deployments_of
@@ -225,6 +227,10 @@ def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment
         measured = measure(runner, system, shown | wanted, cases, limits)
     found.measured = measured
     found.election.findings += [_unmet(found, deployment, each, measured) for each in unmet]
+    # Each battery meets some limit of the model, which its screen lists. Those behind a verdict are findings.
+    decisive = {name: () for name in system.failover_figures if name in wanted} | required
+    for deviation in measure(runner, system, decisive).deviations.items():
+        found.election.findings.append(deployment.finding(MODEL_LIMIT, **model_limit(deviation).fields))
     found.alternatives = {
         other.name: measure(runner, other.system, dict.fromkeys(other.figures, ()), like=system)
         for other in _alternatives(deployment, found.detail)

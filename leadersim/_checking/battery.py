@@ -28,6 +28,7 @@ from sim.trace.records import FaultStarted
 SEEDS_MAX = 10_000
 DRIFT_MAX = 60
 """The slowest clock that is tried, in percent."""
+Deviations = tuple[tuple[str, str], ...]
 
 
 class TrialResult(NamedTuple):
@@ -39,6 +40,7 @@ class TrialResult(NamedTuple):
         is_replaced: Whether another node became leader.
         failover: The metric `failover_time` or `handover_time`, or None if the run has neither.
         outage: The metric `longest_outage`.
+        deviations: The known deviations of the model that it met, as in `RunEnded`.
     """
 
     number: int
@@ -48,6 +50,7 @@ class TrialResult(NamedTuple):
     outage: Observed
     lost_writes: Observed
     lost_write_period: Observed
+    deviations: Deviations = ()
 
 
 class Limit(NamedTuple):
@@ -55,12 +58,14 @@ class Limit(NamedTuple):
 
     No run crossed the limit at `size`. The run with `number` crossed it at `beyond`, which is one step away.
     Sizes are those of cases. `number` is None if the search ended at `size` without finding the limit.
-    For the kind "always", `size` is 0 if even the largest fault was survived.
+    For the kind "always", `size` is 0 if even the largest fault was survived. `deviations` are those that the
+    runs of the search met.
     """
 
     size: int
     beyond: int
     number: int | None
+    deviations: Deviations = ()
 
 
 @lru_cache(maxsize=64)
@@ -104,6 +109,7 @@ def _outcome(number: int, metrics: Metrics) -> TrialResult:
         _observed(metrics, "longest_outage") or Observed(0.0),
         Observed(float(metrics["lost_writes"] or 0)),
         Observed(metrics["lost_write_period"] or 0.0),
+        metrics.facts.end.deviations,
     )
 
 
@@ -177,12 +183,14 @@ class LimitSearch:
     def run(self) -> Limit:
         """Return the limit. Raise UserError if hardly any run has a leader for the fault to hit."""
         sizes, used = self._sizes(), dict[int, int]()
+        met: dict[str, str] = {}
 
         def crosses(level: int, seed: int) -> bool:
             # A run whose fault met no leader proves nothing, so another seed takes its place.
             for other in range(used.get(seed, seed), SEEDS_MAX, SEEDS_MAX // 20):
                 if is_valid(metrics := trial(self.system, FaultCase(self.fault, sizes[level]), other)):
                     used[seed] = other
+                    met.update(metrics.facts.end.deviations)
                     return self._is_crossed(metrics)
             raise UserError(f"{self.system.title} has no stable leader for {self.fault}; raise the timeouts")
 
@@ -192,10 +200,11 @@ class LimitSearch:
             spread = ((top - int(n * 0.618 % 1 * top * 0.75), seed) for n, seed in enumerate(self.seeds))
             first = next((level for level, seed in spread if crosses(level, seed)), None)
             if first is None:
-                return Limit(sizes[top], sizes[top], None)
+                return Limit(sizes[top], sizes[top], None, tuple(met.items()))
             top = first
         level, witness = highest_passed(crosses, top, self.seeds)
-        return Limit(sizes[level], sizes[min(level + 1, top)], None if witness is None else used[witness])
+        number = None if witness is None else used[witness]
+        return Limit(sizes[level], sizes[min(level + 1, top)], number, tuple(met.items()))
 
 
 Experiment = Trials | LimitSearch

@@ -130,7 +130,7 @@ def _measurement_as_dict(deployment: Deployment, measured: Measurement) -> dict[
             "replaced": sum(each.is_replaced for each in sample.outcomes),
             **{measure: sample.distribution(measure).as_dict() for measure in measures},
         })  # fmt: skip
-    for (fault, kind), (size, beyond, number) in measured.limits.items():
+    for (fault, kind), (size, beyond, number, _) in measured.limits.items():
         unit = 100 if fault == "clock_drift" else SECOND
         limits.setdefault(fault, {})[kind] = {
             "held_at": size / unit if size or kind != "always" else None,

@@ -86,6 +86,12 @@ class Measurement:
     limits: Mapping[LimitKey, Limit] = field(default_factory=dict)
     is_stable: bool = True
 
+    @property
+    def deviations(self) -> dict[str, str]:
+        """The warnings of the known deviations of the model that any of its runs met, by name."""
+        of_cases = (each.deviations for sample in self.samples.values() for each in sample.outcomes)
+        return dict(chain(*of_cases, *(limit.deviations for limit in self.limits.values())))
+
 
 def measure(
     runner: ExperimentRunner,
@@ -187,7 +193,7 @@ def _figure(
     if group == "no_split_brain":
         assert isinstance(system, LeaseSystem)
         return _guaranteed(system, subject)
-    size, beyond, number = limits[subject, "survives"]
+    size, beyond, number, _ = limits[subject, "survives"]
     text = FaultCase(subject, size).size_text
     if number is None:
         text = f"at least {text}"

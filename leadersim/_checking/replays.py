@@ -23,7 +23,7 @@ def scenarios(measured: Measurement) -> Iterator[dict[str, Any]]:
     system = measured.system
     for sample in measured.samples.values():
         yield from _worst_runs(system, sample)
-    for (fault, kind), (_, beyond, number) in measured.limits.items():
+    for (fault, kind), (_, beyond, number, _) in measured.limits.items():
         case, (suffix, meaning, condition) = FaultCase(fault, beyond), _OUTCOMES[kind]
         if case in measured.samples or (number is None and kind != "survives"):
             continue

@@ -210,10 +210,8 @@ class Check:
             titles = dict.fromkeys(each.title for each in self.findings if each.verdict == "inconclusive")
             sentences.append(f"See the findings on {listed(list(titles))}.")
         status = self.status if self.status in LABELS else "fail"
-        return Answer(
-            blocks=blocks,
-            conclusion=Conclusion(status, LABELS.get(self.status, "ERROR"), " ".join(sentences)),
-        )
+        conclusion = Conclusion(status, LABELS.get(self.status, "ERROR"), " ".join(sentences))
+        return Answer(blocks=blocks, conclusion=conclusion.qualified_by(self.findings))
 
     def _overview(self) -> Answer:
         return replace(self._ending(), title="leadersim check", findings=self.findings)

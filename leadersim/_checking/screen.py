@@ -7,6 +7,7 @@ from dataclasses import replace
 from itertools import chain
 
 from analysis.answers import Answer, Block, Column, Paragraph, Section, Table
+from analysis.answers.finding import MODEL_LIMIT
 from analysis.formatting import counted, listed
 from leadersim._checking.assessment import Assessment
 from leadersim._checking.deployment import Deployment
@@ -59,7 +60,6 @@ def _results(found: Assessment, deployment: Deployment) -> Answer:
 def _summary(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[str]:
     """Yield paragraphs on the failover time, what the leader survives, and split brain or lost writes."""
     system = deployment.system
-    yield system.inconclusive_reason(system.failover_figures[0])
     yield " ".join(_failover(deployment, measured))
     yield " ".join(_tolerance(found, deployment, measured))
     for name in system.concerns:
@@ -115,7 +115,7 @@ def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement)
     if limits := [f"{figures[name].text} of {system.noun(name.subject)}" for name in survived]:
         yield f"The {leader} survives {listed(limits)}{_proviso(deployment, *names)}."
     for name in names:
-        _, beyond, number = measured.limits[name.subject, "survives"]
+        _, beyond, number, _ = measured.limits[name.subject, "survives"]
         case = FaultCase(name.subject, beyond)
         if not figures[name].value:
             yield f"Even {case.size_text} of {system.noun(case.fault)} can cost the {leader} its role."
@@ -261,7 +261,7 @@ def _limit(measured: Measurement, fault: str, kind: LimitKind) -> str:
         return ""
     if kind == "survives":
         return measured.figures[FigureName("survives", fault)].text
-    size, beyond, number = measured.limits[fault, kind]
+    size, beyond, number, _ = measured.limits[fault, kind]
     if kind == "stale":
         size = 0 if number is None else beyond
     return f"from {FaultCase(fault, size).size_text}" if size else "not seen"
@@ -332,6 +332,8 @@ def _notes(group: Sequence[Deployment], found: Assessment) -> Table:
         "Notes": list(_attributed(group, [each.notes for each in group])),
     }
     if found.measured and found.measured.figures:
+        reported = [each.fields["name"] for each in found.election.findings if each.code == MODEL_LIMIT]
+        parts["Limits"] = [text for name, text in found.measured.deviations.items() if name not in reported]
         parts["Assumed"] = ["; ".join(_attributed(group, [each.assumed for each in group]))]
     rows = [["" if n else label, line] for label, lines in parts.items() for n, line in enumerate(lines)]
     return Table([Column(), Column()], rows)

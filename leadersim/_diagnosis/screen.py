@@ -124,8 +124,9 @@ def nothing_to_explain(incident: Result) -> Answer:
     conclusion = Conclusion(
         "inconclusive", "NOTHING TO EXPLAIN", "This run had no outage, and nothing unsafe happened."
     )
-    shown = [finding for finding in own.findings if finding.is_serious or finding in incident.notices]
-    return Answer(own.title, own.subject, own.figures, (), shown, conclusion)
+    return Answer(
+        own.title, own.subject, own.figures, (), own.findings, conclusion.qualified_by(own.findings)
+    )
 
 
 def answer(incident: Result, explained: Explained, verbose: bool = False) -> Answer:
@@ -133,12 +134,8 @@ def answer(incident: Result, explained: Explained, verbose: bool = False) -> Ans
     own = incident.summary._answer()
     happened = Section("What happened", list(_what_happened(incident, explained, verbose)))
     blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(explained)]
-    relevant = (f for f in own.findings if f.is_serious or f.code == "writes-not-replicated")
-    others = [
-        finding for finding in relevant if finding != explained.finding and finding.code not in UNTESTED
-    ]
-    others += [notice for notice in incident.notices if not notice.is_serious]
-    conclusion = _conclusion(incident, explained)
+    others = [f for f in own.findings if f != explained.finding and f.code not in UNTESTED]
+    conclusion = _conclusion(incident, explained).qualified_by(others)
     return Answer(own.title, own.subject, [happened], blocks, others, conclusion, list(_steps(explained)))
 
 

@@ -35,6 +35,7 @@ from analysis.answers import (
     Table,
     by_severity,
 )
+from analysis.answers.finding import MODEL_LIMIT
 from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
 from analysis.formatting import format_percent
 from analysis.measures.metrics import METRICS, format_metric
@@ -288,7 +289,7 @@ class BaselineCheck:
         if self.summary.status in ("fail", "crashed"):
             return  # the findings of the runs already explain this verdict
         # These warnings report no harm. The first runs may have them even if the whole sweep does not.
-        known = (*self.before.findings, "safety-not-guaranteed", *UNTESTED)
+        known = (*self.before.findings, "safety-not-guaranteed", MODEL_LIMIT, *UNTESTED)
         for finding in self.summary.findings:
             if finding.severity in _HARM and finding.code not in known:
                 yield Finding("new-since-baseline", {"code": finding.code}, finding.seed)

@@ -17,7 +17,7 @@ from protocols.etcd.parameters import (
 )
 from protocols.etcd.service import EtcdService
 from protocols.etcd.store import EtcdMachine
-from protocols.raft import WITHOUT_TCP, server_role
+from protocols.raft import server_role
 
 
 def _naive_conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
@@ -50,7 +50,6 @@ def make_spec(
         ),
         check=check,
         notices=_naive_notices if naive else notices,
-        loss_notice=lambda parameters: WITHOUT_TCP if parameters.servers > 1 else "",
         term_name="revision",
         exclusive_leadership=naive,
         releases_lock=True,

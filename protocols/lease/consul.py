@@ -31,7 +31,7 @@ from protocols.api import (
 )
 from protocols.lease.base import Contender, RequestId, contender_role, release_on_stop_parameter
 from protocols.lease.consul_rpc import Failed, Pool, Respond
-from protocols.raft import WITHOUT_TCP, server_role
+from protocols.raft import server_role
 from protocols.raft.hashicorp import CONSUL, ConsulParameters
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import RaftParameters, inherited, service_conditions
@@ -658,5 +658,4 @@ SPEC = ProtocolSpec(
     presets=PRESETS,
     conditions=lambda parameters: service_conditions(parameters.raft),
     notices=notices,
-    loss_notice=lambda parameters: WITHOUT_TCP,
 )

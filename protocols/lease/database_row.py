@@ -191,16 +191,6 @@ def notices(parameters: DatabaseRowParameters) -> Iterator[str]:
         )
 
 
-def loss_notice(parameters: DatabaseRowParameters) -> str:
-    """Return how the model errs under packet loss, if commits wait for the standby."""
-    if not parameters.replicas or not parameters.synchronous:
-        return ""
-    return (
-        "the simulated databases replicate by datagrams and PostgreSQL uses TCP, so packet loss delays a "
-        "synchronous commit more here than in reality"
-    )
-
-
 def conditions(parameters: DatabaseRowParameters) -> dict[str, Assumptions | None]:
     """Return the guarantees that hold only until an asynchronous standby is promoted."""
     if parameters.unsafe or parameters.synchronous or not parameters.replicas:
@@ -718,5 +708,4 @@ SPEC = ProtocolSpec(
     quorum_rules=lambda parameters: PrimaryAndStandby(needed=1) if parameters.replicas else QuorumRules(),
     conditions=conditions,
     notices=notices,
-    loss_notice=loss_notice,
 )

@@ -4,6 +4,6 @@
 its section, function and test.
 """
 
-from protocols.raft.spec import SPEC, WITHOUT_TCP, make_spec, product_spec, server_role
+from protocols.raft.spec import SPEC, make_spec, product_spec, server_role
 
-__all__ = ["SPEC", "WITHOUT_TCP", "make_spec", "product_spec", "server_role"]
+__all__ = ["SPEC", "make_spec", "product_spec", "server_role"]

@@ -59,18 +59,10 @@ def make_spec(
         notices=_notices,
         term_name="term",
         presets=(PYSYNCOBJ_0_3,),
-        # Each of these switches imitates a product, whereas the paper's algorithm has no TCP to miss.
-        loss_notice=lambda raft: WITHOUT_TCP if raft.tick or raft.polled_contact or raft.idle_timeout else "",
         guarantees=("term_origin", "answer_origin", "needless_truncation", "durable_acknowledgement"),
         conditions=conditions,
         quorum_rules=quorum_rules,
     )
-
-
-WITHOUT_TCP = (
-    "the simulated Raft servers exchange datagrams and the real ones use TCP, where a lost packet delays "
-    "those behind it; under heavy packet loss the real servers lose their leader more often than these"
-)
 
 
 def product_spec(
@@ -105,7 +97,6 @@ def product_spec(
         parameters=parameters,
         check=check,
         notices=notices,
-        loss_notice=lambda settings: "",
         presets=presets,
         conditions=lambda settings: conditions(settings.raft),
         quorum_rules=lambda settings: quorum_rules(settings.raft),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from math import prod
@@ -22,7 +22,7 @@ from sim.schema.times import TIME_PATTERN, Time, is_time_of_day, read_time
 from sim.trace.records import FaultStarted, kind_of
 
 if TYPE_CHECKING:
-    from protocols.api import Assumptions, Group, ProtocolSpec
+    from protocols.api import Assumptions, Group
     from sim.engine.kernel import Kernel, Steps
     from sim.engine.node import Node
     from sim.engine.world import World
@@ -300,15 +300,6 @@ class Fault(Model):
             returns. If the fault ends earlier, the generator is closed and its `finally` blocks run.
         """
         raise NotImplementedError
-
-    def notices(self, protocol: ProtocolSpec, parameters: Any) -> Iterable[str]:
-        """Return one line for each way in which the fault does something else than its name suggests.
-
-        Args:
-            protocol: The protocol of the scenario.
-            parameters: An instance of its parameters dataclass.
-        """
-        return ()
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
         """Return what the fault acts on, for detecting conflicts.

@@ -56,6 +56,11 @@ class _ToDisks(_OneOf):
     )
     torn: Literal[True] | None = Field(None, description="torn writes: some unsynced records survive a crash")
 
+    @property
+    def delays_writes(self) -> bool:
+        """Whether the fault makes the disk slow, rather than wrong."""
+        return self.kind in ("stall", "fsync", "next_fsync")
+
 
 _DISK_WORDS = {  # for each kind: the name of the fault, and what the disk did
     "stall": ("disk stall", "stalled"),

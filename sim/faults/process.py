@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from dataclasses import fields, replace
+from collections.abc import Mapping
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, cast
 
@@ -16,7 +16,7 @@ from sim.faults.wording import named, owned_by, selected, were
 from sim.rng.distributions import Constant
 from sim.schema.base import Factor, PositiveDuration
 from sim.schema.distributions import FaultDuration
-from sim.schema.selectors import Nodes, Targets, candidates
+from sim.schema.selectors import Nodes, Targets
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -178,36 +178,6 @@ class Stop(ProcessFault):
         "30s", validate_default=True, description="time until a process that has not exited is killed"
     )
     process: DaemonKey = None
-
-    def notices(self, protocol: api.ProtocolSpec, parameters: Any) -> Iterator[str]:
-        """Yield a line for each kind of target that does nothing on SIGTERM."""
-        if protocol.is_hosted:  # a hosted program sets its signal handlers while it runs
-            return
-        from protocols.testing import group_of, samples
-
-        targets = set(candidates(self.stop, group_of(protocol, parameters)))
-
-        def ignoring(settings: Any) -> list[str]:
-            processes = samples(protocol, settings, targets)
-            return [role.name for role, _, process in processes if api.Stop not in process.handlers]
-
-        for kind, _, process in samples(protocol, parameters, targets):
-            if api.Stop in process.handlers and not _hands_over(process):
-                yield (
-                    f"stop: a {kind.name} of {protocol.name} shuts down in order on SIGTERM but hands "
-                    "nothing over, so the failover takes as long as after a crash"
-                )
-        for role in ignoring(parameters):
-            flags = (f.name for f in fields(parameters) if getattr(parameters, f.name) is False)
-            changed = ((flag, replace(parameters, **{flag: True})) for flag in flags)
-            setting = next(
-                (flag for flag, new in changed if not any(protocol.check(new)) and role not in ignoring(new)),
-                "",
-            )
-            yield (
-                f"stop: a {role} of {protocol.name} hands nothing over on SIGTERM, so stopping it is the "
-                f"same as killing it{setting and f' (see {setting})'}"
-            )
 
     def record(self, on: ActiveFault) -> FaultStarted:
         """Return the trace event. It is not planned if the leader among the targets ignores SIGTERM."""

@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 from pydantic import TypeAdapter, ValidationError
 
 from protocols import registry as protocols
+from protocols.api import Remark
 from protocols.registry import BUILT_IN
 from sim.errors import Problem, ScenarioError, UserError
 from sim.file_kinds import FileKind, kind_of, mismatch
@@ -85,7 +86,7 @@ def build(
     scenario._dropped = tuple(key for key in dropped if key not in document.values["protocol"])
     for key in withdrawn:
         if not any(condition.name == key for condition in scenario.expect):
-            context.notices.append(f"the scenario allows {key} only for its own protocol")
+            context.notices.append(Remark(f"the scenario's `expect:` allows {key} only for its own protocol"))
     scenario._notices = tuple(context.notices)
     scenario._source = document.name
     scenario._needs_trust = trust.used

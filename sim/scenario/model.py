@@ -17,7 +17,7 @@ from sim.scenario.components import Component, Protocol, Workload
 from sim.scenario.expectations import Expect, Preconditions, expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.names import GivenNames
-from sim.scenario.notices import of_combinations
+from sim.scenario.notices import of_workload
 from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
 from sim.schema.links import Network
 from sim.schema.quantities import written_duration
@@ -316,9 +316,8 @@ class Scenario(Model):
     def notices(self) -> tuple[str, ...]:
         """Remarks on the settings, such as a value that the real program rounds, or an unsafe default."""
         spec, parameters = self.protocol.spec, self.protocol.parameters
-        of_faults = (line for fault in self.faults for line in fault.notices(spec, parameters))
-        combined = of_combinations(self.protocol, self.workload, self.faults, self.network, self.nodes)
-        return tuple(dict.fromkeys((*spec.notices(parameters), *of_faults, *combined, *self._notices)))
+        combined = of_workload(self.protocol, self.workload)
+        return tuple(dict.fromkeys((*spec.notices(parameters), *combined, *self._notices)))
 
     @property
     def written(self) -> dict[str, Any]:

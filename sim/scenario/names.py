@@ -25,7 +25,6 @@ def _names(written: Any, context: Context) -> dict[str, str]:
     with collect_errors() as at:
         for node, name in written.items():
             if _is_left_out(node, names, context):
-                context.notices.append(f"this cluster has no {node}, so the name {name} is not used")
                 continue
             with at(node):
                 _check_node(node, name, names)

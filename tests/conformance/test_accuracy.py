@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
-from typing import Any
+from dataclasses import asdict
 
 import pytest
 from click.testing import CliRunner
+from pydantic import TypeAdapter
 
-from leadersim._accuracy import of_protocols
 from leadersim._cli.commands.show import show
-from leadersim._loading import from_dict
-from protocols.raft import WITHOUT_TCP
 from protocols.registry import BUILT_IN, get
+from sim.accuracy import Condition, general, of_protocols
 from tools.conformance import page
 from tools.conformance.build import release
 from tools.conformance.combinations import LIBRARIES, Library
 from tools.conformance.known import KNOWN
 
+CONDITION = TypeAdapter(Condition)
+
 
 def test_every_protocol_and_preset_has_an_entry() -> None:
-    """A new one needs an entry in leadersim/_accuracy.yaml."""
+    """A new one needs an entry in sim/accuracy.yaml."""
     entries = of_protocols()
 
     assert {name: set(entry.presets) for name, entry in entries.items()} == {
@@ -64,20 +65,17 @@ def test_show_prints_the_accuracy(arguments: str, phrase: str) -> None:
     assert phrase in " ".join(CliRunner().invoke(show, arguments.split()).output.split())
 
 
-@pytest.mark.parametrize("name", ["consul-cluster", "etcd-cluster", "etcd-election", "raft"])
-@pytest.mark.parametrize(
-    ("keys", "has_loss"),
-    [
-        ({"network": {"loss": "1%"}}, True),
-        ({"faults": [{"at": "1s", "degrade": {"loss": "1%"}, "for": "1s"}]}, True),
-        ({"network": {"loss": "0%"}}, False),
-        ({"faults": [{"at": "1s", "degrade": {"latency": "1s"}, "for": "1s"}]}, False),
-    ],
-)
-def test_a_product_without_tcp_says_so_under_packet_loss(
-    name: str, keys: dict[str, Any], has_loss: bool
-) -> None:
-    """`raft` is the algorithm of the paper, which has no TCP to miss, and the two clusters have TCP."""
-    scenario = from_dict({"duration": "5s", "protocol": {"name": name}, **keys})
-
-    assert (WITHOUT_TCP in scenario.notices) == (has_loss and name == "etcd-election")
+@pytest.mark.parametrize("name", BUILT_IN)
+def test_a_deviation_has_a_valid_condition_or_says_why_it_needs_none(name: str) -> None:
+    """A misspelt kind or parameter would make a condition that no run meets."""
+    spec = get(name)
+    for deviation in (*of_protocols()[name].deviations, *general()):
+        when = deviation.when
+        assert bool(when) == bool(deviation.name) == bool(deviation.warning) != bool(deviation.no_warning)
+        if when is None:
+            continue
+        CONDITION.validate_python(asdict(when))
+        assert when.fault or not (when.of or when.election or when.longer_than or when.followed_within)
+        assert set(when.settings.get("preset", ())) <= {preset.name for preset in spec.presets}
+        for setting in {*when.settings, *when.above, *when.narrower_than, when.longer_than} - {"", "preset"}:
+            assert hasattr(spec.parameters(), setting)

@@ -9,7 +9,7 @@ from statistics import median, median_low
 
 import yaml
 
-from leadersim._accuracy import of_protocols
+from sim.accuracy import of_protocols
 from tests.support.paths import ROOT
 from tests.support.scenarios import scenario_file
 from tools.calibration.measured import CONSUL, OWN, UNSEEN, Group, read, third

@@ -166,14 +166,13 @@ OVER_TCP = ("lock-server", "database-row")
 
 @pytest.mark.parametrize("protocol", [*OVER_TCP, "redlock"])
 @pytest.mark.parametrize("releases", [True, False])
-def test_stop_hands_over_or_says_that_it_does_not(protocol: str, releases: bool) -> None:
+def test_stop_hands_over_if_the_lease_is_released(protocol: str, releases: bool) -> None:
     """Standbys poll at least once a second, and every lease has more than 4 s left."""
     layout = world_of(protocol, settings={"release_on_stop": releases}, network=NETWORK, faults=STOP)
     took = takeover_s(layout, 1, 3 * SECOND)
 
     assert took is not None
     assert took < 1.1 if releases else took > 4
-    assert ("SIGTERM" in notices(protocol, STOP, release_on_stop=releases)) != releases
 
 
 @pytest.mark.parametrize("protocol", OVER_TCP)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from leadersim._accuracy import of_protocols
+from sim.accuracy import general, of_protocols
 from tests.support.paths import ROOT
 from tools.conformance.build import release
 from tools.conformance.combinations import LIBRARIES
@@ -21,6 +21,9 @@ def _code(names: tuple[str, ...]) -> str:
 
 def models() -> Iterator[str]:
     """Yield the lines about each protocol and its presets."""
+    yield "### All protocols\n"
+    yield from (f"- {deviation}" for deviation in general())
+    yield ""
     for each in {accuracy.names: accuracy for accuracy in of_protocols().values()}.values():
         yield f"### {', '.join(each.names)}\n\n**Compared with {each.evidence}.** {each.agreement}\n"
         if each.presets:

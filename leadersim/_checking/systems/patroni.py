@@ -218,6 +218,8 @@ class Patroni(DatabaseSystem):
         values, config = self.values, json.loads(self.config or "{}")
         has_watchdog = values.get("watchdog") == _REQUIRED
         config["watchdog"] = config.get("watchdog", {}) | {"mode": "required" if has_watchdog else "off"}
+        if self.variant in _OTHER_STORES:  # so that the runs, and their replays, warn of the substitute
+            config[self.variant] = {}
         return {
             "name": self.protocol,
             "config": config | {"notices": []},

@@ -321,15 +321,15 @@ def _yaml(value: Any) -> str:
 
 
 def _protocols() -> list[Item]:
-    from leadersim._accuracy import of_protocols
     from protocols import registry
+    from sim.accuracy import of_protocols
 
     items = []
     for name in registry.names():
         spec = registry.get(name)
         item = _component(spec) | {"presets": [_preset(spec, preset) for preset in spec.presets]}
         if accuracy := of_protocols().get(name):  # only built-in protocols have one
-            item |= {"accuracy": str(accuracy), "deviations": list(accuracy.deviations)}
+            item |= {"accuracy": str(accuracy), "deviations": [*map(str, accuracy.deviations)]}
             for preset in item["presets"]:
                 if of_preset := accuracy.presets.get(preset["name"]):
                     preset["accuracy"] = str(of_preset)

@@ -70,6 +70,7 @@ def overview(summaries: Sequence[Summary], planned: int, skipped: Sequence[Findi
     if len(summaries) < planned:
         conclusion = not_finished(missing_runs(len(summaries), planned))
     steps = [Step("replay", command=s.replay(s.worst_seed)) for s in summaries if not s.ok]
+    conclusion = conclusion.qualified_by(findings)
     subject = [Paragraph("Each ran once.", minor=True)]
     return Answer(counted(len(summaries), "scenario"), subject, figures, (), findings, conclusion, steps)
 

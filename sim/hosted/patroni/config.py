@@ -14,14 +14,19 @@ from typing import Any
 import yaml
 
 from protocols.api import SECOND, Group
-from sim.hosted.patroni.parameters import TIMERS, PatroniConfig, PatroniParameters
+from sim.hosted.patroni.parameters import (
+    STORE_SECTIONS,
+    TIMERS,
+    PatroniConfig,
+    PatroniParameters,
+    store_section,
+)
 
 HOME = "/simulated"
 """The folder of a member's files, which exist only in its overlay."""
 DATA, CONFIG_FILE, WATCHDOG = f"{HOME}/data", f"{HOME}/patroni.yml", f"{HOME}/watchdog"
 API_PORT = 8008
 _STORES = {"etcd3": "etcd", "etcd": "etcd", "zookeeper": "zookeeper"}
-_OTHER_STORES = ("consul", "kubernetes", "raft", "exhibitor")
 _REQUIRED = ("scope", "restapi.listen", "postgresql.listen", "postgresql.data_dir")
 _SECONDS_MAX = 86_400
 _PRIORITIES = {"nofailover": "failover_priority", "nosync": "sync_priority"}
@@ -127,7 +132,7 @@ _DYNAMIC: Table = {
     "postgresql": _POSTGRESQL,
 }
 _FILE: Table = {
-    **{store: {} for store in (*_STORES, *_OTHER_STORES)},
+    **{store: {} for store in STORE_SECTIONS},
     "bootstrap": {"dcs": _DYNAMIC, "initdb": _checksums},
     "postgresql": {key: read for key, read in _POSTGRESQL.items() if key != "use_slots"},
     "watchdog": {"mode": _watchdog_mode, "safety_margin": _integer},
@@ -255,16 +260,11 @@ def _refuse_other_clusters(
         raise ValueError("Citus is not simulated")
     if any(_at(document, f"bootstrap.dcs.standby_cluster.{key}") for key in sources):
         raise ValueError("a standby cluster is not simulated")
-    if (store := _store(used)) in _OTHER_STORES and "store" not in overridden:
+    if (store := store_section(used)) and store not in _STORES and "store" not in overridden:
         raise ValueError(
             f"Patroni on {store} is not simulated; to try the same settings on another DCS, set "
             "protocol.store to etcd or zookeeper"
         )
-
-
-def _store(document: Mapping[str, Any]) -> str:
-    """Return the section that chooses the DCS, or "". Of several, Patroni takes the alphabetically first."""
-    return min(document.keys() & {*_STORES, *_OTHER_STORES}, default="")
 
 
 def _drop_standby_names(used: Mapping[str, Any], overridden: Container[str]) -> list[str]:
@@ -284,15 +284,13 @@ def _drop_standby_names(used: Mapping[str, Any], overridden: Container[str]) -> 
 
 def _remarks_on_file(document: Mapping[str, Any]) -> list[str]:
     missing = [path for path in _REQUIRED if _at(document, path) is None]
-    if not _store(document):
+    if not store_section(document):
         missing.append("a DCS")
     remarks = []
     if missing:
         remarks.append(
             f"the file lacks {', '.join(missing)}; Patroni does not start unless its environment has them"
         )
-    if _store(document) == "etcd":
-        remarks.append("the section etcd selects etcd's API v2, but the simulation uses etcd3")
     if not _at(document, "bootstrap.dcs"):
         remarks.append("there is no bootstrap.dcs; the settings in effect are in `patronictl show-config`")
     return remarks

@@ -15,7 +15,13 @@ from protocols.quorum_rules import ClusterView, QuorumRules
 
 TIMERS = ("ttl", "loop_wait", "retry_timeout")
 STORES = ("etcd", "zookeeper")
+STORE_SECTIONS = ("consul", "etcd", "etcd3", "exhibitor", "kubernetes", "raft", "zookeeper")
 SYNCHRONOUS_MODES = ("false", "true", "quorum")
+
+
+def store_section(document: Mapping[str, Any]) -> str:
+    """Return the section that chooses the DCS, or "". Of several, Patroni takes the alphabetically first."""
+    return min(document.keys() & set(STORE_SECTIONS), default="")
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,6 +118,11 @@ class PatroniParameters:
     recovery_time: int = parameter(300 * MS, "duration", "Duration of PostgreSQL's crash recovery.")
     rewind_time: int = parameter(SECOND, "duration", "Duration of pg_rewind or pg_basebackup.")
     boot_time: int = parameter(60 * SECOND, "duration", "Time from a watchdog's reset to Patroni's start.")
+
+    @property
+    def configured_store(self) -> str:
+        """The section of `config` that chooses the DCS, or "". It is `store` that is simulated."""
+        return store_section(self.config.written) if self.config else ""
 
     @property
     def timers(self) -> dict[str, int]:

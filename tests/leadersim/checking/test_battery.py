@@ -189,7 +189,7 @@ def test_nine_limits_in_ten_hold_on_fresh_seeds_and_all_replay(name: str) -> Non
     measured = measure(ExperimentRunner(1), configuration, {}, configuration.cases(), limits)
     for values in replays.scenarios(measured):
         assert leadersim.run(values).verdict.status != "inconclusive", values["name"]
-    for (fault, kind), (size, _, witness) in measured.limits.items():
+    for (fault, kind), (size, _, witness, _) in measured.limits.items():
         if witness is None or not size:
             continue
         metric = "stale_leader_time" if kind == "stale" else "leadership_lost"

@@ -23,11 +23,11 @@ CASES = {
     ),
     "kubernetes": ("duration: 50s\nfaults: [{at: 5s, pause: leader, for: 30s}]\n" + WRITES, "stale-write"),
     "etcd-election": (
-        "duration: 10s\nnetwork: {loss: 1%}\nfaults: [{at: 5s, slow: leader, factor: 2x, for: 1s}]\n",
-        "notice",
+        "duration: 10s\nnetwork: {loss: 5%}\nfaults: [{at: 5s, slow: leader, factor: 2x, for: 1s}]\n",
+        "model-limit",
     ),
 }
-LOSSY = {"duration": "5s", "protocol": "etcd-election", "network": {"loss": "1%"}}
+LOSSY = {"duration": "5s", "protocol": "etcd-election", "network": {"loss": "5%"}}
 
 
 def identities(findings: list[dict[str, Any]]) -> set[str]:
@@ -65,7 +65,7 @@ def test_no_command_drops_a_finding(protocol: str, tmp_path: Path) -> None:
     assert str(properties["findings"]).split() == [each["code"] for each in of_one_run]
 
 
-def test_a_deviation_of_the_model_is_a_note_only_where_it_applies(tmp_path: Path) -> None:
+def test_a_deviation_of_the_model_is_shown_only_where_it_applies(tmp_path: Path) -> None:
     """Datagrams instead of TCP matter under packet loss. The traits of clientv3 need --verbose."""
     (tmp_path / "it.yaml").write_text(json.dumps(LOSSY))
 
@@ -75,7 +75,8 @@ def test_a_deviation_of_the_model_is_a_note_only_where_it_applies(tmp_path: Path
 
     assert shown() == (True, False, "")
     assert shown("--set=network.loss=0%") == (False, False, "")
-    assert shown("--verbose") == shown("--dry-run") == (True, True, "")
+    assert shown("--verbose") == (True, True, "")
+    assert shown("--dry-run") == (False, True, "")
 
 
 @pytest.mark.slow
@@ -85,7 +86,7 @@ def test_notices_are_saved_and_reach_the_page(tmp_path: Path) -> None:
     sweep(LOSSY, seeds=2, jobs=1, out=tmp_path / "many")
 
     for folder in (tmp_path / "one", tmp_path / "many"):
-        assert {"notice", "model-remark"} <= {finding.code for finding in read(folder).summary.findings}
+        assert {"model-limit", "model-remark"} <= {finding.code for finding in read(folder).summary.findings}
         assert "datagrams" in visible(report(folder))
 
 

@@ -16,7 +16,7 @@ from sim.trace.records import Crashed, FaultStarted
 
 
 def hit(action: str, protocol: dict[str, Any]) -> tuple[list[str], Any]:
-    """Return the notices about `stop`, and the result of a run in which the first leader is hit."""
+    """Return the notes on `stop`, and the result of a run in which the first leader is hit."""
     timer_ms = max(longest_timer(registry.get(protocol["name"]).parameters()) // 1_000_000, 500)
     if protocol["name"] == "redis-sentinel":  # its longest timer is only for retries
         timer_ms = 12_000
@@ -24,7 +24,8 @@ def hit(action: str, protocol: dict[str, Any]) -> tuple[list[str], Any]:
         timer_ms = 1000
     fault = {"when": {"event": "leader_elected"}, "delay": f"{timer_ms // 10}ms", action: "leader"}
     case = from_dict({"duration": f"{3 * timer_ms}ms", "protocol": protocol, "faults": [fault]})
-    return [line for line in case.notices if line.startswith("stop:")], leadersim.run(case)
+    result = leadersim.run(case)
+    return list(result.records[-1].notes), result
 
 
 @pytest.mark.parametrize("name", [name for name in registry.BUILT_IN if not registry.get(name).is_hosted])
@@ -32,15 +33,13 @@ def test_a_stop_hands_over_or_says_that_it_does_not(name: str) -> None:
     protocol: dict[str, Any] = {"name": name}
     notices, stopped = hit("stop", protocol)
     failover_s = hit("crash", protocol)[1].metrics["failover_time"]
-    if notices:
-        assert not next(r for r in stopped.records if type(r) is FaultStarted).planned
+    if not next(r for r in stopped.records if type(r) is FaultStarted).planned:
         assert not stopped.metrics["handover_time"]
-        if "shuts down in order" in notices[0]:
+        if not notices:
             return
         assert stopped.metrics["failover_time"] == failover_s
-        setting = re.search(r"\(see (\w+)\)", notices[0])
-        if setting is None:
-            return
+        setting = re.search(r"because (\w+) is false", notices[0])
+        assert setting is not None
         notices, stopped = hit("stop", protocol | {setting[1]: True})
 
     start = next(r for r in stopped.records if type(r) is FaultStarted)
@@ -49,15 +48,3 @@ def test_a_stop_hands_over_or_says_that_it_does_not(name: str) -> None:
     assert end.at_ns - start.at_ns < SECOND, "it exits by itself, long before it would be killed"
     if "naive" not in name:  # several of those lead at once, so there is no gap
         assert stopped.metrics["handover_time"] < failover_s
-
-
-def test_the_notice_is_about_the_role_of_the_targets() -> None:
-    protocol = {"name": "zookeeper-election", "close_on_stop": True}
-
-    def notices(target: str) -> tuple[str, ...]:
-        faults = [{"at": "1s", "stop": target}]
-        return from_dict({"duration": "2s", "protocol": protocol, "faults": faults}).notices
-
-    assert notices("leader") == notices("n1") == ()
-    assert notices("service leader") == notices("s1") == notices("all")
-    assert "a server of zookeeper-election" in notices("s1")[0]

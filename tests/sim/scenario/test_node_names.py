@@ -154,12 +154,11 @@ def test_errors_have_the_names() -> None:
         leadersim.loads(head + "faults: [{at: 1s, crash: billing-a}, {at: 1500ms, crash: n1}]")
 
 
-def test_an_override_that_removes_a_node_drops_its_name_with_a_notice() -> None:
+def test_an_override_that_removes_a_node_drops_its_name() -> None:
     text = "protocol: etcd-election\nduration: 2s\nnames: {n1: a, s2: b}"
 
     scenario = leadersim.loads(text, protocol="raft")
 
-    assert "this cluster has no s2, so the name b is not used" in scenario.notices
     assert leadersim.from_dict(scenario.as_dict()).names == {"n1": "a"}
 
 

@@ -9,47 +9,18 @@ import pytest
 from leadersim._loading import from_dict
 from sim.scenario import ScenarioError
 
-SLOW = {"faults": [{"at": "1s", "slow": "servers", "factor": "1000x", "for": "1s"}]}
-STALL = {"faults": [{"at": "1s", "disk": {"of": "leader", "stall": True}, "for": "1s"}]}
-SERVER_STALL = {"faults": [{"at": "1s", "disk": {"of": "servers", "stall": True}, "for": "1s"}]}
-CRASH = {"at": "1s", "crash": "leader"}
-KUBELET = {"nodes": {"restart": "kubelet"}}
 FENCED = {"name": "database-primary", "fenced": True}
-LOSS = {"network": {"loss": "1%"}}
 
 
 @pytest.mark.parametrize(
     ("protocol", "phrase", "keys", "cure"),
     [
-        ("kubernetes", "10us per message, which gives 10ms", SLOW, {"nodes": {"service_time": "1ms"}}),
         ("etcd-cluster", "fenced has no effect", {"workload": FENCED}, {"protocol": "kubernetes"}),
         (
             "etcd-cluster",
             "work has no effect",
             {"workload": FENCED | {"work": "150ms"}},
             {"workload": FENCED | {"work": "150ms", "external": True}},
-        ),
-        ("etcd-cluster", "no client writes to the log", STALL, {"workload": "database-primary"}),
-        (
-            "raft",
-            "no client writes",
-            STALL | {"workload": "external-store"},
-            {"workload": "database-primary"},
-        ),
-        ("kubernetes", "writes nothing to its disk", STALL, SERVER_STALL),
-        (
-            "kubernetes",
-            "stays down",
-            KUBELET | {"faults": [CRASH]},
-            {"faults": [CRASH | {"restart_after": "1s"}]},
-        ),
-        ("kubernetes", "stays down", KUBELET | {"faults": [CRASH]}, {"nodes": {}}),
-        ({"name": "raft", "preset": "pysyncobj-0.3"}, "use TCP", LOSS, {"protocol": "raft"}),
-        (
-            {"name": "database-row", "replicas": 1, "synchronous": True},
-            "TCP",
-            LOSS,
-            {"protocol": "database-row"},
         ),
     ],
 )

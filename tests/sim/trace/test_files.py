@@ -219,7 +219,8 @@ CORRUPTIONS = {
     "a wrong type in a list": (b'{"kind":"links_cut","at_ns":1,"links":[["n1",2]]}', "LinksCut: found int"),
     "a field too many": (
         b'{"kind":"run_ended","at_ns":1,"reason":"x","so":1}',
-        "RunEnded has fields ['at_ns', 'checked', 'reason', 'skipped'], found ['at_ns', 'reason', 'so']",
+        "RunEnded has fields ['at_ns', 'checked', 'deviations', 'notes', 'reason', 'skipped'], "
+        "found ['at_ns', 'reason', 'so']",
     ),
 }
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from leadersim import Result, from_dict, load, run
+from leadersim import Result, load, run
 from leadersim._diagnosis.chain import causal_chain
 from protocols.api import SECOND
 from sim.workloads.connection_pool import MAX_IDLE
@@ -145,18 +145,3 @@ def test_explanation_tells_that_the_write_was_sent_in_time_and_arrived_late(prot
 )
 def test_another_protocol_does_not_inherit_the_allowances_of_an_example(protocol: str, status: str) -> None:
     assert run(load("killed-and-cut-off", protocol=protocol)).verdict.status == status
-
-
-@pytest.mark.parametrize(
-    ("fault", "has_note"),
-    [
-        ({"isolate": "leader", "for": "60s"}, True),
-        ({"isolate": "leader", "for": "45s"}, False),
-        ({"freeze": "r1", "for": "9s"}, True),
-        ({"freeze": "leader", "for": "9s"}, False),
-    ],
-)
-def test_a_fault_that_hides_late_writes_has_a_note(fault: dict[str, str], has_note: bool) -> None:
-    values = scenario([{"at": "5s", **fault}], duration="2min", protocol=LEASE, workload="external-store")
-
-    assert any(line.startswith(("isolate:", "freeze:")) for line in from_dict(values).notices) == has_note

@@ -81,7 +81,7 @@ def test_an_isolated_primary_loses_nothing_and_the_user_is_told_why() -> None:
     result = leadersim.run(isolated)
     assert result.metrics["lost_writes"] == 0
     assert result.metrics["failover_time"] == pytest.approx(4.9, abs=0.35)
-    assert any("cut off from its clients" in notice for notice in isolated.notices)
+    assert "fault-effect" in codes(result.summary)
 
 
 @pytest.mark.parametrize("setting", [{"reads": "50%"}, {"fenced": True}])

@@ -40,7 +40,7 @@ FAULTS: dict[str, dict[str, Any]] = {
 }
 QUICK = ("kill", "partition", "held-out-partition", "short-freeze-etcd", "busy-kill-patroni")
 KNOWN = {"stop-patroni": "computing takes no time, and is a fifth of the 1.8 s that a real handover takes"}
-"""The experiments that differ by more than the tolerance. leadersim/_accuracy.yaml lists them."""
+"""The experiments that differ by more than the tolerance. sim/accuracy.yaml lists them."""
 
 
 def parameters(settings: str) -> dict[str, Any]:

@@ -88,7 +88,6 @@ def test_unused_settings_are_listed_by_name(tmp_path: Path) -> None:
         ("ttl: 30\npostgresql: {failsafe_mode: on}", "Patroni ignores postgresql.failsafe_mode"),
         ("watchdog: {mode: hunter2}", "does not recognise watchdog.mode, and disables the watchdog"),
         ("tags: {nofailover: 'false'}", "tags.nofailover is a string, which Patroni takes as true"),
-        ("etcd: {}\netcd3: {}", "selects etcd's API v2"),
         ("etcd3: {password: a,hunter2}", "etcd3.{password, ?}"),
         ("postgresql: {use_slots: false}\nscope: a", "postgresql.use_slots"),
         ("ttl: 30\nstandby_cluster: {host: '', create_replica_methods: [a]}", "not used: standby_cluster"),

@@ -1,0 +1,120 @@
+"""What each model was compared with, how it deviates, and when that matters, from `accuracy.yaml`.
+
+`sim.cluster.caveats` finds the deviations whose conditions a run has met.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import cache
+from pathlib import Path
+from typing import Any, Literal
+
+import yaml
+
+Kind = Literal[
+    "crash", "power_off", "stop", "restart", "pause", "freeze", "reset_connections", "clock", "disk",
+    "partition", "slow disk", "heavy loss", "long latency",
+]  # fmt: skip
+"""The key of a fault, or something that faults and settings can both bring about."""
+Target = Literal["leader", "follower", "contender", "server", "store"]
+"""What a node was when it was hit. Without a coordination service, the contenders are the servers too."""
+Election = Literal["during", "after"]
+"""Whether the next leader was elected while a disturbance lasted, or only after its end."""
+Trait = Literal["clients", "reads", "fenced", "hosted", "datagrams", "no quorum", "two leaders", "no leader"]
+"""What a run had. "clients" write to the cluster itself, and "no leader" is about the end of the run."""
+
+
+@dataclass(frozen=True, slots=True)
+class Condition:
+    """When a deviation matters. All parts must hold; the head of `accuracy.yaml` describes them."""
+
+    settings: Mapping[str, list[Any]] = field(default_factory=dict)
+    above: Mapping[str, int] = field(default_factory=dict)
+    narrower_than: Mapping[str, str] = field(default_factory=dict)
+    run: list[Trait] = field(default_factory=list)
+    fault: list[Kind] = field(default_factory=list)
+    of: Target | None = None
+    election: list[Election] = field(default_factory=list)
+    longer_than: str = ""
+    followed_within: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Deviation:
+    """One way in which a model differs from the real system.
+
+    It has either a `name`, a condition `when` and a `warning`, or in `no_warning` the reason why it has none.
+    """
+
+    text: str
+    name: str = ""
+    when: Condition | None = None
+    warning: str = ""
+    no_warning: str = ""
+
+    def __str__(self) -> str:
+        """Return the paragraph that `leadersim show` and the accuracy page have."""
+        if self.when is None:
+            return f"{self.text} No warning: {self.no_warning}"
+        return f"{self.text} Warning, if a run meets it: {self.warning}"
+
+
+@dataclass(frozen=True, slots=True)
+class Accuracy:
+    """The evidence for one or several protocols, or presets, which `names` lists."""
+
+    names: tuple[str, ...]
+    compared_with: tuple[str, ...]
+    agreement: str
+    deviations: tuple[Deviation, ...]
+    presets: Mapping[str, Accuracy]
+
+    @property
+    def evidence(self) -> str:
+        """What it was compared with, such as "real processes and real code", or "nothing"."""
+        return " and ".join(self.compared_with) or "nothing"
+
+    def __str__(self) -> str:
+        """Return the line that `leadersim show` prints."""
+        return f"Compared with {self.evidence}. {self.agreement}"
+
+
+def _deviation(entry: Mapping[str, Any]) -> Deviation:
+    values = dict(entry)
+    if "when" in values:
+        values["when"] = Condition(**values["when"])
+    return Deviation(**values)
+
+
+def _by_name(entries: Mapping[str, Any]) -> dict[str, Accuracy]:
+    return {
+        name: Accuracy(
+            tuple(names.split()),
+            tuple(entry.get("compared_with", ())),
+            entry["agreement"],
+            tuple(map(_deviation, entry.get("deviations", ()))),
+            _by_name(entry.get("presets", {})),
+        )
+        for names, entry in entries.items()
+        for name in names.split()
+    }
+
+
+@cache
+def _document() -> Any:
+    text = Path(__file__).with_suffix(".yaml").read_text("utf-8")
+    return yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+
+
+@cache
+def of_protocols() -> Mapping[str, Accuracy]:
+    """Return the accuracy of each built-in protocol, by its name."""
+    return _by_name(_document()["protocols"])
+
+
+@cache
+def general() -> tuple[Deviation, ...]:
+    """Return the deviations of the simulated machines and of hosted programs, whatever the protocol."""
+    return tuple(map(_deviation, _document()["general"]))

@@ -1,0 +1,559 @@
+# What each protocol and preset was compared with, and how it deviates. `leadersim show NAME` prints this, and
+# `python -m tools.conformance.page` writes it to docs/accuracy.md. Protocols whose names share a key have one entry.
+#
+#   compared_with  any of "real processes", "real code" and "a paper"; omitted if it was compared with nothing
+#   agreement      what was compared, and how well it agrees
+#   deviations     how the model is known to differ from the real system
+#   presets        `compared_with` and `agreement` of each preset; a preset has the deviations of its protocol
+#
+# A deviation has a `text`, and either says in `no_warning` why it needs no warning, or has:
+#
+#   name     identifies it in the finding `model-limit`; of several with one name, a run reports the first that it meets
+#   warning  which figure is off, in which direction, and by how much if that is known
+#   when     the condition under which a run gets that warning
+#
+# All parts of a condition must hold. sim/accuracy.py lists their values.
+#
+#   settings         for each parameter, or for `preset`, the values of which it has one
+#   above            for each parameter, a number that it exceeds
+#   narrower_than    for each parameter that is a range, a duration that its width is below
+#   run              what the run had, such as clients or the loss of a quorum
+#   fault            the kinds of disturbance of which one occurred; the remaining keys are about that one
+#   of               what a node that it hit was at that time; for loss and latency, "server" means between servers
+#   election         whether the next leader was elected during it, or after its end and before a further fault
+#   longer_than      the parameter that it outlasted
+#   followed_within  the time after its end within which another fault struck
+#
+# Loss is heavy from 5 % on, or if a leader was replaced under it without another fault. A latency is long from 25 ms on.
+
+general:
+  - text: Hosted programs use the simulated TCP too, which has neither fast retransmission nor congestion control.
+    name: packet-loss
+    when: {fault: [heavy loss], run: [hosted]}
+    warning: Under heavy packet loss these figures may be too optimistic. The simulated TCP has no congestion control,
+      and at 20% loss it gave etcd only a third to a half of its real elections.
+  - text: A `crash` loses the unsynced writes of a model, which a real page cache keeps.
+    no_warning: A protocol that syncs before it answers loses nothing by it. Those that do not have a warning of their
+      own.
+  - text: Memory pressure, Byzantine faults, and disks that reorder writes across a barrier are not modelled.
+    no_warning: No scenario can ask for these.
+  - text: In a hosted program, computing takes no time, threads switch only when they block, and TLS costs no round
+      trips.
+    no_warning: A run cannot tell where that matters. Use `pause` for long computations.
+  - text: The time after a hosted program has released its lock on purpose counts as an outage.
+    no_warning: A run cannot tell a release from a loss.
+
+protocols:
+  kubernetes:
+    compared_with: [real code]
+    agreement: It agrees with client-go 0.37.4 in 33 of 33 combinations of settings and faults.
+    deviations:
+      - text: The API server is one process with a durable Lease. There is no load balancer, no etcd behind it, and no
+          rate limiting. It executes a request that the client has already cancelled, so after a short partition the
+          late renewal of a leader that has exited delays the failover. kube-apiserver 1.34 did that in 26 of 26
+          trials on a direct connection, but in none of 6 when it acknowledged at once on a link without latency.
+        name: late-renewal
+        when: {fault: [partition], of: leader, election: [after]}
+        warning: The failover after the short partition may be too long, by up to a lease_duration. The simulated API
+          server executes renewals that the leader had already cancelled, which a real one behind a load balancer may
+          not.
+      - text: There is no TLS handshake, and a read is not retried within the same attempt after a connection reset.
+        name: connection-reset
+        when: {fault: [reset_connections], election: [during, after]}
+        warning: The leader may have lost its role too easily. After a connection reset, client-go repeats a read at
+          once, whereas the model waits for the next attempt.
+      - text: A controller starts and stops in no time. It does not synchronise its caches before it leads, does not
+          drain its reconcilers before it releases the Lease, and has no liveness probe.
+        name: instant-stop
+        when: {fault: [stop], of: leader, settings: {release_on_cancel: [true]}}
+        warning: The handover time is too short by the time that your controller takes to finish its work. The
+          simulated one releases the Lease at once.
+      - text: Coordinated leader election is not modelled, nor is the recovery mode of client-go 0.38.
+        no_warning: No scenario can ask for these.
+      - text: By default a replaced leader can release its successor's Lease, as in client-go 0.34 to 0.37;
+          `release_checks_holder` gives the fix of 0.38. Releases before 0.34 do not have that bug, but their release
+          fails after SIGTERM during a renewal, and those before 0.37 do not retry it after a conflict. The model has
+          neither of these two delays.
+        no_warning: The figures are those of client-go 0.37, which is the release that was compared.
+      - &tcp
+        text: The simulated TCP has neither fast retransmission nor congestion control.
+        name: packet-loss
+        when: {fault: [heavy loss]}
+        warning: Under heavy packet loss these figures may be too optimistic. The simulated TCP has no congestion
+          control, and at 20% loss it gave etcd only a third to a half of its real elections.
+    presets:
+      controller-runtime kube-controller-manager kube-scheduler:
+        compared_with: [real code]
+        agreement: client-go was run with these settings, which were read in the program's source code.
+      client-go openshift openshift-single-node:
+        agreement: Read in source code. client-go was not run with this rule for the request timeout.
+
+  etcd-cluster:
+    compared_with: [real processes, real code]
+    agreement: Median failover times are within 14 % of etcd 3.4.23. It agrees with etcd's Raft library
+      3.7.0 in 26 of 26 combinations of settings and faults. Under heavy packet loss it is too optimistic, by a
+      factor of two to three.
+    deviations:
+      - text: The simulated TCP has neither fast retransmission nor congestion control, on which the effect of heavy
+          packet loss depends. In four minutes with 20 % loss, etcd 3.4.23 had 6, 6 and 7 elections with CUBIC, which
+          is Linux's default, and 2, 3 and 5 with BBR. In ten runs the model had 1 to 6, and 2.3 on average.
+        name: packet-loss
+        when: {fault: [heavy loss], of: server}
+        warning: Under heavy packet loss the number of elections, and the downtime from them, are too optimistic. With
+          20% loss, real etcd had two to three times as many elections.
+      - text: The members use TCP only in scenarios with packet loss, resets, freezes, pauses of over 3.3 s, or
+          partitions that heal or are one-way, which run two to three times slower. Otherwise they exchange datagrams,
+          so latency alone never makes a stream time out. etcd's second stream, for log entries, is not modelled.
+        no_warning: It takes a latency of about 5 s to time out a stream, which is far beyond usual election timeouts.
+      - text: A starting member does not advance its election ticks, so the first election is up to one timeout late.
+        name: late-first-election
+        when: {fault: [crash, power_off, stop, restart], election: [after]}
+        warning: The election after the restart may be up to one election timeout too late. A real member shortens its
+          first timeout when it starts.
+      - text: On SIGTERM, etcd first drains its client connections, which can take 5 s and two election timeouts. The
+          model transfers its leadership at once.
+        name: instant-stop
+        when: {fault: [stop], of: leader}
+        warning: The handover time is too short if clients are connected. Real etcd first drains their connections,
+          which can take 5 s and two election timeouts.
+      - &etcd-disk
+        text: Only the fsync of the write-ahead log is modelled, and not the backend commit, compaction or
+          defragmentation. A leader's timers keep running during a slow fsync; in etcd they wait.
+        name: slow-disk
+        when: {fault: [slow disk], of: server}
+        warning: What a slow disk costs can be off in either direction. A real etcd member also waits for its backend,
+          and its timers stop during an fsync; neither is simulated.
+      - text: The workload's clients repeat a write until it is acknowledged. etcd's Go client does not, and a write
+          that was forwarded to a dead leader can wait for 5 s and two election timeouts, so more real requests may
+          fail.
+        no_warning: The workload defines the clients, and the figures hold for clients that retry as these do.
+      - text: One AppendEntries is in flight for each follower, instead of up to 512.
+        name: no-pipelining
+        when: {fault: [long latency], of: server, run: [clients]}
+        warning: The latency of writes is too high, by up to one round trip between the members. The simulated leader
+          sends one batch at a time, whereas etcd's sends up to 512.
+      - text: A membership change takes effect when it is appended, and not when it is applied.
+        no_warning: That is one round trip earlier.
+    presets:
+      etcd-3.4:
+        compared_with: [real processes, real code]
+        agreement: Median failover times are within 14 % of etcd 3.4.23, when its leader is killed, paused or stopped.
+          The time for which a returning member with a stale log prevents an election agrees with 30 trials.
+      etcd-3.5 etcd-3.6:
+        compared_with: [real code]
+        agreement: etcd's Raft library was run with these settings. No server of this release was measured.
+
+  etcd-election:
+    compared_with: [real processes]
+    agreement: With the mutex recipe, the median failover time after a kill is within 3 % of etcd 3.4.23. The default
+      recipe, election, and other faults were not measured.
+    deviations:
+      - &etcd-members
+        text: The members of etcd have the deviations of `etcd-cluster`, and always exchange datagrams among
+          themselves. Under heavy packet loss they keep their leader more often than real ones.
+        name: packet-loss
+        when: {fault: [heavy loss], of: server}
+        warning: Under heavy packet loss the downtime is too optimistic. The simulated servers exchange datagrams, and
+          keep their own leader more often than real ones over TCP.
+      - *etcd-disk
+      - *tcp
+      - &half-open
+        text: The kernel's TCP keepalive is not simulated, so a client without `keep_alive_time` never notices a
+          half-open connection.
+        name: half-open-connection
+        when: {fault: [power_off], of: server, run: [no leader], settings: {keep_alive_time: [0]}}
+        warning: The outage may be too long. A simulated client can wait for ever on a server that lost power, whereas
+          a real kernel closes the connection in the end. Set keep_alive_time.
+      - text: Requests time out after `request_timeout`, as in etcdctl. clientv3 has no timeout unless its caller sets
+          one.
+        no_warning: It is a setting of the scenario.
+      - text: On SIGTERM a contender revokes its lease. For a program without a signal handler, use the `crash` fault.
+        no_warning: The scenario chooses between the two faults.
+      - text: A contender whose session ends competes again in the same process, whereas etcdctl exits.
+        no_warning: Only the time to restart it is missing, in which the others can take over.
+    presets:
+      etcd-3.4:
+        compared_with: [real processes]
+        agreement: This is the release that was measured.
+      etcd-3.5 etcd-3.6: &read
+        agreement: The settings were read in source code.
+
+  etcd-naive-blind-put etcd-naive-key-per-node:
+    agreement: These unsafe recipes run on the server model of etcd-election, but were not measured themselves.
+    deviations:
+      - *etcd-members
+      - *etcd-disk
+      - *tcp
+      - *half-open
+    presets:
+      etcd-3.4 etcd-3.5 etcd-3.6: *read
+
+  hashicorp-raft:
+    compared_with: [real code]
+    agreement: It agrees with hashicorp/raft 1.8.0 in 27 of 28 combinations of settings and faults.
+    deviations:
+      - &hashicorp-loss
+        text: Packet loss was compared only on the simulated TCP, which has neither fast retransmission nor congestion
+          control. For etcd, that TCP gives too few elections under heavy loss, so this model is probably too
+          optimistic too.
+        name: packet-loss
+        when: {fault: [heavy loss], of: server}
+        warning: Under heavy packet loss the number of elections, and the downtime from them, are probably too
+          optimistic. At 20% loss, the same simulated TCP gave etcd only a third to a half of its real elections.
+      - &hashicorp-back-off
+        text: The servers use TCP only in scenarios with packet loss, resets, freezes, or partitions that heal or are
+          one-way. Otherwise they exchange datagrams, and the leader does not back off after failed calls, so a
+          follower that restarts catches up as much as 10 s sooner.
+        name: no-back-off
+        when: {fault: [crash, power_off, stop], of: follower, followed_within: 10s, run: [clients, datagrams]}
+        warning: The downtime may be up to 10 s too short. A fault struck soon after a follower had restarted, and a
+          real leader can take that long to send it the log again.
+      - text: Every call times out after 10 s, whereas the library allows more for a large snapshot.
+        no_warning: Simulated snapshots are small.
+      - &hashicorp-disk
+        text: The leader writes its log in parallel with its followers, and not before them. A server whose disk has
+          stalled still runs its timers, whereas the library's main loop blocks.
+        name: slow-disk
+        when: {fault: [slow disk], of: server}
+        warning: What a slow disk costs may be too optimistic. A real leader writes its log before its followers do,
+          and its main loop waits for the disk.
+
+  consul-cluster:
+    compared_with: [real processes, real code]
+    agreement: With `raft_prevote_disabled`, median failover times are within 9 % of Consul 1.7.3, when its leader is
+      killed or stopped. Releases with pre-vote were not measured, but their library was compared; see hashicorp-raft.
+    deviations:
+      - *hashicorp-loss
+      - *hashicorp-back-off
+      - *hashicorp-disk
+      - &autopilot
+        text: Only the Raft election is modelled, and neither gossip nor autopilot.
+        name: autopilot
+        when: {fault: [crash, power_off, stop, partition], run: [no quorum], above: {nodes: 3}}
+        warning: The loss of the quorum may be too pessimistic. If servers fail one after another, autopilot can
+          remove the dead ones in between, which is not simulated.
+      - text: The work of a new leader before it serves is not modelled.
+        no_warning: The failover time ends when Raft serves, as it did in the measurements.
+      - &leave
+        text: >-
+          `leave_on_terminate` is not modelled.
+        no_warning: A scenario that sets it is refused, and `check` has a warning of its own.
+
+  consul-lock:
+    compared_with: [real processes]
+    agreement: Median failover times are within 15 % of Consul 1.7.3 when the holder is killed or paused, or its
+      machine dies or is partitioned, at three settings of the TTL and the lock-delay. So is the time for which a
+      partitioned holder goes on leading. Later releases were read (1.21), and not measured.
+    deviations:
+      - text: The servers have the deviations of `hashicorp-raft`, and always exchange datagrams among themselves.
+          Under heavy packet loss they keep their leader more often than real ones. Their first election takes no
+          time.
+        name: packet-loss
+        when: {fault: [heavy loss], of: server}
+        warning: Under heavy packet loss the downtime is too optimistic. The simulated servers exchange datagrams, and
+          keep their own leader more often than real ones over TCP.
+      - *hashicorp-disk
+      - *tcp
+      - text: Gossip is reduced to the leader's probes of each agent, with the other servers as relays. An agent
+          counts as failed after a fixed time, and as healthy as soon as it is reachable. A new leader starts counting
+          anew.
+        no_warning: The failover times that rest on this agree with the measured ones.
+      - text: Each contender has an agent on its machine, which no fault hits alone. The agent's connections end with
+          the contender's process.
+        no_warning: No scenario can hit an agent alone.
+      - text: A failed query always costs the holder one of its `monitor_retries`, as in 1.7.3. Later agents repeat
+          some queries themselves, so their holders ride out a longer outage of the servers. An agent keeps trying
+          servers that are dead. When the servers lose their quorum, a holder therefore uses up its retries a quarter
+          sooner than a real one.
+        name: monitor-retries
+        when: {fault: [crash, power_off, stop, pause, freeze, partition], of: server, election: [during, after]}
+        warning: The holder may have lost its lock too easily. When the servers fail, a real one keeps trying for
+          about a third longer, and with agents after Consul 1.7 for longer still.
+      - text: The holder stops at once when it learns of its loss. `consul lock` gives its child 5 s, and Vault first
+          drains its requests.
+        name: instant-stop
+        when: {fault: [pause, freeze, partition], of: leader, election: [during, after]}
+        warning: Split brain may be too short, or missing. The simulated holder stops as soon as it learns of its
+          loss, whereas `consul lock` gives its child 5 s more, and Vault drains its requests.
+      - text: Vault's setup as the active node takes no time, and its storage is not modelled.
+        name: vault-setup
+        when: {fault: [crash, power_off, stop, pause, freeze, partition], of: leader, election: [during, after],
+          settings: {preset: [vault]}}
+        warning: The failover time is too short by the time that Vault takes to become the active node, which can be
+          several seconds.
+    presets:
+      consul-lock:
+        compared_with: [real processes]
+        agreement: The command itself was measured. The time until a supervisor restarts it is an assumption.
+      vault:
+        compared_with: [real processes]
+        agreement: Consul's Go client was measured with the options that were read in Vault's source. Vault was not run.
+
+  shedlock:
+    agreement: It follows the source code of ShedLock's JDBC and Redis providers. Neither was measured.
+    deviations:
+      - text: The store is one durable process, so a Redis that loses the key in a restart or failover is not
+          modelled.
+        name: durable-store
+        when: {fault: [crash, power_off, stop], of: server, settings: {preset: [redis]}}
+        warning: Overlapping jobs may be missing. The simulated store keeps the lock when it restarts, whereas a real
+          Redis can lose it.
+      - text: Runs are due at fixed wall-clock times. `fixedDelay`, `KeepAliveLockProvider` and extending a lock are
+          not modelled; for a lock that is renewed, use `database-row` or `redlock`.
+        no_warning: No scenario can ask for these.
+      - text: A run that another node repeats after it has ended is not counted as an anomaly.
+        name: repeated-run
+        when: {fault: [clock], settings: {time: [client]}}
+        warning: Duplicate jobs may be missing. A node whose clock is behind can repeat a run that has ended, which is
+          not counted. A lock_at_least_for above the clock error prevents that.
+      - text: Each run has a number that can serve as a fencing token. The real lock has none.
+        name: no-fencing-token
+        when: {run: [fenced, two leaders]}
+        warning: The protection by fencing is too optimistic. The real lock has no fencing token, so your job must get
+          one elsewhere.
+      - *tcp
+    presets:
+      redis:
+        agreement: Read in the source code of ShedLock's Redis provider.
+
+  nomad-cluster:
+    compared_with: [real code]
+    agreement: Only the library was compared; see hashicorp-raft. The product's settings were read in its source
+      code, and the product itself was never run.
+    deviations:
+      - *hashicorp-loss
+      - *hashicorp-back-off
+      - *hashicorp-disk
+      - *autopilot
+      - *leave
+      - text: The work of a new leader before it serves is not modelled.
+        no_warning: The failover time ends when Raft serves.
+
+  vault-cluster:
+    compared_with: [real code]
+    agreement: Only the library was compared; see hashicorp-raft. The product's settings were read in its source
+      code, and the product itself was never run.
+    deviations:
+      - *hashicorp-loss
+      - *hashicorp-back-off
+      - *hashicorp-disk
+      - *autopilot
+      - text: The work of a new leader before it serves is not modelled, and can take seconds.
+        name: vault-setup
+        when: {fault: [crash, power_off, stop, pause, freeze, partition], of: leader, election: [during, after]}
+        warning: The failover time is too short by the time that Vault takes to become the active node, which can be
+          several seconds.
+      - text: Unsealing and the longer first election timeout are not modelled.
+        no_warning: Add the time to unseal to a fault's `restart_after`. The first election counts only towards
+          `startup_time`.
+
+  raft:
+    compared_with: [a paper, real processes]
+    agreement: It reproduces the election times in Figure 16 of the Raft paper to within 5 %, with fitted disk
+      latencies. Of the real programs, only PySyncObj was compared with it, by its preset.
+    deviations:
+      - text: Servers exchange datagrams, as in the paper. The real programs use TCP, and lose their leader more often
+          under heavy packet loss. For etcd, use `etcd-cluster`; for the Go library, `hashicorp-raft`.
+        name: packet-loss
+        when: {fault: [heavy loss], of: server}
+        warning: Under heavy packet loss these figures are too optimistic for a real program. The servers exchange
+          datagrams, as in the paper, and lose their leader less often than over TCP.
+      - text: PySyncObj polls its timers, and its preset only adds the mean delay. If the range of election timeouts
+          has only a few polls, the failover time can be off by a factor of two.
+        name: polled-timers
+        when: {settings: {preset: [pysyncobj-0.3]}, narrower_than: {election_timeout: 200ms}}
+        warning: The failover time can be off by a factor of two. PySyncObj polls its timers, and this range of
+          election timeouts has only a few polls.
+    presets:
+      pysyncobj-0.3:
+        compared_with: [real processes]
+        agreement: The median failover time after a kill is within 7 % of PySyncObj 0.3.17.
+
+  zookeeper-ensemble:
+    compared_with: [real processes]
+    agreement: Median failover times are within 2 % of ZooKeeper 3.8.0, when its leader is killed or paused. The time that a
+      server takes to change its role was fitted to other trials. Network partitions were not measured.
+    deviations:
+      - &zookeeper-disk
+        text: A server has one thread, so a stalled disk also delays its pings.
+        name: slow-disk
+        when: {fault: [slow disk], of: server}
+        warning: What a slow disk costs may be too pessimistic. It delays the pings of a simulated ZooKeeper server,
+          whereas a real one sends them from another thread.
+      - text: The workload's reads go through the leader's log, and are linearizable. A real server answers reads from
+          its own copy, which can be stale.
+        name: linearizable-reads
+        when: {run: [reads]}
+        warning: Stale reads are missing, and reads are too slow. The simulated ones go through the leader's log,
+          whereas a real server answers from its own copy.
+      - text: There are no observers, no reconfiguration and no local sessions.
+        no_warning: No scenario can ask for these.
+      - text: Loading a snapshot takes no time.
+        no_warning: The figures are those of a small data set. Add your own time to load it.
+      - *tcp
+
+  zookeeper-election:
+    compared_with: [real processes]
+    agreement: With the kazoo recipe, the median failover time after a kill is within 2 % of kazoo 2.11.0. The other
+      recipes, including the default, and other faults were not measured.
+    deviations:
+      - &zookeeper-servers
+        text: The servers have the deviations of `zookeeper-ensemble`.
+        no_warning: Those that can affect a client are repeated here.
+      - *zookeeper-disk
+      - *tcp
+      - text: A disconnected client waits until a server tells it that its session has expired. Curator, and
+          ZooKeeper's client since 3.9.3, give the session up by themselves.
+        name: session-given-up
+        when: {fault: [crash, power_off, stop, pause, freeze, partition], of: server, longer_than: session_timeout,
+          run: [no quorum], settings: {recipe: [sequential, herd, curator]}}
+        warning: The outage may be too short, by up to a session_timeout. The simulated clients keep their sessions
+          while the servers are away, whereas Curator and recent clients give them up.
+    presets:
+      curator-5: *read
+
+  zk-create-watch zk-naive-create:
+    agreement: These recipes run on the server model of zookeeper-election, but were not measured themselves.
+    deviations:
+      - *zookeeper-servers
+      - *zookeeper-disk
+      - *tcp
+
+  database-row:
+    compared_with: [real processes]
+    agreement: The median failover time after a kill is within 4 % of a lease in PostgreSQL 15. A failover of the
+      database was not measured.
+    deviations:
+      - text: Replication uses datagrams instead of TCP, which overstates the effect of packet loss.
+        name: packet-loss
+        when: {fault: [heavy loss], of: server, settings: {synchronous: [true]}}
+        warning: Under heavy packet loss the downtime is too pessimistic. The simulated databases replicate by
+          datagrams, so a synchronous commit waits for longer than over TCP.
+      - *tcp
+      - text: The standby promotes itself after `promote_after`. Requests time out after `request_timeout`, whereas
+          libpq has no timeout.
+        no_warning: Both times are settings of the scenario.
+      - text: Stopping the database kills it.
+        no_warning: The run reports a stop without handover.
+
+  redis-sentinel:
+    compared_with: [real processes]
+    agreement: In 17 combinations of settings and faults (kill, SIGTERM, pause and partition), median failover times
+      are within 12 % of Redis Sentinel 7.0.15, and in 16 of them within 3 %. Median periods of lost writes are within
+      14 %. After a quick restart, both lose all writes since the last snapshot. With a `down-after-milliseconds` of
+      500, both now and then promote a second replica (Redis in 1 of 29 trials). No parameter was fitted.
+      `WAIT`, append-only files, TILT and packet loss were read in the source code, and not
+      measured.
+    deviations:
+      - text: Every process has its own machine. To fail a sentinel together with its Redis server, name both in the
+          fault. `year` treats their failures as independent.
+        no_warning: Only the scenario can say which processes share a machine.
+      - text: The sentinels know all replicas and each other from the start, and monitor one master. Addresses never
+          change. There is no DNS, no script, and no manual `SENTINEL FAILOVER`.
+        no_warning: No scenario can ask for these.
+      - text: Forking and transferring a snapshot take no time, and buffers are unlimited. Only `load_time` stands for
+          the size of the data set.
+        no_warning: A failover needs only a partial resynchronisation. For a full one, add these times to `load_time`.
+      - text: A server's replies wait while it writes a snapshot or syncs its append-only file. Redis does both in the
+          background, so it tolerates a slow disk better.
+        name: slow-disk
+        when: {fault: [slow disk], of: contender}
+        warning: What a slow disk costs is too pessimistic. A simulated Redis server waits for its disk, whereas a
+          real one writes in the background.
+      - text: A crash loses the unsynced part of the append-only file, as a power failure does.
+        name: page-cache
+        when: {fault: [crash], of: leader, election: [after], settings: {persistence: [aof-everysec]}}
+        warning: Up to a second of the lost writes would have survived. When only the process dies, its unsynced
+          writes are still in the page cache, which is not simulated.
+      - *tcp
+      - text: The clients' requests are datagrams, which they retry. TCP retries a connection as Linux 6.5 and later
+          do.
+        no_warning: The workload defines the clients, and the figures hold for clients that retry as these do.
+
+  patroni:
+    compared_with: [real processes]
+    agreement: Patroni itself runs unmodified. When the primary is killed, loses power or is partitioned, or when
+      Patroni or PostgreSQL alone fails, median failover times are within 15 % of Patroni 4.1.5 with PostgreSQL 15 and
+      etcd 3.4, and the period of lost writes is within 20 %. This includes timers that were reserved for validation.
+      The same outages of etcd demote the primary.
+    deviations:
+      - text: Computing takes almost no time. A graceful stop took 1.8 s on the real cluster, and takes 1.4 s here.
+        no_warning: The difference is smaller than that between real databases; set `shutdown_time` to yours.
+      - text: If only Patroni hangs or dies, WAL keeps arriving, and two standbys can each find the other ahead and
+          wait for another cycle. At ten writes a second, they did so in 10 of 30 real trials and in a third of the
+          simulated ones. That share depends on the rate of writes and on `status_time`, whose default comes from a
+          busy machine.
+        no_warning: The model agrees with the real cluster.
+      - text: PostgreSQL is a model of version 15. Its bandwidth is unlimited and it never recycles WAL. Its lag, and
+          the times to promote, stop, recover and rewind, are settings.
+        no_warning: The scenario sets these times, and the figures hold for them.
+      - text: Faults of PostgreSQL's disk have no effect.
+        name: no-disk
+        when: {fault: [disk, slow disk], of: contender}
+        warning: The figures are too optimistic, because a faulty disk has no effect on the simulated PostgreSQL. To
+          let a member hang, use `pause` or `freeze`.
+      - text: The DCS runs on machines of its own, with default settings and without TLS. Patroni on ZooKeeper was not
+          measured.
+        no_warning: A scenario can fail a member together with a server of the DCS.
+      - text: Consul as the DCS is refused, unless `store` puts another in its place. `check` uses etcd.
+        name: other-dcs
+        when: {settings: {configured_store: [consul]}}
+        warning: Patroni on Consul is not simulated, so your settings ran on another DCS. Failover times, outages and
+          the writes lost in a partition may differ in either direction.
+      - text: So is the Kubernetes API.
+        name: other-dcs
+        when: {settings: {configured_store: [kubernetes]}}
+        warning: Patroni on the Kubernetes API is not simulated, so your settings ran on another DCS. Failover times,
+          outages and the writes lost in a partition may differ in either direction.
+      - text: So are Patroni's own Raft and Exhibitor.
+        name: other-dcs
+        when: {settings: {configured_store: [raft, exhibitor]}}
+        warning: Patroni on its own Raft or on Exhibitor is not simulated, so your settings ran on another DCS.
+          Failover times, outages and the writes lost in a partition may differ in either direction.
+      - text: The section `etcd`, which selects etcd's API v2, is simulated as `etcd3`.
+        name: other-dcs
+        when: {settings: {configured_store: [etcd]}}
+        warning: Patroni on etcd's API v2 is not simulated, so your settings ran on another DCS. Failover times,
+          outages and the writes lost in a partition may differ in either direction.
+      - text: Callbacks, scripts, WAL archives, logical slots and cascading standbys are left out. Citus and standby
+          clusters are refused.
+        no_warning: A note lists the settings that are not used.
+      - text: The watchdog is a model of Linux's softdog. It was compared with real Patroni on an emulated device, not
+          on a kernel's.
+        no_warning: No difference is known.
+
+  redlock:
+    agreement: It follows the Redis documentation. Neither Redis nor a Redlock library was measured.
+    deviations:
+      - text: It is the documented algorithm, and not one library. It asks the servers in turn, whereas most libraries
+          ask them in parallel, and it retries without limit.
+        no_warning: Asking in turn adds a round trip, or at most `node_timeout`, for each server, which is little
+          beside the TTL.
+      - text: Redis takes no periodic snapshots, and loads its data in no time.
+        no_warning: A periodic snapshot is usually older than the lock. Add the time to load to a fault's
+          `restart_after`.
+      - text: A crash loses the unsynced part of the append-only file, as a power failure does.
+        name: page-cache
+        when: {fault: [crash], of: server, run: [two leaders], settings: {persistence: [everysec]}}
+        warning: Split brain may be too pessimistic. When only a Redis process dies, its unsynced writes are still in
+          the page cache, which is not simulated.
+      - *tcp
+
+  bully ring:
+    agreement: It is an algorithm from the literature, and models no product.
+    deviations:
+      - text: Terms and heartbeats are added, because the sources assume a failure detector.
+        no_warning: Every implementation needs them.
+      - text: Messages are datagrams, so packet loss is harsher than for an implementation over TCP.
+        name: packet-loss
+        when: {fault: [heavy loss], of: server}
+        warning: Under heavy packet loss these figures may be too pessimistic for a program that uses TCP, because the
+          simulated nodes exchange datagrams.
+
+  lock-server:
+    agreement: It is a generic design, and models no product.
+    deviations:
+      - text: Renewals are not persisted, so after a restart of the server a lease starts again with its full
+          duration.
+        no_warning: That is a choice of this design, and there is no product from which it could differ.
+      - *tcp

@@ -1,0 +1,271 @@
+"""Find the known deviations of the model that a finished run has met, and the notes on its faults.
+
+Both need the scenario as well as the records, so they are decided here, and kept in `RunEnded`. Every command
+then reports them like any other finding of a run, even from a saved trace.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Container, Sequence
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from itertools import chain, permutations
+from math import inf
+from typing import Any
+
+from protocols.api import MS
+from sim import accuracy
+from sim.accuracy import Condition, Election, Target, Trait
+from sim.cluster.fault_notes import of_occurrence
+from sim.cluster.topology import Topology
+from sim.engine.network.spec import LinkSpec
+from sim.faults.base import Fault
+from sim.faults.disk_and_clock import DiskFault
+from sim.faults.network import Degrade
+from sim.rng.distributions import Constant
+from sim.rng.sampling import quantiles
+from sim.schema.quantities import duration
+from sim.schema.selectors import candidates
+from sim.trace.records import (
+    ElectionAssessed,
+    FaultEnded,
+    FaultStarted,
+    Followed,
+    Led,
+    LinksHealed,
+    NodeAssessed,
+    Record,
+    RunEnded,
+    WriteJudged,
+)
+
+HEAVY_LOSS = 0.05
+"""From this loss on, a stream of ten heartbeats a second stalls for over a second every quarter of an hour.
+
+That takes three losses of one segment in a row. Real TCP often recovers sooner, and real congestion control
+later, so that the model is no longer to be trusted. Less loss counts only if it cost a leader its role.
+"""
+LONG_LATENCY_NS = 25 * MS
+"""The one-way latency from which round trips, and not disks, decide how long a write takes."""
+
+
+@dataclass(slots=True)
+class _Disturbance:
+    """An occurrence of a fault, a time in which a node was partitioned, or a setting that acts like a fault.
+
+    `kinds` has values of `accuracy.Kind`, and "loss" for any packet loss.
+    """
+
+    kinds: frozenset[str]
+    targets: frozenset[Target]
+    from_ns: int = 0
+    to_ns: float = inf
+    fault: Fault | None = None
+
+
+def with_caveats(topology: Topology, records: list[Record]) -> list[Record]:
+    """Return the records of a run, with the `deviations` and `notes` in its `RunEnded`."""
+    if not records or type(records[-1]) is not RunEnded:  # an exception has ended it
+        return records
+    run, scenario = _History(topology, records), topology.scenario
+    own = accuracy.of_protocols().get(scenario.protocol.name)
+    met: dict[str, str] = {}
+    for deviation in (*(own.deviations if own else ()), *accuracy.general()):
+        if deviation.when is not None and run.meets(deviation.when):
+            met.setdefault(deviation.name, deviation.warning)
+    has_stale_writes = any(type(record) is WriteJudged and record.is_stale for record in records)
+    notes = (
+        note
+        for each in run.disturbances
+        if each.fault is not None
+        for note in of_occurrence(scenario, records[0], each.fault, each.targets, has_stale_writes)
+    )
+    ended = replace(records[-1], deviations=tuple(met.items()), notes=tuple(dict.fromkeys(notes)))
+    return [*records[:-1], ended]
+
+
+class _History:
+    """What the conditions of deviations ask about one run."""
+
+    def __init__(self, topology: Topology, records: Sequence[Record]) -> None:
+        self.disturbances = list(_background(topology))
+        self._topology, self._end_ns = topology, records[-1].at_ns
+        self._traits = set(_traits(topology))
+        self._leaders: set[str] = set()
+        self._elections_ns: list[int] = []
+        self._faults_ns: list[int] = []
+        self._open: dict[object, list[_Disturbance]] = {}
+        for record in records:
+            self._apply(record)
+        del self._elections_ns[:1]  # the first election replaces no leader
+        if not self._leaders:
+            self._traits.add("no leader")
+
+    def _apply(self, record: Record) -> None:
+        match record:
+            case NodeAssessed(is_partitioned=True) if not self._open.get(record.node):
+                partition = _Disturbance(frozenset({"partition"}), self._targets([record.node]), record.at_ns)
+                self._begin(record.node, partition)
+            case LinksHealed():  # a node also ceases to count as partitioned when its process exits
+                for node in dict.fromkeys(chain(*record.links)):
+                    self._end(node, record.at_ns)
+            case Led():
+                if self._leaders - {record.node}:
+                    self._traits.add("two leaders")
+                self._leaders.add(record.node)
+                self._elections_ns.append(record.at_ns)
+            case Followed():
+                self._leaders.discard(record.node)
+            case FaultStarted(missed=False):
+                self._strike(record)
+            case FaultEnded():
+                self._end((record.fault, record.targets), record.at_ns)
+            case ElectionAssessed(blocked="no quorum" | "no server") if self._elections_ns:
+                self._traits.add("no quorum")
+
+    def _strike(self, record: FaultStarted) -> None:
+        self._faults_ns.append(record.at_ns)
+        faults, group = self._topology.scenario.faults, self._topology.group
+        if record.custom or record.fault not in range(len(faults)):  # `liveness:` heals without an entry
+            return
+        fault = faults[record.fault]
+        # `partition` means that a node has lost its quorum, which `NodeAssessed` tells.
+        kinds, targets = {record.action} - {"partition"}, self._targets(record.targets)
+        if isinstance(fault, DiskFault) and fault.disk.delays_writes:
+            kinds.add("slow disk")
+        if isinstance(fault, Degrade):
+            kinds.update(_kinds_of(LinkSpec(**fault.degrade.changes())))
+            sources, sinks = (candidates(end, group) for end in fault.selectors)
+            targets = _ends(group.servers, sources, sinks)
+        to_ns = record.at_ns if record.at_once else inf
+        self._begin(
+            (record.fault, record.targets),
+            _Disturbance(frozenset(kinds), targets, record.at_ns, to_ns, fault),
+        )
+
+    def _begin(self, key: object, disturbance: _Disturbance) -> None:
+        self.disturbances.append(disturbance)
+        self._open.setdefault(key, []).append(disturbance)
+
+    def _end(self, key: object, at_ns: int) -> None:
+        if self._open.get(key):
+            self._open[key].pop(0).to_ns = at_ns
+
+    def _targets(self, nodes: Sequence[str]) -> frozenset[Target]:
+        group = self._topology.group
+        members: dict[Target, Any] = {
+            "leader": self._leaders,
+            "follower": set(group.contenders) - self._leaders,
+            "contender": group.contenders,
+            "server": group.servers,
+            "store": group.resources,
+        }
+        return frozenset(target for target, named in members.items() if not set(nodes).isdisjoint(named))
+
+    # Conditions ---------------------------------------------------------------------------------
+
+    def meets(self, when: Condition) -> bool:
+        """Return whether all parts of a condition hold."""
+        if not self._traits.issuperset(when.run):
+            return False
+        if when.fault and not any(self._matches(each, when) for each in self.disturbances):
+            return False
+        if any(self._setting(name) not in values for name, values in when.settings.items()):
+            return False
+        for name, width in when.narrower_than.items():
+            low_ns, high_ns = self._setting(name)
+            if high_ns - low_ns >= duration(width):
+                return False
+        return all(self._setting(name) > limit for name, limit in when.above.items())
+
+    def _setting(self, name: str) -> Any:
+        if name == "preset":
+            return self._topology.scenario.protocol.preset
+        return getattr(self._topology.parameters, name)
+
+    def _matches(self, each: _Disturbance, when: Condition) -> bool:
+        kinds = each.kinds
+        if "loss" in kinds and self._has_deposed(each):
+            kinds |= {"heavy loss"}
+        if kinds.isdisjoint(when.fault) or (when.of and when.of not in each.targets):
+            return False
+        length_ns = min(each.to_ns, self._end_ns) - each.from_ns
+        if when.longer_than and length_ns <= self._setting(when.longer_than):
+            return False
+        if when.followed_within:
+            next_ns = _next(self._faults_ns, each.to_ns - 1)
+            if next_ns == inf or next_ns - each.to_ns > duration(when.followed_within):
+                return False
+        return not when.election or self._election(each) in when.election
+
+    def _has_deposed(self, each: _Disturbance) -> bool:
+        """Return whether a leader was replaced during a disturbance, before any further fault struck."""
+        return _next(self._elections_ns, each.from_ns) < min(each.to_ns, _next(self._faults_ns, each.from_ns))
+
+    def _election(self, each: _Disturbance) -> Election | None:
+        """Return when the next leader was elected. One that follows a later fault does not count."""
+        elected_ns = _next(self._elections_ns, each.from_ns)
+        if elected_ns < each.to_ns:
+            return "during"
+        if elected_ns < _next(self._faults_ns, each.to_ns):
+            return "after"
+        return None
+
+
+def _next(times_ns: Sequence[int], after_ns: float) -> float:
+    """Return the first of some sorted times that is later than `after_ns`, or infinity."""
+    index = bisect_right(times_ns, after_ns)
+    return times_ns[index] if index < len(times_ns) else inf
+
+
+# What follows from the scenario, and is the same in all its runs ------------------------------------
+
+
+@lru_cache(maxsize=1)
+def _traits(topology: Topology) -> tuple[Trait, ...]:
+    group, protocol = topology.group, topology.protocol
+    has_clients = bool(group.clients) and not group.resources
+    traits: dict[Trait, bool] = {
+        "clients": has_clients,
+        "reads": has_clients and bool(getattr(topology.workload_parameters, "reads", 0)),
+        "fenced": bool(group.resources) and topology.scenario.is_fenced,
+        "hosted": protocol.is_hosted,
+        "datagrams": not any(topology.needs_tcp(role) for role in protocol.roles),
+    }
+    return tuple(trait for trait, holds in traits.items() if holds)
+
+
+@lru_cache(maxsize=1)
+def _background(topology: Topology) -> tuple[_Disturbance, ...]:
+    """Return the settings of the network and the machines that act like a fault for the whole run."""
+    scenario, group = topology.scenario, topology.group
+    pairs = permutations((*topology.roles, *group.clients, *group.resources), 2)
+    servers = frozenset(group.servers)
+    links = {(_kinds_of(topology.link(a, b)), _ends(servers, [a], [b])) for a, b in pairs}
+    found = [_Disturbance(kinds, targets) for kinds, targets in links if kinds]
+    machines = frozenset[Target]({"contender", "server"})
+    if scenario.disk.stalls is not None:
+        found.append(_Disturbance(frozenset({"slow disk"}), machines))
+    if scenario.clocks.offset != Constant(0):
+        found.append(_Disturbance(frozenset({"clock"}), machines))
+    return tuple(found)
+
+
+@lru_cache(maxsize=256)
+def _kinds_of(link: LinkSpec) -> frozenset[str]:
+    kinds = set()
+    if 0 < link.loss.fraction < 1:  # the loss of all packets is a partition
+        kinds.add("loss")
+        if link.loss.fraction >= HEAVY_LOSS:
+            kinds.add("heavy loss")
+    if quantiles(link.latency, [0.5])[0] >= LONG_LATENCY_NS:
+        kinds.add("long latency")
+    return frozenset(kinds)
+
+
+def _ends(servers: Container[str], sources: Sequence[str], sinks: Sequence[str]) -> frozenset[Target]:
+    """Return "server" if some of the links from `sources` to `sinks` are between two servers."""
+    if any(a != b and a in servers and b in servers for a in sources for b in sinks):
+        return frozenset({"server"})
+    return frozenset()

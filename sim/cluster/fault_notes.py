@@ -1,0 +1,87 @@
+"""Notes on faults that have done less than their names suggest."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Set
+
+from protocols.api import EmptyStorage, ProtocolSpec
+from protocols.tcp import ORPHAN_RETRY_LIMIT
+from sim.faults.base import Fault
+from sim.faults.disk_and_clock import DiskFault
+from sim.faults.network import Isolate
+from sim.faults.process import SLOW_BASE_NS, Crash, Freeze, Restart, Slow, Stop
+from sim.rng.distributions import Constant
+from sim.scenario import Scenario
+from sim.schema.quantities import written_duration
+from sim.trace.records import RunStarted
+from sim.workloads.registry import keeps_log
+
+_HANDOVER_SETTINGS = ("release_on_cancel", "release_on_stop", "close_on_stop", "leadership_transfer")
+"""The parameters with which a leader hands over on SIGTERM."""
+
+
+def of_occurrence(
+    scenario: Scenario, start: RunStarted, fault: Fault, targets: Set[str], has_stale_writes: bool
+) -> Iterator[str]:
+    """Yield a clause for each way in which a fault that has struck did less than its name suggests.
+
+    `targets` tells what the nodes that it hit were at that time; see `sim.accuracy.Target`.
+    """
+    if start.resources and not start.fenced and not has_stale_writes:
+        yield from _late_writes(fault, targets)
+    nodes, parameters = scenario.nodes, scenario.protocol.parameters
+    is_supervised = nodes.restart not in (None, "never")
+    match fault:
+        case Stop() if "leader" in targets:
+            for name in _HANDOVER_SETTINGS:
+                if getattr(parameters, name, None) is False:
+                    yield f"the leader was stopped without a handover, because {name} is false"
+        case Slow() if nodes.service_time == Constant(0):
+            yield (
+                f"the slowdown gave {written_duration(round(fault.factor * SLOW_BASE_NS))} per message, from "
+                f"an assumed {written_duration(SLOW_BASE_NS)}, because nodes.service_time is not set. For a "
+                "server that answers slowly, use `degrade` with a latency"
+            )
+        case Crash(restart_after=None) if is_supervised and Restart not in map(type, scenario.faults):
+            yield (
+                "a killed process stayed down, because nodes.restart applies only to one that exits by "
+                "itself. A real supervisor restarts it, so give the crash a restart_after"
+            )
+        case Isolate(direction="both") if "leader" in targets and start.replication and start.clients:
+            yield (
+                "the isolated primary was cut off from its clients too, so it confirmed no writes that could "
+                "be lost. `partition: [[leader, c1], [others, c2]]` leaves it a client"
+            )
+        case DiskFault() if fault.disk.delays_writes and "contender" in targets:
+            yield from _idle_disks(scenario.protocol.spec, start, targets)
+
+
+def _late_writes(fault: Fault, targets: Set[str]) -> Iterator[str]:
+    """Yield a clause if the absence of stale writes shows less than it seems to."""
+    limit_ns = ORPHAN_RETRY_LIMIT // 2  # the last retransmission
+    match fault:
+        case Isolate(mode="drop", for_=int(for_ns)) if "leader" in targets and for_ns > limit_ns:
+            yield (
+                "the leader was isolated for longer than the 50 s for which Linux retransmits the writes of "
+                "a closed connection. A shorter isolation can cause stale writes"
+            )
+        case Freeze() if "store" in targets:
+            yield (
+                "the frozen store kept all packets, and handled them in order afterwards. If it dropped "
+                "them, as under `isolate`, an old leader's write could arrive after its successor's"
+            )
+
+
+def _idle_disks(spec: ProtocolSpec, start: RunStarted, targets: Set[str]) -> Iterator[str]:
+    """Yield a clause if the contenders whose disks are slow have no writes, or only those of elections."""
+    hits_others = "store" in targets or ("server" in targets and start.servers != start.contenders)
+    if hits_others or spec.is_hosted or spec.workload is not None:  # a program may write files
+        return
+    if keeps_log(spec):
+        if start.resources or not start.clients:
+            yield (
+                "no client wrote to the log, so the slow disk delayed only elections and changes of "
+                "membership. The workload database-primary writes to it"
+            )
+    elif all(role.storage is EmptyStorage for role in spec.roles if role.name == "contender"):
+        yield f"the slow disk had no effect, because a contender of {spec.name} writes nothing to it"
