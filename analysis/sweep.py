@@ -22,7 +22,7 @@ from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.results import results_of
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES as SUMMARY_TABLES
-from analysis.summary.summary import Summary, with_seed
+from analysis.summary.summary import Candidate, Summary, with_seed
 from analysis.summary.varied import NOT_VARIED, SETTINGS, SUFFIXES, Number, cells
 from analysis.verdict import judge
 from sim.errors import TraceError, UserError
@@ -157,8 +157,12 @@ class Sweep(Displayed):
 
         {columns of results}
         """
-        best = self.summary.best if isinstance(self.summary, Comparison) else []
-        rows = [results_of(summary) | {"best": summary in best} for summary in self.summaries]
+        ranking = self.summary if isinstance(self.summary, Comparison) else Comparison(self.summaries)
+        rows = []
+        for summary in self.summaries:
+            finding = ranking.disqualification(summary)
+            place = {"best": summary in ranking.best, "ruled_out_by": finding.code if finding else ""}
+            rows.append(results_of(summary) | place)
         return self._frame(self.summaries, rows, RESULTS)
 
     @cached_property
@@ -440,4 +444,19 @@ def _summary(described: Mapping[str, Any]) -> Summary:
     numbers = {path: Number(*number) for path, number in described["numbers"].items()}
     if not all(isinstance(value, int | float) and unit in SUFFIXES for value, unit in numbers.values()):
         raise ValueError("invalid number")
-    return Summary(scenario, protocol, varied, expect, replay, notices=notices, numbers=numbers, **words)
+    saved = described["candidate"]
+    timeouts, own = (
+        {name: float(v) for name, v in saved[key].items()} for key in ("timeouts", "own_timeouts")
+    )
+    candidate = Candidate(timeouts, own, bool(saved["is_own"]), tuple(map(str, saved["faults"])))
+    return Summary(
+        scenario,
+        protocol,
+        varied,
+        expect,
+        replay,
+        notices=notices,
+        numbers=numbers,
+        candidate=candidate,
+        **words,
+    )

@@ -14,8 +14,9 @@ from analysis.answers import Finding
 from analysis.measures.metrics import METRICS
 from leadersim._arguments import Overrides, Source, checked, settings
 from leadersim._replay_command import shortest
+from leadersim._rules import finding_of, rules_broken_by
 from leadersim.config import Scenario
-from protocols.api import Hazard, Remark
+from protocols.api import Remark
 from sim.errors import Problem, ScenarioError
 from sim.scenario import model
 from sim.scenario.loading import build, find, read_document
@@ -72,9 +73,9 @@ def load(
 
 def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:
     """Return the findings that follow from a scenario's settings, whatever happens in its runs."""
-    is_fenced = scenario.workload is not None and getattr(scenario.workload.parameters, "fenced", False)
-    codes: dict[type, str] = {Remark: "model-remark", Hazard: "notice" if is_fenced else "unsafe-settings"}
-    found = [Finding(codes.get(type(each), "notice"), {"notice": str(each)}) for each in scenario.notices]
+    found = [finding_of(rule, scenario.protocol.parameters) for rule in rules_broken_by(scenario)]
+    for each in scenario.notices:
+        found.append(Finding("model-remark" if isinstance(each, Remark) else "notice", {"notice": str(each)}))
     if scenario.dropped:
         fields = {"parameters": list(scenario.dropped), "protocol": scenario.protocol.name}
         found.append(Finding("parameters-left-out", fields))

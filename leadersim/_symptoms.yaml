@@ -16,7 +16,9 @@ Kubernetes:
       - &slow-api The API server or etcd was slow. Did other controllers restart at the same time? Search etcd's log for "slow fdatasync".
       - The API server was down, or the network did not reach it. Was only one node affected?
       - &starved The pod was paused, or throttled by its CPU limit. See container_cpu_cfs_throttled_periods_total.
-    remedy: &longer-timers Longer timers hide a short stall of the API server, but slow down every failover. These figures are for two replicas.
+    remedy: &longer-timers >-
+      Longer timers hide a short stall of the API server, but slow down every failover. These figures are for two replicas. The command
+      below prints the timers to set in your manifest; give it the length of your longest stall.
     table: &timers
       - ["lease, deadline, retry", survives a stall under, failover (p99)]
       - ["15 s, 10 s, 2 s", 10 s, 21 s]

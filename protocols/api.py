@@ -455,7 +455,7 @@ class Group:
 Unit = Literal["duration", "duration_range", "count", "flag", "ratio", "text", "rate", "bytes", "file"]
 ParameterKind = Literal[
     "lease", "election_timeout", "tick", "renew_deadline", "renewal", "heartbeat", "poll", "validity",
-    "safeguard", "pause_bound", "hold_time",
+    "timeout", "safeguard", "pause_bound", "hold_time",
 ]  # fmt: skip
 """The role of a parameter in its protocol, the most important first. `parameter` describes each kind."""
 
@@ -493,6 +493,7 @@ def parameter(
             - "renew_deadline": how long a leader tries to renew before it steps down. It is halved.
             - "renewal", "heartbeat", "poll": the interval at which a holder renews its lease, a leader
               sends heartbeats, or a waiting contender asks again. It is halved.
+            - "timeout": any other limit on silence that can cost a leader its role. It is only lengthened.
             - "pause_bound": the longest process pause to tolerate. It is raised to the scenario's pauses.
             - "validity": how a holder decides that its lease is still valid. See `mitigation`.
             - "safeguard": an optional protection, such as pre-vote. See `mitigation`.
@@ -552,6 +553,15 @@ def effective_fields(parameters: Any) -> list[Field[Any]]:
 def fields_of_kind(parameters: Any, kind: ParameterKind) -> list[Field[Any]]:
     """Return the fields of a parameters dataclass that have the given kind, in declaration order."""
     return [declared for declared in fields(parameters) if declared.metadata["kind"] == kind]
+
+
+def timeout_fields(parameters: Any) -> list[Field[Any]]:
+    """Return the fields that decide how long a leader may be silent. Without kinds, any duration may."""
+    effective = effective_fields(parameters)
+    if not any(declared.metadata["kind"] for declared in fields(parameters)):
+        return [each for each in effective if each.metadata["unit"].startswith("duration")]
+    kinds = ("lease", "election_timeout", "renew_deadline", "timeout", "tick")
+    return [each for each in effective if each.metadata["kind"] in kinds]
 
 
 def longest_poll_ns(parameters: Any) -> int:
@@ -683,18 +693,64 @@ RELEASED = ("released", "resigned")
 """The reasons for `Host.follow` that mean that a leader gave up its leadership on purpose."""
 
 
-class Hazard(str):
-    """A notice that the settings are unsafe, even if the faults of a scenario do no harm.
+@dataclass(frozen=True, slots=True)
+class Environment:
+    """The network and the disks of a cluster while no fault is active, as `ProtocolSpec.rules` sees them.
 
-    Unless a store checks fencing tokens, it is a warning, and the settings are never recommended.
+    Attributes:
+        round_trip_ns: The median round trip between the two servers that are furthest apart, in nanoseconds.
+        contender_round_trip_ns: The same between a contender and a server.
+        slow_fsyncs: Durations in nanoseconds, each with the share of fsyncs that take at least so long.
 
     Example:
-        >>> from leadersim.protocol import Hazard
-        >>> Hazard("these timers allow split brain")
-        'these timers allow split brain'
+        >>> from leadersim.protocol import MS, Environment, get
+        >>> etcd = get("etcd-cluster")
+        >>> [rule.fix for rule in etcd.rules(etcd.parameters(), Environment(round_trip_ns=140 * MS))]
+        [{'election_timeout': 1400000000}]
     """
 
-    __slots__ = ()
+    round_trip_ns: int = MS
+    contender_round_trip_ns: int = MS
+    slow_fsyncs: tuple[tuple[int, float], ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class BrokenRule:
+    """A rule that the settings break, although the product accepts them.
+
+    `run` and `check` warn about it, and no command recommends such settings.
+
+    Attributes:
+        code: The code of its finding. For a protocol of your own, use `BrokenRule.unsafe`.
+        parameters: The names of the parameters that the rule is about, beginning with the one to change.
+        fix: The values that satisfy it, as they are stored, by parameter. It is empty if there are none.
+        source: Where the rule is stated, or from what it follows.
+        fields: The further fields of the finding, with durations in seconds.
+        only_if_stated: Whether the product has no default for the first parameter. The protocol's default is
+            then a guess, and the rule applies only to a scenario that sets the parameter.
+
+    Example:
+        >>> from leadersim.protocol import SECOND, BrokenRule
+        >>> BrokenRule.unsafe("the lease ends before it is renewed", lease=2 * SECOND).parameters
+        ('lease',)
+    """
+
+    code: str
+    parameters: tuple[str, ...]
+    fix: Mapping[str, Any]
+    source: str
+    fields: Mapping[str, Any] = field(default_factory=dict)
+    only_if_stated: bool = False
+
+    @classmethod
+    def unsafe(cls, reason: str, /, **fix: Any) -> BrokenRule:
+        """Return the rule that settings must be safe, even if the faults of a scenario do no harm.
+
+        Args:
+            reason: Why they are unsafe, as a clause.
+            **fix: The values that make them safe, as they are stored.
+        """
+        return cls("unsafe-settings", tuple(fix), fix, "the protocol's own guarantees", {"notice": reason})
 
 
 class Remark(str):
@@ -720,8 +776,10 @@ class ProtocolSpec:
         summary: A one-line description.
         parameters: A frozen dataclass whose fields are declared with `parameter`.
         roles: The kinds of node. Without a "server" role, the contenders are the servers too.
-        check: A function from the parameters to the rules that they break, one sentence for each. By default
-            there are no rules.
+        check: A function from the parameters to the reasons why they are refused, one sentence for each. By
+            default all are accepted.
+        rules: A function from the parameters and an `Environment` to a `BrokenRule` for each rule that
+            accepted settings break. `run`, `tune`, `explain` and `check` all apply these rules.
         term_name: The protocol's own word for a term, such as "epoch" or "ballot".
         assumptions: The fault model under which the protocol is safe.
         assume: A function from the parameters to the assumptions. If given, it replaces `assumptions`.
@@ -757,9 +815,8 @@ class ProtocolSpec:
             scenario's workload, and its parameters are None.
         hosting: Executes the runs of a hosted program; `service` sets it. None for a state machine.
         notices: A function from the parameters to what the user should know about them: one line for each
-            value that the real program derives, rounds or caps, and for each default that is unsafe. A line
-            that holds for the defaults too should be a `Remark`, and one that the settings are unsafe
-            a `Hazard`.
+            value that the real program derives, rounds or caps. A line that holds for the defaults too should
+            be a `Remark`.
         not_modelled: The keys of settings that users expect and the model lacks, each with an explanation.
         restart: How a process is restarted after `Host.exit`, unless the scenario sets `nodes.restart`.
             "kubelet": after 1 s, and then with a back-off from 10 s to 5 min. "systemd": after 100 ms, but at
@@ -797,6 +854,7 @@ class ProtocolSpec:
     notices: Callable[[Any], Iterable[str]] = lambda parameters: ()
     not_modelled: tuple[tuple[str, str], ...] = ()
     restart: RestartPolicy = "systemd"
+    rules: Callable[[Any, Environment], Iterable[BrokenRule]] = lambda parameters, environment: ()
 
     def __post_init__(self) -> None:
         for declared in fields(self.parameters):

@@ -21,3 +21,8 @@ def check_choices(parameters: Any) -> Iterator[str]:
         choices, value = declared.metadata["choices"], getattr(parameters, declared.name)
         if choices and "" not in choices and value not in choices:
             yield f"{declared.name} must be one of {', '.join(choices)}, not {value!r}"
+
+
+def rounded_up(value: int, step: int) -> int:
+    """Return the smallest multiple of `step` that is at least `value`."""
+    return value + -value % step

@@ -441,10 +441,10 @@ safety-not-guaranteed:
 unsafe-settings:
   severity: warning
   title: unsafe settings
-  one: "The settings are unsafe: {notice}."
+  one: "The settings are unsafe: {notice}. {remedy}"
   about: >-
     These settings allow split brain or stale reads, whether or not this scenario brings that about or checks
-    for it, and no store checks fencing tokens. They are never recommended.
+    for it. They are never recommended, and `compare` ranks them only if a store checks fencing tokens.
 model-limit:
   severity: warning
   title: a limit of the model
@@ -468,11 +468,12 @@ short-timeout-untested:
   severity: warning
   title: an untested short timeout
   one: >-
-    None of these settings lost its leader more often than the others, so this scenario does not show what a
-    short timeout costs. Before you shorten one, add your longest real pauses, disk stalls or delays.
+    No setting has a lower {goal} than {best}, but no fault here shows what a short {parameter} costs. Add your
+    longest real pause, disk stall or delay, and try values on both sides of its length.
   about: >-
     If the only fault is a dead leader, the shortest timeout always wins. In production, it also deposes
-    leaders that are merely slow.
+    leaders that are merely slow. `tune` therefore recommends a shorter timeout only if one of the values that it
+    tried did harm that a longer one avoided.
 
 # Notes: what a reader needs in order to use the figures -----------------------------------------------
 
@@ -629,12 +630,26 @@ also-found:
   title: repeated findings
   one: There is also a finding of {code:title}.
   about: A finding is repeated for up to three scenarios or causes. This names the others that have it.
+fault-to-add:
+  severity: note
+  title: a fault that tells the timeouts apart
+  one: >-
+    In trial runs, {fault} for {duration:seconds} cost the leader its role with {short}, but less often or never
+    with {long}. The command below adds that fault. Replace its length with the longest that you must tolerate.
+  about: >-
+    The length is about the shortest that deposes a leader under the best setting, and says nothing about your
+    system. If the longer timeout always survived it, the command also requires that no further leader is lost.
+    It delays the scenario's faults where they would overlap with the new one.
+best-at-edge:
+  severity: note
+  title: the edge of the grid
+  one: The best {parameter} is the {edge} that was tried, so a value beyond it may be better still.
+  about: The figure that is minimised was still falling at the end of the values in `--vary`.
 limits-of-advice:
   severity: note
   title: the limits of a recommendation
   one: >-
-    This holds only for the scenario's faults. None of {count:,} runs failed, but the true rate of failures
-    may be as high as {rate:share}.
+    None of {count:,} runs failed, but the true rate of failures may be as high as {rate:share}.
   about: That rate is the upper limit of the one-sided 95% confidence interval.
 unfenced-store:
   severity: note
@@ -887,7 +902,7 @@ notice:
   severity: note
   title: notices on the settings
   one: "{notice:sentence}."
-  about: A setting does something other than its name suggests, or is unsafe.
+  about: A setting does something other than its name suggests.
 model-remark:
   severity: detail
   title: remarks on the model
@@ -923,8 +938,8 @@ unsafe-timers:
   severity: error
   title: timers that allow split brain
   one: >-
-    A partitioned leader acts for {acting:seconds}, but a standby may take over after {waiting:seconds}. Set
-    {fix}, or shorten the renew deadline.
+    A partitioned leader acts for {acting:seconds}, but a standby may take over after {waiting:seconds}. {remedy}
+    A shorter renew deadline also helps.
   about: >-
     A leader of client-go waits for the retry period, and then tries to renew until the renew deadline. The
     library accepts timers whose sum exceeds the lease duration, but two replicas then lead after a
@@ -1004,7 +1019,7 @@ stale-leader-after-partition:
   title: a stale leader after a partition
   one: >-
     A partitioned leader acts for up to {acting:seconds}, but a second replica may take over after
-    {waiting:seconds}. Set {fix}, or shorten the renew deadline.
+    {waiting:seconds}. {remedy} A shorter renew deadline also helps.
   about: >-
     This needs no pause and no clock drift. A leader of client-go acts for its retry period and its renew
     deadline. With ReleaseOnCancel, it then goes on until its attempt to release the Lease has timed out. A
@@ -1014,7 +1029,7 @@ no-safety-margin:
   title: timers without a safety margin
   one: >-
     A partitioned leader acts for {acting:seconds}, which leaves no margin before a second replica may take
-    over. Set {fix}, or shorten the renew deadline.
+    over. {remedy} A shorter renew deadline also helps.
   about: >-
     Any delay or clock drift can then let two replicas lead for a moment. That is rare, because a standby
     usually notices the expiry late.
@@ -1023,7 +1038,7 @@ stale-leader-with-standby:
   title: default timers that are unsafe once there is a standby
   one: >-
     With a second replica, a partition can leave a stale leader: it acts for up to {acting:seconds}, and is
-    replaced after {waiting:seconds}. Set {fix} if you run two.
+    replaced after {waiting:seconds}. {remedy}
   about: >-
     This is `stale-leader-after-partition` for a program with its default timers, of which the files show no
     second replica. One also runs during a rolling update.
@@ -1050,18 +1065,25 @@ timeout-below-ten-round-trips:
   severity: warning
   title: a timeout below ten round trips
   one: >-
-    The timeout of {timeout:seconds} is below ten round trips of {rtt:seconds}. Raise {name}, so that it is
-    at least {least:seconds}.
+    The timeout of {timeout:seconds} is below ten round trips of {rtt:seconds}. {remedy}
   about: >-
-    The guide to tuning etcd asks for ten round trips, to allow for the variance of a real network. With
-    less, a few lost packets cause an election. The figures of `check` assume a steady network, and do not
-    show that.
+    The guide to tuning etcd asks for ten round trips, to allow for the variance of a real network, and the Raft paper
+    (§5.6) for an order of magnitude. With less, a few lost packets cause an election. A simulation of a steady
+    network does not show that. The round trip is the median between the two members that are furthest apart.
+heartbeat-below-half-round-trip:
+  severity: warning
+  title: a heartbeat interval below half a round trip
+  one: >-
+    The heartbeat interval of {heartbeat:seconds} is below half the round trip of {rtt:seconds}. {remedy}
+  about: >-
+    The guide to tuning etcd asks for 0.5 to 1.5 round trips. More frequent heartbeats use the processor and the
+    network, and detect no failure sooner.
 slow-fsyncs:
   severity: warning
   title: fsyncs that outlast the election timeout
   one: >-
-    At least one fsync in {one_in:,} takes over {limit:seconds}, which can cost the leader its role. Use a
-    faster disk, or raise {name}.
+    At least one fsync in {one_in:,} takes over {limit:seconds}, which can cost the leader its role. {remedy}
+    A faster disk also helps.
   about: >-
     The leader of etcd sends no heartbeats while it waits for its write-ahead log. The count is from the
     metrics that you passed, or from the percentile that you stated.
@@ -1069,8 +1091,8 @@ timers-adjusted:
   severity: warning
   title: timers that Patroni overrides
   one: >-
-    Patroni uses {used:and} instead. Choose timers with loop_wait + 2 * retry_timeout <= ttl, ttl >= 20 and
-    retry_timeout >= 3.
+    Patroni uses {used:and} instead, because it requires whole seconds, loop_wait + 2 * retry_timeout <= ttl,
+    ttl >= 20 and retry_timeout >= 3. {remedy}
   about: >-
     Patroni logs a warning and corrects timers that break its rules. The figures are for the corrected
     values.
@@ -1079,7 +1101,7 @@ lag-limit-too-small:
   title: a lag limit below Patroni's default
   one: >-
     A standby that lags by over {lag:byte|bytes} is not promoted, so under load there may be no failover.
-    Raise maximum_lag_on_failover to 1048576, or use synchronous_mode.
+    {remedy} To lose no writes, use synchronous_mode.
   about: >-
     The limit is in bytes. A small one does not prevent lost writes, because the primary publishes its
     position only once in a cycle. The simulated standbys keep up, so the figures do not show this.
@@ -1087,8 +1109,8 @@ min-replicas-too-high:
   severity: warning
   title: a master that cannot write after a failover
   one: >-
-    After a failover the new master has {left:replica|replicas}, but needs {needed} to accept writes. Add a
-    replica, or lower min-replicas-to-write.
+    After a failover the new master has {left:replica|replicas}, but needs {needed} to accept writes. {remedy}
+    A further replica also helps.
   about: >-
     The replica that is promoted no longer counts, so writes stay refused until the old master has returned
     as a replica.
@@ -1104,10 +1126,11 @@ session-too-short:
   title: a session that can expire unnoticed
   one: >-
     A session of {session:seconds} can expire before a partitioned server tells its client, so two clients may
-    lead. Raise it to (max(2 x syncLimit, initLimit) + 3) x tickTime, or lower those.
+    lead. {remedy} Lower values of syncLimit and initLimit also help.
   about: >-
     A server of ZooKeeper answers the pings of its clients until it notices that it has lost its quorum. An
-    elected client that is cut off together with that server stays leader for so long.
+    elected client that is cut off together with that server stays leader for so long. A session needs
+    (max(2 x syncLimit, initLimit) + 3) x tickTime. A scenario gets this warning only if it sets `session_timeout`.
 no-standby:
   severity: warning
   title: a failover time without a standby

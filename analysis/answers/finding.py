@@ -87,6 +87,11 @@ class Finding:
         return self.severity.rank <= Severity.WARNING.rank
 
     @property
+    def is_broken_rule(self) -> bool:
+        """Whether the settings break a rule of their protocol. The field `fix` has values that keep it."""
+        return "source" in self.fields and "fix" in self.fields
+
+    @property
     def verdict(self) -> str:
         """What it makes of a result that does not expect it: "fail", "inconclusive" or "pass"."""
         if self.severity in (Severity.UNSAFE, Severity.ERROR):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
@@ -36,13 +35,12 @@ from analysis.summary.dimensions import Dimension, described, dimensions, joined
 from analysis.summary.goal import Goal
 from analysis.summary.layout import comparison_table
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
+from analysis.summary.tuning import LEADERS_LOST, Tuning, disqualification_for_tuning
 from analysis.verdict import ACCEPTED, decide
 from sim.trace.expectation import PERCENTILES
 
 Purpose = Literal["sweep", "compare", "tune"]
-_TIMER = re.compile(r"protocol\.(\w*(tick|multiplier|limit).*|.*=.*\d\s*(us|ms|s|m|min|h)\b.*)")
 _SYSTEMS_MAX = 4
-_LEADERS_LOST = Goal("leadership_lost")
 _BUGS = ("simulation-failed", "uncaught-exception", "invariant-violated")
 """The findings that show that a protocol has broken one of its own guarantees."""
 
@@ -64,6 +62,8 @@ class Comparison(Displayed):
         summaries: One summary for each configuration.
         purpose: "sweep" ranks nothing. "compare" ranks the protocols for each scenario and combination of
             varied settings. "tune" ranks all configurations, and recommends one given at least 100 runs.
+            It leaves out those that break a rule of their protocol, and recommends a shorter timeout only if
+            the runs show what a short one costs.
         goal: The metric whose mean is minimised, or a percentile such as "failover_time.p99".
         notices: Findings on what was left out of the comparison, such as settings that were refused.
 
@@ -117,7 +117,20 @@ class Comparison(Displayed):
         Args:
             summary: One of `summaries`.
         """
-        return summary.disqualification is None and self._goal.value(summary) is not None
+        return self.disqualification(summary) is None and self._goal.value(summary) is not None
+
+    def disqualification(self, summary: Summary) -> Finding | None:
+        """Return the finding that keeps a configuration out of the ranking. For `tune`, any broken rule does.
+
+        Args:
+            summary: One of `summaries`.
+        """
+        return disqualification_for_tuning(summary) if self.purpose == "tune" else summary.disqualification
+
+    def _reasons(self, excluded: Sequence[Summary]) -> str:
+        """Return the titles of the findings for which configurations are not ranked."""
+        findings = (self.disqualification(summary) or Finding("goal-not-measured") for summary in excluded)
+        return listed(list(dict.fromkeys(finding.title for finding in findings)))
 
     def _best_of(self, group: Sequence[Summary]) -> list[Summary]:
         best = [summary for summary in group if self.is_ranked(summary)]
@@ -145,11 +158,19 @@ class Comparison(Displayed):
     def best(self) -> list[Summary]:
         """The configurations that no other beats, in each group that is ranked. Several mean a tie.
 
-        It is empty for a plain sweep, and for `tune` with too few runs or with settings that have no effect.
+        It is empty for a plain sweep, and if `tune` recommends nothing. Of a tie, `tune` prefers the first.
         """
-        if self.purpose == "sweep" or (self.purpose == "tune" and (self._is_too_few or self._is_identical)):
+        if self.purpose == "sweep":
             return []
+        if self.purpose == "tune":
+            return self._tuning.recommended
         return [summary for group in self._groups for summary in self._best_of(group)]
+
+    @cached_property
+    def _tuning(self) -> Tuning:
+        ranked = [summary for summary in self.summaries if self.is_ranked(summary)]
+        leading = [] if self._is_too_few else self._best_of(self.summaries)
+        return Tuning(self.summaries, ranked, leading, self._goal, self.name, self._is_identical)
 
     @property
     def _runs(self) -> int:
@@ -189,7 +210,7 @@ class Comparison(Displayed):
         unranked = [summary for group in self._groups if not self._best_of(group) for summary in group]
         if any(summary.status in ("fail", "unsafe_as_expected") for summary in unranked):
             return "fail"
-        if unranked or (self.purpose == "tune" and self._is_too_few):
+        if unranked or (self.purpose == "tune" and (self._is_too_few or self._tuning.untested)):
             return "inconclusive"
         return "pass"
 
@@ -227,36 +248,17 @@ class Comparison(Displayed):
         found = [*side_by_side.merged(self._names, self._described), *self._notices]
         if self.purpose != "sweep":
             found += self._on_the_ranking()
-        if self.purpose == "tune" and self.best:
-            found += self._on_the_advice(self.best[0])
+        if self.purpose == "tune":
+            found += self._tuning.findings()
         return by_severity(found)
 
     def _on_the_ranking(self) -> Iterator[Finding]:
-        unmeasured = [s for s in self.summaries if s.disqualification is None and not self.is_ranked(s)]
+        unmeasured = [s for s in self.summaries if self.disqualification(s) is None and not self.is_ranked(s)]
         if unmeasured and not (self.purpose == "tune" and self._is_too_few):
             place = ", ".join(map(self.name, unmeasured))
             yield Finding("goal-not-measured", {"goal": self.goal}, place=place)
         if self._outlasts and self.best and self.goal == "downtime":
             yield Finding("outage-outlasts-duration")
-
-    def _on_the_advice(self, best: Summary) -> Iterator[Finding]:
-        """Yield the caveats of a recommendation, such as that the best setting loses more leaders."""
-        ranked = [summary for summary in self.summaries if self.is_ranked(summary)]
-        most_stable = min(ranked, key=lambda summary: _LEADERS_LOST.value(summary) or 0)
-        varies_timer = any(_TIMER.fullmatch(f"{path}={value}") for path, value in best.varied.items())
-        has_drawback = len(ranked) < len(self.summaries) or any(
-            _LEADERS_LOST.is_worse(s, most_stable) for s in ranked
-        )
-        if _LEADERS_LOST.is_worse(best, most_stable):
-            ours, theirs = _LEADERS_LOST.value(best), _LEADERS_LOST.value(most_stable)
-            fields = {"ours": ours, "theirs": theirs, "other": self.name(most_stable)}
-            yield Finding("less-stable", fields, place=self.name(best))
-        elif varies_timer and not has_drawback:
-            yield Finding("short-timeout-untested")
-        rate = 1 - 0.05 ** (1 / best.runs)  # the one-sided 95 % bound, about 3 / runs
-        yield Finding("limits-of-advice", {"count": best.runs, "rate": rate})
-        if best.setting("fencing") == "unfenced":
-            yield Finding("unfenced-store")
 
     # The answer ---------------------------------------------------------------------------------
 
@@ -271,7 +273,7 @@ class Comparison(Displayed):
         subject.append(
             Paragraph(f"{counted(len(names), 'configuration')}, each with {first.seeds}", minor=True)
         )
-        goals = {"sweep": [], "compare": [self._goal], "tune": [self._goal, _LEADERS_LOST]}[self.purpose]
+        goals = {"sweep": [], "compare": [self._goal], "tune": [self._goal, LEADERS_LOST]}[self.purpose]
         marks = self._marks()
         rows = [([by.text_of[s] for by in self._by], s, marks.get(s) or _verdict(s)) for s in names]
         figures = comparison_table([by.name for by in self._by], rows, goals)
@@ -307,6 +309,8 @@ class Comparison(Displayed):
         """Return how to replay, and to explain, the worst run of the worst configuration."""
         if self.purpose == "tune" and self.best:  # the settings that failed are no longer of interest
             return []
+        if commands := [each.fields["command"] for each in self._notices if each.code == "fault-to-add"]:
+            return [Step("next", command=commands[0])]
         worst = min(self.summaries, key=lambda summary: rank_of(summary.status))
         return [] if worst.ok else list(worst._steps())
 
@@ -351,9 +355,11 @@ class Comparison(Displayed):
         return Conclusion(status, LABELS[status], text, deciding)
 
     def _advice(self, status: str) -> Conclusion:
-        is_any_sound = any(summary.disqualification is None for summary in self.summaries)
+        is_any_sound = any(self.disqualification(summary) is None for summary in self.summaries)
         if self.best:
-            return Conclusion(status, "RECOMMENDED", self._ranking(self.summaries))
+            return Conclusion(status, "RECOMMENDED", self._tuning.advice())
+        if self._tuning.untested:
+            return Conclusion(status, "NO RECOMMENDATION", finding=next(self._tuning.findings()))
         if is_any_sound and self._is_identical:
             text = "These settings make no difference in this scenario."
         elif is_any_sound and self._is_too_few:
@@ -377,9 +383,9 @@ class Comparison(Displayed):
             unsafe = [summary for summary in own if summary.unsafe]
             others = [summary for summary in own if not (summary.unsafe or self.is_ranked(summary))]
             if unsafe:
-                yield f"{label} is unsafe {self._where(unsafe, own)} ({_reasons(unsafe)})."
+                yield f"{label} is unsafe {self._where(unsafe, own)} ({self._reasons(unsafe)})."
             if others:
-                yield f"{label} is ruled out {self._where(others, own)} ({_reasons(others)})."
+                yield f"{label} is ruled out {self._where(others, own)} ({self._reasons(others)})."
             if not unsafe and not others:
                 sound.append(label)
         if len(sound) == 1:
@@ -409,7 +415,7 @@ class Comparison(Displayed):
         """Return whole sentences on which configurations of a group are the best."""
         best, goal = self._best_of(group), self._goal
         excluded = [summary for summary in group if not self.is_ranked(summary)]
-        exclusion = f"These findings rule out {self._described(excluded)}: {_reasons(excluded)}."
+        exclusion = f"These findings rule out {self._described(excluded)}: {self._reasons(excluded)}."
         if not best:
             return exclusion
         others = [summary for summary in group if summary not in best and self.is_ranked(summary)]
@@ -477,12 +483,6 @@ def _distinguishing(summaries: Sequence[Summary], purpose: Purpose) -> list[Dime
     found = [each for each in (scenario, protocol) if len(each.values) > 1]
     found += [each for each in settings if purpose == "tune" or len(each.values) > 1]
     return found or [protocol]
-
-
-def _reasons(excluded: Sequence[Summary]) -> str:
-    """Return the titles of the findings for which configurations are not ranked."""
-    findings = (summary.disqualification or Finding("goal-not-measured") for summary in excluded)
-    return listed(list(dict.fromkeys(finding.title for finding in findings)))
 
 
 def _serious(summary: Summary) -> dict[str, str]:

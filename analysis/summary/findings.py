@@ -18,7 +18,9 @@ from sim.trace.expectation import VIOLATION_PREFIX
 
 UNTESTED = ("no-fault-struck", "first-leader-late", "ended-too-early", "nothing-written")
 """The warnings that the runs may not have tested what they were meant to."""
-_RULING_OUT = (*UNTESTED, "unsafe-settings", "stale-writes-pending")
+UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
+"""The broken rules that keep a configuration out of every ranking, unless its store checks fencing tokens."""
+_RULING_OUT = (*UNTESTED, *UNSAFE_SETTINGS, "stale-writes-pending")
 _SUBJECTS = ("name", "expected", "fault", "reason", "notice", "bound")
 """The fields that tell apart findings which share a code, but are each about something else."""
 _SUMMED = {"fenced-split-brain": "rejected", "uncaught-exception": "count", "program-exited": "count"}

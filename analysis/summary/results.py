@@ -41,7 +41,6 @@ def results_of(summary: Summary) -> Row:
         "runs": summary.runs,
         "verdict": summary.status,
         "unsafe": bool(summary.unsafe),
-        "ruled_out_by": summary.disqualification.code if summary.disqualification else "",
         "split_brain_runs": summary.runs_with("split_brain_time"),
     }
     spreads = {

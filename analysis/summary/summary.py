@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any
 
@@ -38,6 +39,7 @@ from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import headlines, labelled
 from analysis.summary.details import of_many_runs
 from analysis.summary.findings import (
+    UNSAFE_SETTINGS,
     disqualification,
     of_all_runs,
     of_single_runs,
@@ -64,6 +66,24 @@ SUMMARY_METRICS = tuple(
 """The metrics that a summary needs of each run."""
 
 
+@dataclass(frozen=True, slots=True)
+class Candidate:
+    """What `tune` knows about the settings of a configuration.
+
+    Attributes:
+        timeouts: The values of the parameters that the protocol declares as timeouts, by name. Only their
+            order matters, so a range is given by its middle.
+        own_timeouts: The same for the scenario without the varied settings.
+        is_own: Whether the varied settings have the values that the scenario itself has.
+        faults: The name of each fault, with its length.
+    """
+
+    timeouts: Mapping[str, float] = field(default_factory=dict)
+    own_timeouts: Mapping[str, float] = field(default_factory=dict)
+    is_own: bool = False
+    faults: tuple[str, ...] = ()
+
+
 class Summary(Runs, Displayed):
     """What happened in one run, or in the runs of one configuration. `print` shows it as the command does.
 
@@ -82,6 +102,7 @@ class Summary(Runs, Displayed):
         description: The description of the scenario.
         notices: The findings that follow from the scenario's settings, whatever happens in its runs.
         numbers: The `value` and `unit` of each varied setting whose values are single quantities, by path.
+        candidate: What `tune` needs to know about the settings.
 
     Example:
         >>> import leadersim
@@ -102,6 +123,7 @@ class Summary(Runs, Displayed):
         description: str = "",
         notices: Iterable[Finding] = (),
         numbers: Mapping[str, Number] | None = None,
+        candidate: Candidate | None = None,
     ) -> None:
         super().__init__()
         self.scenario, self.protocol, self.varied = scenario, protocol, dict(varied or {})
@@ -111,6 +133,7 @@ class Summary(Runs, Displayed):
         self._allowances = {condition.text for condition in expect if condition.allows_any}
         self._replay = replay
         self._notices = tuple(notices)
+        self.candidate = candidate or Candidate()
 
     @cached_property
     def findings(self) -> list[Finding]:
@@ -221,7 +244,7 @@ class Summary(Runs, Displayed):
         That is any finding that is more severe than a warning, even if the scenario expects it, and a warning
         that the settings are unsafe or that the runs tested too little.
         """
-        return disqualification(self.findings)
+        return disqualification(self.findings, UNSAFE_SETTINGS if self.setting("fencing") == "fenced" else ())
 
     @property
     def worst_seed(self) -> int:
@@ -331,6 +354,11 @@ class Summary(Runs, Displayed):
 
     def _steps(self) -> Iterator[Step]:
         deciding, replay = self.deciding, self.replay(self.worst_seed)
+        # A scenario that expects harm would fail once that is gone.
+        if self.status != "unsafe_as_expected":
+            settings = (each for rule in self._notices if rule.is_broken_rule for each in rule.fields["set"])
+            if flags := " ".join(f"--set {shlex.quote(each)}" for each in dict.fromkeys(settings)):
+                yield Step("fix", f"Keep to the rules of {self.protocol}: {flags}")
         if deciding is not None and deciding.seed is None:  # no single run shows it, as with a percentile
             return
         if replay and (not self.ok or (deciding is not None and self.runs > 1)):

@@ -19,7 +19,7 @@ from leadersim._checking.systems.base import LIMITS, PERIODS_MAX, FigureName, Sy
 from leadersim._checking.systems.database import DatabaseSystem
 from leadersim._checking.systems.kubernetes import Kubernetes
 from leadersim._checking.systems.registry import system_of
-from protocols.api import Hazard, Remark
+from protocols.api import Remark
 from sim.errors import ScenarioError
 
 MEMBERS_MAX = 15
@@ -153,7 +153,6 @@ def _validated(deployment: Deployment) -> Deployment:
     if system.timeout_ns > PERIODS_MAX * system.period_ns:
         reason = f"a timeout of over {PERIODS_MAX:,} heartbeats takes too long to check; write a scenario"
         return replace(deployment, skip_reason=reason)
-    # The rules make findings of the hazards, with a line and a fix.
-    notes = [translated(each, settings) for each in notices if not isinstance(each, Hazard | Remark)]
+    notes = [translated(each, settings) for each in notices if not isinstance(each, Remark)]
     assumed = (*deployment.assumed, *system.assumptions())
     return replace(deployment, notes=(*deployment.notes, *notes), assumed=assumed)

@@ -19,7 +19,7 @@ from leadersim._cases.editing import Case, put
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim._diagnosis.fault_classes import FAULT_CLASSES, FaultClass
 from leadersim._diagnosis.injected import delayed, injected_faults, room_to_shift, without_injected
-from leadersim._diagnosis.mitigations import Mitigation, fence, mitigations
+from leadersim._diagnosis.mitigations import Mitigation, fence, mitigations, priced
 from leadersim._loading import from_dict
 from leadersim._runner.single import run
 from leadersim._sweeps.pools import Pool
@@ -79,7 +79,7 @@ class Diagnosis:
         untested_classes: Those left untested, for lack of time or of failures, or after two were found.
         mitigations: Up to two settings with which no run failed, the best first, with the number of runs.
         tried: How many candidate mitigations were tried.
-        untried: How many were not.
+        untried: Those that were not, for lack of time or after two were found.
         shift_ns: By how much, at most, the faults were delayed with other seeds.
     """
 
@@ -93,7 +93,7 @@ class Diagnosis:
     untested_classes: tuple[str, ...]
     mitigations: Mapping[Mitigation, int]
     tried: int
-    untried: int
+    untried: tuple[Mitigation, ...]
     shift_ns: int = 0
 
     @property
@@ -131,8 +131,10 @@ def diagnose(
     unexplained = signature.is_bug or not any(ablation.necessary for ablation in faults)
     fault_classes, others, untested = _fault_classes(reruns, case, end_s) if unexplained else ({}, (), ())
     # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
+    needed = {fault for ablation in faults if ablation.necessary for fault in ablation.faults}
+    candidates = [replace(each, is_likely=True) for each in likely] + mitigations(from_dict(case), needed)
     effective, tried, untried = _mitigations(
-        reruns, case, tolerated, likely, max(budget_s / 3, end_s - work_s())
+        reruns, case, tolerated, candidates, max(budget_s / 3, end_s - work_s())
     )
     return Diagnosis(
         signature,
@@ -327,34 +329,41 @@ def _fault_classes(
 
 
 def _mitigations(
-    reruns: _Reruns, case: Case, tolerated: Collection[str], likely: Sequence[Mitigation], budget_s: float
-) -> tuple[dict[Mitigation, int], int, int]:
-    """Return up to two of the cheapest settings with which no run fails, and the counts tried and untried."""
-    end_s, scenario, tried = work_s() + budget_s, from_dict(case), 0
-    candidates = list(dict.fromkeys((*likely, *mitigations(scenario))))
+    reruns: _Reruns, case: Case, tolerated: Collection[str], candidates: Sequence[Mitigation], budget_s: float
+) -> tuple[dict[Mitigation, int], int, tuple[Mitigation, ...]]:
+    """Return the first two candidates with which no run fails, how many were tried, and those left."""
+    end_s, scenario = work_s() + budget_s, from_dict(case)
+    fences = [each.settings for each in fence(scenario)]
     effective: dict[Mitigation, int] = {}
+    tried: set[tuple[str, ...]] = set()
+    untried = []
     for mitigation in candidates:
+        # A change that goes further than one that is enough only costs more.
+        if mitigation.settings in tried or any({*each.paths} <= {*mitigation.paths} for each in effective):
+            continue
+        if len(effective) == 2:
+            untried.append(mitigation)
+            continue
         # Fencing cannot make a fault miss its target, so a missed fault does not count against it.
-        allowed = {*tolerated, "fault-missed"} if mitigation in fence(scenario) else tolerated
+        allowed = {*tolerated, "fault-missed"} if mitigation.settings in fences else tolerated
         is_advisable = partial(_is_advisable, reruns.signature, allowed)
-        own_end_s = inf if mitigation in likely else end_s
+        own_end_s = inf if mitigation.is_likely else end_s
         try:
-            runs = reruns.runs_without_failure(changed(case, mitigation.setting), is_advisable, own_end_s)
+            runs = reruns.runs_without_failure(changed(case, *mitigation.settings), is_advisable, own_end_s)
         except Exception:  # the setting is refused, or the protocol raises with it
             runs = 0
         if runs is None:
-            break
-        tried += 1
+            untried.append(mitigation)
+            continue
+        tried.add(mitigation.settings)
         if runs:
-            effective[mitigation] = runs
-        if len(effective) == 2:
-            break
-    return effective, tried, len(candidates) - tried
+            effective[priced(mitigation, scenario)] = runs
+    return effective, len(tried), tuple(untried)
 
 
-def changed(case: Case, setting: str) -> Case:
-    """Return the test case with one setting applied, given as `--set` takes it."""
-    dotted, _, written = setting.partition("=")
-    value = parse_value(written, Document(setting, {}))
-    updated: Case = put(case, tuple(dotted.split(".")), value)
-    return updated
+def changed(case: Case, *settings: str) -> Case:
+    """Return the test case with settings applied, each given as `--set` takes it."""
+    for setting in settings:
+        dotted, _, written = setting.partition("=")
+        case = put(case, tuple(dotted.split(".")), parse_value(written, Document(setting, {})))
+    return case

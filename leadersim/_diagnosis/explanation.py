@@ -62,7 +62,7 @@ def explain(
 
     If nothing failed, the longest outage is explained. The steps are those of this very run. The other
     answers come from rerunning the scenario under several seeds, without each fault and with each candidate
-    setting. This takes up to about 20 s.
+    setting. This takes about 20 s, and longer for a hosted program.
 
     Args:
         scenario: A `Scenario`, the path of a file, the name of a shipped scenario, or a mapping.
@@ -174,8 +174,11 @@ class Explanation(Displayed):
 
     @property
     def mitigations(self) -> list[str]:
-        """The settings with which no run had the finding, the best first, as `--set` takes them."""
-        return [each.setting for each in self._explained.diagnosis.mitigations] if self._explained else []
+        """The settings with which no run had the finding, the best first, as `--set` takes them.
+
+        Settings that help only together are listed in one string, as in "a=1 and b=2".
+        """
+        return [*map(str, self._explained.diagnosis.mitigations)] if self._explained else []
 
     @property
     def faults(self) -> pd.DataFrame:

@@ -1,45 +1,73 @@
-"""Candidate mitigations: single changes of a scenario's settings that are worth trying, the cheapest first.
+"""Candidate mitigations: changes of a scenario's settings that are worth trying, the cheapest first.
 
-Nothing is simulated here; `explain` tests whether a candidate helps. The candidates come from the `kind` of
-each protocol parameter. Each passes the protocol's own validation and does not narrow its fault model.
+`explain` tests whether a candidate helps. The candidates come from the `kind` of each protocol parameter.
+Each passes the protocol's validation, breaks none of its rules, and does not narrow its fault model.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import Field, dataclass, fields, replace
 from typing import Any
 
 from analysis.answers import Severity
+from analysis.formatting import format_seconds, listed
 from analysis.measures.timeline import OutageReason
 from analysis.result import Result
-from analysis.summary.findings import UNTESTED
-from protocols.api import Assumptions, ParameterKind, ProtocolSpec, effective_fields, fields_of_kind
+from analysis.summary.findings import UNSAFE_SETTINGS, UNTESTED
+from leadersim._loading import load
+from leadersim._rules import as_settings, rules_broken_by
+from leadersim._runner.trials import median_failover_s, timeout_ns
+from protocols.api import (
+    Assumptions,
+    ParameterKind,
+    ProtocolSpec,
+    effective_fields,
+    fields_of_kind,
+    timeout_fields,
+)
+from sim.cluster.topology import Topology
 from sim.faults.process import Pause
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import quantiles
 from sim.scenario import Scenario
 from sim.scenario.components import Component
-from sim.schema.quantities import written_duration
 
 
 @dataclass(frozen=True, slots=True)
 class Mitigation:
-    """A change of one setting that may prevent a failure.
+    """A change of settings that may prevent a failure.
 
     Attributes:
-        setting: The change as `--set` takes it, such as `protocol.ttl=15s`.
-        cost: The drawback of the change, in words.
+        settings: Each change as `--set` takes it, such as `protocol.ttl=15s`. Most have only one.
+        cost: The drawback of the change, in words. It includes the failover times, once they are measured.
+        delays_failover: Whether it lengthens a timeout.
+        is_likely: Whether it suits what happened so well that it is tried even if time is short.
+        failover_s: The median failover time after a failure of the leader's machine, in seconds, without and
+            with the change. It is None until `priced` has measured it.
     """
 
-    setting: str
+    settings: tuple[str, ...]
     cost: str
+    delays_failover: bool = False
+    is_likely: bool = False
+    failover_s: tuple[float, float] | None = None
+
+    def __str__(self) -> str:
+        return listed(self.settings)
+
+    @property
+    def paths(self) -> tuple[str, ...]:
+        """The settings that it changes, without their values."""
+        return tuple(setting.partition("=")[0] for setting in self.settings)
 
 
 HALF, TWICE = 0.5, 2
+_LONGER = (2, 3, 4, 6, 8)
+"""The factors by which a timeout may be lengthened."""
 _UNKNOWN = "not known"
 _GIVES_UP_SOONER = "a shorter loss of contact makes a healthy leader give up"
-_REPLACED_LATER = "a dead or paused leader is replaced later, and longer faults can still cause this"
+_LONGER_FAULTS = "longer faults can still cause this"
 STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
     # The kind, the factor and the cost, the cheapest first. A flag or text declares its own change and cost.
     ("validity", 1, _UNKNOWN),
@@ -50,41 +78,76 @@ STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
     ("renew_deadline", HALF, _GIVES_UP_SOONER),
     ("election_timeout", HALF, "a shorter delay starts an election"),
     ("lease", HALF, _GIVES_UP_SOONER),
-    ("lease", TWICE, _REPLACED_LATER),
-    ("election_timeout", TWICE, _REPLACED_LATER),
 )
 
 
-def mitigations(scenario: Scenario) -> list[Mitigation]:
+def mitigations(scenario: Scenario, needed: Collection[int] = ()) -> list[Mitigation]:
     """Return the candidate mitigations for a scenario, the cheapest first.
 
-    Repairs of invalid settings, which only `unsafe: true` let through, come before all others.
+    Repairs of settings that are invalid or break a rule come before all others. `needed` has the indexes of
+    the faults that cause the failure, which longer timeouts have to outlast.
     """
-    protocol = scenario.protocol
-    by_setting: dict[str, Mitigation] = {}
-    for candidate in (*_repairs(protocol), *_changes(protocol), *_longer_pauses(scenario), *fence(scenario)):
-        by_setting.setdefault(candidate.setting, candidate)
-    return list(by_setting.values())
+    candidates = (
+        *_repairs(scenario.protocol),
+        *_fixes(scenario),
+        *_changes(scenario),
+        *_longer_timeouts(scenario, needed),
+        *_longer_pauses(scenario),
+        *fence(scenario),
+    )
+    by_settings: dict[tuple[str, ...], Mitigation] = {}
+    for candidate in candidates:
+        by_settings.setdefault(candidate.settings, candidate)
+    return list(by_settings.values())
+
+
+def priced(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
+    """Return a mitigation with the failover times that trials show, if it lengthens a timeout."""
+    if not mitigation.delays_failover:
+        return mitigation
+    before_s, after_s = median_failover_s(scenario), median_failover_s(load(scenario, mitigation.settings))
+    if before_s is None or after_s is None:
+        return mitigation
+    times = f"{format_seconds(after_s)} instead of {format_seconds(before_s)}"
+    cost = f"the median failover after a machine failure takes {times}, and {_LONGER_FAULTS}"
+    return replace(mitigation, cost=cost, failover_s=(before_s, after_s))
 
 
 def _repairs(protocol: Component) -> Iterator[Mitigation]:
-    """Yield the default (or preset) value of each parameter that breaks a validation rule."""
+    """Yield the default (or preset) value of each parameter that only `unsafe: true` let through."""
     defaults = {preset.name: preset.values() for preset in protocol.spec.presets}.get(protocol.preset, {})
     broken = broken_rules(protocol.spec, protocol.parameters)
     for field in fields(protocol.parameters) if broken else ():
-        value = defaults.get(field.name, field.default)
-        if broken_rules(protocol.spec, replace(protocol.parameters, **{field.name: value})) < broken:
-            yield Mitigation(_setting(field, value), "none; the present value breaks a rule")
+        values = {field.name: defaults.get(field.name, field.default)}
+        if broken_rules(protocol.spec, replace(protocol.parameters, **values)) < broken:
+            yield Mitigation(
+                as_settings(protocol.parameters, values), "none; the present value breaks a rule"
+            )
 
 
-def _changes(protocol: Component) -> Iterator[Mitigation]:
+def _fixes(scenario: Scenario) -> Iterator[Mitigation]:
+    """Yield the fix of each rule of the protocol that the settings break."""
+    parameters = scenario.protocol.parameters
+    timeouts = {field.name for field in timeout_fields(parameters)}
+    for rule in rules_broken_by(scenario):
+        settings = as_settings(parameters, rule.fix)
+        if timeouts & rule.fix.keys():
+            yield _delaying(settings, is_likely=True)
+        elif settings:
+            yield Mitigation(settings, "none; the present value breaks a rule", is_likely=True)
+
+
+def _delaying(settings: tuple[str, ...], is_likely: bool) -> Mitigation:
+    cost = f"a dead or paused leader is replaced later, and {_LONGER_FAULTS}"
+    return Mitigation(settings, cost, delays_failover=True, is_likely=is_likely)
+
+
+def _changes(scenario: Scenario) -> Iterator[Mitigation]:
     """Yield the changes of single parameters that have an effect and are allowed."""
-    parameters = protocol.parameters
+    parameters = scenario.protocol.parameters
     for field, new, cost in _candidates(parameters):
-        if new != getattr(parameters, field.name) and _is_allowed(protocol, field, new):
-            # A program may replace a value that it does not accept, as Patroni does.
-            adjusted = getattr(replace(parameters, **{field.name: new}), "adjustment", "")
-            yield Mitigation(_setting(field, new), f"{cost}; {adjusted}" if adjusted else cost)
+        if new != getattr(parameters, field.name) and _is_allowed(scenario, {field.name: new}):
+            yield Mitigation(as_settings(parameters, {field.name: new}), cost)
 
 
 def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Any, str]]:
@@ -98,9 +161,30 @@ def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Any, str]]:
                 yield field, _scaled(parameters, field, factor), cost
     if not any(field.metadata["kind"] for field in fields(parameters)):
         # Only the units are known. A name such as `ttl` is no evidence of what a change costs.
-        for field in effective:
-            if field.metadata["unit"].startswith("duration"):
-                yield from ((field, _scaled(parameters, field, factor), _UNKNOWN) for factor in (HALF, TWICE))
+        for field in timeout_fields(parameters):
+            yield from ((field, _scaled(parameters, field, factor), _UNKNOWN) for factor in (HALF, TWICE))
+
+
+def _longer_timeouts(scenario: Scenario, needed: Collection[int]) -> Iterator[Mitigation]:
+    """Yield longer values for each timeout, and then for all together, since one may limit another.
+
+    A timeout survives only a part of its length, so two values that outlast the needed faults are tried.
+    """
+    parameters = scenario.protocol.parameters
+    timeouts = [field for field in timeout_fields(parameters) if field.metadata["kind"] not in (None, "tick")]
+    groups = [[field] for field in timeouts if field.metadata["kind"] != "renew_deadline"]
+    if len(timeouts) > 1:
+        groups.append(timeouts)
+    faults = [fault for index, fault in enumerate(scenario.faults) if index in needed]
+    length_ns = max((_longest_ns(fault.duration_ns) for fault in faults), default=0)
+    for group in groups:
+        durations = [getattr(parameters, each.name) for each in group if each.metadata["unit"] == "duration"]
+        present_ns = max(durations, default=0) or timeout_ns(scenario)
+        scaled = {by: {field.name: _scaled(parameters, field, by) for field in group} for by in _LONGER}
+        allowed = [factor for factor, values in scaled.items() if _is_allowed(scenario, values)]
+        outlasting = [factor for factor in allowed if factor * present_ns > length_ns > 0]
+        for factor in outlasting[:2] or allowed[:1]:
+            yield _delaying(as_settings(parameters, scaled[factor]), is_likely=bool(outlasting))
 
 
 def _scaled(parameters: Any, field: Field[Any], factor: float) -> Any:
@@ -121,9 +205,12 @@ def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:
         (_longest_ns(fault.duration_ns) for fault in scenario.faults if isinstance(fault, Pause)), default=0
     )
     parts = (longest // part for part in (1, 2, 4))
-    bound = next((part for part in parts if part > tolerated and _is_allowed(protocol, field, part)), None)
+    bound = next(
+        (part for part in parts if part > tolerated and _is_allowed(scenario, {field.name: part})), None
+    )
     if bound is not None:
-        yield Mitigation(_setting(field, bound), "the holder counts on its lease for a shorter time")
+        settings = as_settings(protocol.parameters, {field.name: bound})
+        yield Mitigation(settings, "the holder counts on its lease for a shorter time")
 
 
 def _longest_ns(length: int | Distribution | None) -> int:
@@ -141,7 +228,7 @@ def fence(scenario: Scenario) -> Iterator[Mitigation]:
     fenced = replace(workload.parameters, fenced=True)
     if workload.spec.resources(fenced, scenario.protocol.spec) and not [*workload.spec.check(fenced)]:
         yield Mitigation(
-            "workload.fenced=true",
+            ("workload.fenced=true",),
             "the store has to check the term of each write; this does not prevent split brain",
         )
 
@@ -156,7 +243,7 @@ def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigat
     if any(outage.main_reason is OutageReason.NO_QUORUM for outage in incident.metrics.facts.outages):
         parameters = scenario.protocol.parameters
         name = "servers" if hasattr(parameters, "servers") else "nodes"
-        yield Mitigation(f"protocol.{name}={getattr(parameters, name) + 2}", "two more machines")
+        yield Mitigation((f"protocol.{name}={getattr(parameters, name) + 2}",), "two more machines")
 
 
 def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
@@ -166,7 +253,7 @@ def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
     """
     found = incident.summary.findings
     tolerated = {finding.code for finding in found if finding.severity is Severity.INCONCLUSIVE}
-    tolerated |= {finding.code for finding in found if finding.code in (*UNTESTED, "unsafe-settings")}
+    tolerated |= {finding.code for finding in found if finding.code in (*UNTESTED, *UNSAFE_SETTINGS)}
     if incident.metrics["detail.at_end.pending_writes"] and explained == "longest_outage":
         tolerated.add("stale-writes-pending")
     if incident.metrics["not_recovered"]:  # the faults may have ended the cluster for good
@@ -187,16 +274,23 @@ def broken_rules(spec: ProtocolSpec, parameters: Any) -> int:
     return len([*spec.check(checked)])
 
 
-def _is_allowed(protocol: Component, field: Field[Any], value: Any) -> bool:
-    """Return whether a new value breaks no further rule and does not narrow the fault model."""
-    spec, old = protocol.spec, protocol.parameters
-    lowest = min(value) if isinstance(value, tuple) else value
-    if not isinstance(lowest, str | bool) and lowest < max(field.metadata["minimum"] or 0, 1e-3):
+def _is_allowed(scenario: Scenario, values: Mapping[str, Any]) -> bool:
+    """Return whether new values are valid, have no part in a broken rule, and keep the fault model."""
+    spec, old = scenario.protocol.spec, scenario.protocol.parameters
+    for field in (each for each in fields(old) if each.name in values):
+        value = values[field.name]
+        lowest = min(value) if isinstance(value, tuple) else value
+        if not isinstance(lowest, str | bool) and lowest < max(field.metadata["minimum"] or 0, 1e-3):
+            return False
+    new, environment = replace(old, **values), Topology(scenario).environment
+    if broken_rules(spec, new) > broken_rules(spec, old):
         return False
-    new = replace(old, **{field.name: value})
-    return broken_rules(spec, new) <= broken_rules(spec, old) and _tolerates(
-        spec.assumed(new), spec.assumed(old)
-    )
+    before = {rule.code for rule in spec.rules(old, environment)}
+    if any(
+        rule.code not in before or values.keys() & rule.parameters for rule in spec.rules(new, environment)
+    ):
+        return False
+    return _tolerates(spec.assumed(new), spec.assumed(old))
 
 
 def _tolerates(new: Assumptions, old: Assumptions) -> bool:
@@ -204,17 +298,3 @@ def _tolerates(new: Assumptions, old: Assumptions) -> bool:
     bounds = ("clock_rate_ppm", "pause_ns", "clock_error_ns", "delay_ns")
     pairs = [(getattr(new, bound), getattr(old, bound)) for bound in bounds]
     return all(ours is None or (theirs is not None and ours >= theirs) for ours, theirs in pairs)
-
-
-def _setting(field: Field[Any], value: Any) -> str:
-    """Return a parameter's value as `--set` takes it."""
-    unit = field.metadata["unit"]
-    if unit == "duration":
-        text = written_duration(value)
-    elif unit == "duration_range":
-        text = f"[{', '.join(map(written_duration, value))}]"
-    elif unit == "flag":
-        text = str(value).lower()
-    else:
-        text = f"{value:.3g}" if isinstance(value, float) else str(value)
-    return f"protocol.{field.name}={text}"

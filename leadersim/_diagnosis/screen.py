@@ -28,10 +28,10 @@ from analysis.summary.incident import Analysis
 from leadersim._diagnosis.ablation import Ablation, Diagnosis
 from leadersim._diagnosis.blame import Blame
 from leadersim._diagnosis.injected import InjectedFault
-from leadersim._diagnosis.mitigations import tolerated_findings
+from leadersim._diagnosis.mitigations import Mitigation, tolerated_findings
 from leadersim._diagnosis.step import ChainStep
 from leadersim._diagnosis.story import Story
-from leadersim._replay_command import quoted
+from leadersim._replay_command import flags, quoted
 from protocols.api import SECOND
 from sim.invariants import PROPERTIES
 from sim.scenario import Scenario
@@ -101,9 +101,14 @@ class Explained:
             ],
             "untested_fault_classes": list(diagnosis.untested_classes),
             "mitigations": [
-                {"set": mitigation.setting, "runs": runs, "cost": {"text": mitigation.cost}}
+                {
+                    "set": list(mitigation.settings),
+                    "runs": runs,
+                    "cost": {"text": mitigation.cost, "failover_s": mitigation.failover_s},
+                }
                 for mitigation, runs in diagnosis.mitigations.items()
             ],
+            "untried_mitigations": [list(mitigation.settings) for mitigation in diagnosis.untried],
             "minimal": self.story.minimal,
             "chain": [
                 {
@@ -180,11 +185,11 @@ def _remedies(incident: Result, explained: Explained) -> Iterator[Block]:
             yield Paragraph(f"The following may still happen: {listed(titles)}.")
 
 
-def _meanings(scenario: Scenario, advice: str) -> Iterator[Paragraph]:
+def _meanings(scenario: Scenario, advice: Mitigation) -> Iterator[Paragraph]:
     """Yield the description of each parameter that the advice sets."""
     for section, component in (("protocol", scenario.protocol), ("workload", scenario.workload)):
         for field in fields(component.parameters) if component else ():
-            if f"{section}.{field.name}=" in advice:
+            if f"{section}.{field.name}" in advice.paths:
                 yield Paragraph(f"What {section}.{field.name} means: {field.metadata['doc']}")
 
 
@@ -309,21 +314,25 @@ def _conditions(diagnosis: Diagnosis) -> Iterator[Section]:
 
 def _prevention(explained: Explained) -> Iterator[Section]:
     diagnosis, is_bug = explained.diagnosis, explained.blame is Blame.BUG
+    blocks: list[Block] = []
     if diagnosis.mitigations:
         rows = [
-            [mitigation.setting, _of_runs(0, runs), mitigation.cost]
+            [str(mitigation), _of_runs(0, runs), mitigation.cost]
             for mitigation, runs in diagnosis.mitigations.items()
         ]
-        columns = [Column("setting"), Column("happens in", "number"), Column("cost")]
-        yield Section("What hides it" if is_bug else "What prevents it", [Table(columns, rows)])
-    elif not is_bug:
-        text = "No change of a setting was tested."
-        if diagnosis.tried:
-            tried = counted(diagnosis.tried, "change was", "changes were")
-            text = f"Changing a single setting did not help without other harm ({tried} tried)."
-        if diagnosis.untried:
-            text += f" There was no time to try {counted(diagnosis.untried, 'further change')}."
-        yield Section("What prevents it", [Paragraph(text)])
+        blocks.append(Table([Column("setting"), Column("happens in", "number"), Column("cost")], rows))
+    elif is_bug:
+        return
+    elif diagnosis.tried:
+        tried = counted(diagnosis.tried, "change was", "changes were")
+        blocks.append(Paragraph(f"No change of the settings helped without other harm ({tried} tried)."))
+    else:
+        blocks.append(Paragraph("No change of a setting was tested."))
+    if diagnosis.untried:
+        settings = (setting for each in diagnosis.untried for setting in each.settings)
+        names = listed([*dict.fromkeys(setting.removeprefix("protocol.") for setting in settings)])
+        blocks.append(Paragraph(f"The search ended before it had tried {names}.", minor=True))
+    yield Section("What hides it" if is_bug else "What prevents it", blocks)
 
 
 # The conclusion -------------------------------------------------------------------------------------
@@ -408,17 +417,16 @@ def _without_cause(explained: Explained) -> str:
     return "No fault could be singled out as the cause."
 
 
-def _advice(explained: Explained) -> str:
-    """Return the best setting that prevents the failure, or "". No setting fixes a bug."""
+def _advice(explained: Explained) -> Mitigation | None:
+    """Return the best setting that prevents the failure, if any. No setting fixes a bug."""
     if explained.blame is Blame.BUG:
-        return ""
-    return next((mitigation.setting for mitigation in explained.diagnosis.mitigations), "")
+        return None
+    return next(iter(explained.diagnosis.mitigations), None)
 
 
 def _steps(explained: Explained) -> Iterator[Step]:
-    if setting := _advice(explained):
-        yield Step(
-            "try", command=quoted([*explained.command, "--set", setting, "--seeds", str(CHECKING_SEEDS)])
-        )
+    if advice := _advice(explained):
+        changes = flags(None, advice.settings)
+        yield Step("try", command=quoted([*explained.command, *changes, "--seeds", str(CHECKING_SEEDS)]))
     else:
         yield Step("replay", command=explained.replay)

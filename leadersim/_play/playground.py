@@ -307,12 +307,12 @@ def _shown(answer: Answer) -> dict[str, Any]:
 
 
 def _outcome(summary: Summary) -> dict[str, Any]:
-    """Return a run's serious findings, and its stale writes, split brain and downtime."""
+    """Return the harm that was found in a run, and its stale writes, split brain and downtime."""
     stale, split, downtime = (
         sum(summary.values(name).values()) for name in ("stale_writes", "split_brain_time", "downtime")
     )
     sign = "> " if summary.lower_bounds("split_brain_time") else ""
-    serious = {finding.code: finding for finding in summary.findings if finding.is_serious}
+    serious = {each.code: each for each in summary.findings if each.is_serious and not each.is_broken_rule}
     return {
         "findings": [
             {"code": code, "severity": finding.severity, "title": finding.title}

@@ -135,7 +135,9 @@ def tune(
     """Search a grid of settings for the best one that passes and recovers in every run, like `tune`.
 
     State constraints under `expect:` in the scenario. A recommendation needs at least 100 seeds. Combinations
-    of values that the protocol refuses are left out, each with a finding.
+    of values that the protocol refuses are left out, each with a finding. Settings that break a rule of the
+    product are not recommended. Neither is a shorter timeout, unless a fault shows what a short one costs.
+    If none does, the finding `fault-to-add` has the `overrides` for such a fault in its field `set`.
 
     Args:
         scenario: One scenario, as for `sweep`.

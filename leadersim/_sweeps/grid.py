@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from itertools import product
 from operator import attrgetter
 from pathlib import Path
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from analysis.answers import Finding
 from analysis.grouping import group_by
-from analysis.summary.summary import Summary
+from analysis.summary.summary import Candidate, Summary
 from analysis.summary.varied import Number, cells
 from leadersim import _replay_command as replay
 from leadersim._arguments import Choice, Source, parsed
@@ -52,6 +52,7 @@ class Configuration:
         overrides: The arguments of `--set` that were applied to the scenario.
         text: The contents of the scenario's file.
         notices: The findings that follow from its settings.
+        candidate: What `tune` needs to know about its settings.
     """
 
     scenario: Scenario
@@ -61,6 +62,7 @@ class Configuration:
     overrides: tuple[str, ...]
     text: str
     notices: tuple[Finding, ...]
+    candidate: Candidate = field(default_factory=Candidate)
 
     @property
     def key(self) -> tuple[str, ...]:
@@ -78,7 +80,7 @@ class Configuration:
         return Summary(
             scenario.name, self.label, self.varied, scenario.expect, replay.command(scenario, 0),
             title=scenario.title, description=scenario.description, notices=self.notices,
-            numbers=self.numbers,
+            numbers=self.numbers, candidate=self.candidate,
         )  # fmt: skip
 
     def described(self) -> dict[str, Any]:
@@ -90,6 +92,7 @@ class Configuration:
             "numbers": self.numbers,
             "expect": [asdict(condition) for condition in self.scenario.expect],
             "notices": [finding.as_dict() for finding in self.notices],
+            "candidate": asdict(self.candidate),
             "replay": replay.command(self.scenario, 0),
             "values": self.scenario.as_dict(),
         }

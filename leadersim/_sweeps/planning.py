@@ -12,7 +12,7 @@ from typing import Any
 
 from analysis.answers import Finding
 from analysis.measures.columns import Rows
-from analysis.summary.comparison import Purpose
+from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.summary import SUMMARY_METRICS, Summary
 from analysis.sweep import Sweep
 from analysis.sweep_files import Span
@@ -34,6 +34,7 @@ from leadersim._sweeps.dispatch import TARGET_S, Dispatch, Finished
 from leadersim._sweeps.grid import Configuration, configurations, each_of
 from leadersim._sweeps.pools import pool_for
 from leadersim._sweeps.store import SweepStore, gaps
+from leadersim._sweeps.tuning import as_candidate, fault_to_add
 from leadersim._sweeps.user_code import UserCode, file_digest
 from leadersim._sweeps.worker import ALL_METRICS, CODE, ChunkResult, Work, rows_of_seed, run_chunk
 from protocols.api import SECOND
@@ -86,6 +87,9 @@ def plan(
     names = list(dict.fromkeys(configuration.scenario.name for configuration in grid))
     if purpose == "tune":
         _check_tunable(names, goal)
+        _, protocol, own = chosen[0] if len(chosen) == 1 else Choice("", "")
+        source, unvaried = each_of(listed)[0], (*own, *overrides)
+        grid = tuple(as_candidate(each, source, unvaried, protocol or None, trusted) for each in grid)
     if seeds is None:
         expected = (each.percentile for configuration in grid for each in configuration.scenario.expect)
         seeds = default_runs([split_percentile(goal)[1], *expected])
@@ -197,12 +201,24 @@ class SweepPlan:
 
     def result(self, summaries: Summaries) -> Sweep:
         """Return the sweep of the configurations that have runs. There must be at least one."""
-        begun = (each for each in self.configurations if summaries[each.key].runs)
-        scenarios = {summaries[each.key]: each.scenario.as_dict() for each in begun}
-        return Sweep(
-            list(scenarios), self.purpose, self.goal, self.planned, scenarios,
-            rerun=run, draw=draw, notices=self.notices,
-        )  # fmt: skip
+        begun = {summaries[each.key]: each for each in self.configurations if summaries[each.key].runs}
+        scenarios = {summary: each.scenario.as_dict() for summary, each in begun.items()}
+        sweep = Sweep(
+            list(scenarios),
+            self.purpose,
+            self.goal,
+            self.planned,
+            scenarios,
+            rerun=run,
+            draw=draw,
+            notices=self.notices,
+        )
+        if self.purpose == "tune" and not sweep.unfinished:
+            assert isinstance(sweep.summary, Comparison)
+            return replace(
+                sweep, notices=[*self.notices, *fault_to_add(sweep.summary, begun, self.arguments)]
+            )
+        return sweep
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,6 +1,6 @@
 """`etcd-cluster`: the election among the members of etcd, configured with the names of etcd's flags.
 
-Source: etcd `server/embed/config.go` (Validate, ElectionTicks).
+Sources: etcd `server/embed/config.go` (Validate, ElectionTicks), and its guide to tuning.
 """
 
 from __future__ import annotations
@@ -8,15 +8,16 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from protocols.api import MS, SECOND, Preset, Setting, parameter
+from protocols.api import MS, SECOND, BrokenRule, Environment, Preset, Setting, parameter
 from protocols.etcd.streams import LINK_HEARTBEAT, READ_TIMEOUT, StreamingRaft
 from protocols.raft import product_spec
-from protocols.raft.parameters import RaftParameters, check_features, inherited
-from protocols.validation import seconds
+from protocols.raft.parameters import ROUND_TRIPS_MIN, RaftParameters, check_features, inherited
+from protocols.validation import rounded_up, seconds
 
 HEARTBEATS_MIN = 5
 """The fewest heartbeat intervals in an election timeout."""
 ELECTION_TIMEOUT_MAX = 50 * SECOND
+_TUNING = "https://etcd.io/docs/v3.5/tuning/"
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,6 +106,47 @@ def timer_notices(heartbeat_ns: int, election_ns: int) -> Iterator[str]:
         )
 
 
+def timer_rules(heartbeat_ns: int, election_ns: int, environment: Environment) -> Iterator[BrokenRule]:
+    """Yield the rules of etcd's guide to tuning that the timers of several members break.
+
+    All have the same fix, which satisfies them together. The guide also advises against a heartbeat interval
+    of over 1.5 round trips, but etcd's own default exceeds that on any local network.
+    """
+    rtt_ns = environment.round_trip_ns
+    timeout_ns = election_ticks(heartbeat_ns, election_ns) * heartbeat_ns
+    names, fix = ("election_timeout", "heartbeat_interval"), _fix(heartbeat_ns, election_ns, environment)
+    if timeout_ns < ROUND_TRIPS_MIN * rtt_ns:
+        fields = {"timeout": timeout_ns / SECOND, "rtt": rtt_ns / SECOND}
+        yield BrokenRule("timeout-below-ten-round-trips", names, fix, _TUNING, fields)
+    if 2 * heartbeat_ns < rtt_ns:
+        fields = {"heartbeat": heartbeat_ns / SECOND, "rtt": rtt_ns / SECOND}
+        yield BrokenRule("heartbeat-below-half-round-trip", names[::-1], fix, _TUNING, fields)
+    # The leader sends no heartbeat during an fsync. The last one may be an interval old, and a follower's
+    # first tick may come at once.
+    survived_ns = timeout_ns - 2 * heartbeat_ns
+    if shares := [share for fsync_ns, share in environment.slow_fsyncs if fsync_ns > survived_ns]:
+        fields = {"one_in": round(1 / max(shares)), "limit": survived_ns / SECOND}
+        yield BrokenRule("slow-fsyncs", names, fix, _TUNING, fields)
+
+
+def _fix(heartbeat_ns: int, election_ns: int, environment: Environment) -> dict[str, int]:
+    """Return the timers to change so that all rules hold, or nothing if etcd would refuse them."""
+    rtt_ns, fix = environment.round_trip_ns, {}
+    if 2 * heartbeat_ns < rtt_ns:
+        heartbeat_ns = fix["heartbeat_interval"] = rounded_up(rtt_ns, 10 * MS)
+    slowest_ns = max((fsync_ns for fsync_ns, _ in environment.slow_fsyncs), default=0)
+    least_ns = max(ROUND_TRIPS_MIN * rtt_ns, slowest_ns + 2 * heartbeat_ns, HEARTBEATS_MIN * heartbeat_ns)
+    least_ns = rounded_up(least_ns, heartbeat_ns)
+    if election_ns < least_ns:
+        fix["election_timeout"] = least_ns
+    return fix if least_ns <= ELECTION_TIMEOUT_MAX else {}
+
+
+def _rules(parameters: ClusterParameters, environment: Environment) -> Iterator[BrokenRule]:
+    if parameters.nodes > 1:
+        yield from timer_rules(parameters.heartbeat_interval, parameters.election_timeout, environment)
+
+
 def _check(parameters: ClusterParameters) -> Iterator[str]:
     yield from check_timers(parameters.heartbeat_interval, parameters.election_timeout)
     yield from check_features(parameters.raft)
@@ -130,6 +172,7 @@ SPEC = product_spec(
     _check,
     lambda parameters: timer_notices(parameters.heartbeat_interval, parameters.election_timeout),
     (ETCD_3_4, ETCD_3_5, ETCD_3_6),
+    rules=_rules,
     over_tcp=StreamingRaft,
     lossless_pause_ns=READ_TIMEOUT - LINK_HEARTBEAT,
 )

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from protocols.api import Assumptions, EmptyStorage, Hazard, Process, ProtocolSpec, Role
+from protocols.api import Assumptions, BrokenRule, EmptyStorage, Environment, Process, ProtocolSpec, Role
+from protocols.etcd.cluster import timer_rules
 from protocols.etcd.election import BlindPut, Contender, KeyPerNode
 from protocols.etcd.parameters import (
     PRESETS,
@@ -24,9 +25,14 @@ def _naive_conditions(parameters: EtcdParameters) -> dict[str, Assumptions | Non
     return {"token_order": None, **lessor_conditions(parameters)}
 
 
-def _naive_notices(parameters: EtcdParameters) -> Iterator[str]:
-    yield Hazard("this recipe lets several nodes lead at once")
-    yield from notices(parameters)
+def _rules(parameters: EtcdParameters, environment: Environment) -> Iterator[BrokenRule]:
+    if parameters.servers > 1:
+        yield from timer_rules(parameters.heartbeat_interval, parameters.election_timeout, environment)
+
+
+def _naive_rules(parameters: EtcdParameters, environment: Environment) -> Iterator[BrokenRule]:
+    yield BrokenRule.unsafe("this recipe lets several nodes lead at once")
+    yield from _rules(parameters, environment)
 
 
 def make_spec(
@@ -49,7 +55,8 @@ def make_spec(
             server_role(EtcdMachine, EtcdService, lambda parameters: parameters.servers, contend=False),
         ),
         check=check,
-        notices=_naive_notices if naive else notices,
+        rules=_naive_rules if naive else _rules,
+        notices=notices,
         term_name="revision",
         exclusive_leadership=naive,
         releases_lock=True,

@@ -657,5 +657,6 @@ SPEC = ProtocolSpec(
     releases_lock=True,
     presets=PRESETS,
     conditions=lambda parameters: service_conditions(parameters.raft),
+    rules=lambda parameters, environment: CONSUL.rules(parameters.cluster, environment),
     notices=notices,
 )

@@ -5,7 +5,7 @@ tools/leaderelection/leaderelection.go and resourcelock; the names are those of 
 their own sources.
 
 `check_timers` has client-go's rule for the timers: lease_duration > renew_deadline > 1.2 x retry_period. That
-rule alone does not prevent split brain: `notices` warns if a leader can outlast a standby's wait.
+rule alone does not prevent split brain: `rules` warns if a leader can outlast a standby's wait.
 """
 
 from __future__ import annotations
@@ -17,8 +17,9 @@ from typing import Any
 from protocols.api import (
     SECOND,
     Assumptions,
+    BrokenRule,
+    Environment,
     Group,
-    Hazard,
     Host,
     NodeId,
     Preset,
@@ -206,7 +207,7 @@ def check_timers(lease: int, deadline: int, retry: int) -> Iterator[str]:
 def check(parameters: KubernetesParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break.
 
-    What client-go and the API server accept runs, with a notice if it is unsafe.
+    What client-go and the API server accept runs, even if it is unsafe; see `rules`.
     """
     yield from check_choices(parameters)
     if parameters.lease_duration < SECOND:
@@ -223,8 +224,8 @@ def check(parameters: KubernetesParameters) -> Iterator[str]:
 
 
 def notices(parameters: KubernetesParameters) -> Iterator[str]:
-    """Yield a line for each value that is derived or rounded, and for accepted settings that are unsafe."""
-    lease, timeout, acting = parameters.lease_duration, parameters.timeout, parameters.acting
+    """Yield a line for each value that is derived or rounded."""
+    lease, timeout = parameters.lease_duration, parameters.timeout
     if not parameters.request_timeout:
         origin = {
             "half-renew-deadline": "half of renew_deadline, and at least 1 s",
@@ -236,19 +237,26 @@ def notices(parameters: KubernetesParameters) -> Iterator[str]:
         yield f"lease_duration is rounded down to {lease // SECOND} s, because the Lease stores whole seconds"
     if parameters.release_on_cancel and not parameters.release_checks_holder:
         yield Remark("a replaced leader can release its successor's Lease, as in client-go 0.34 to 0.37")
-    takeover = f"a standby may take over after {seconds(parameters.waiting)}"
-    if parameters.unnoticed:
-        takeover += " (it compares renewal times in whole seconds)"
-    releasing = parameters.acting_with_release
-    if acting >= parameters.waiting:
-        yield Hazard(
-            f"these timers allow split brain: a partitioned leader acts for {seconds(acting)}, and {takeover}"
-        )
-    elif releasing > parameters.waiting:
-        yield Hazard(
-            f"release_on_cancel allows split brain: a partitioned leader acts until its release times "
-            f"out, for up to {seconds(releasing)}, and {takeover}"
-        )
+
+
+def rules(parameters: KubernetesParameters, environment: Environment) -> Iterator[BrokenRule]:
+    """Yield a rule if a standby may take the Lease while its partitioned leader still acts."""
+    acting, waiting = parameters.acting_with_release, parameters.waiting
+    latest = acting + environment.contender_round_trip_ns
+    # A rolling update runs a second replica even if `nodes` is 1.
+    if acting > waiting:
+        code = "stale-leader-after-partition"
+    elif latest >= waiting and parameters.nodes > 1:
+        code = "no-safety-margin"
+    else:
+        return
+    yield BrokenRule(
+        code,
+        ("lease_duration", "renew_deadline", "retry_period"),
+        {"lease_duration": ((latest + parameters.unnoticed) // SECOND + 1) * SECOND},
+        "client-go, tools/leaderelection/leaderelection.go: renew and release",
+        {"acting": acting / SECOND, "waiting": waiting / SECOND},
+    )
 
 
 def assume(parameters: KubernetesParameters) -> Assumptions:
@@ -763,6 +771,7 @@ SPEC = ProtocolSpec(
     exclusive_leadership=True,
     conditions=conditions,
     presets=PRESETS,
+    rules=rules,
     notices=notices,
     not_modelled=(("servers", "the model has one API server, and `nodes` counts the controller's replicas"),),
     restart="kubelet",

@@ -19,8 +19,9 @@ from typing import Any
 from protocols.api import (
     MS,
     SECOND,
+    BrokenRule,
+    Environment,
     Group,
-    Hazard,
     Host,
     NodeId,
     Preset,
@@ -109,17 +110,24 @@ def check(parameters: ShedLockParameters) -> Iterator[str]:
         yield "ShedLock refuses a lock_at_least_for that is longer than lock_at_most_for"
 
 
+def rules(parameters: ShedLockParameters, environment: Environment) -> Iterator[BrokenRule]:
+    """Yield a rule if the job outlasts its lock. ShedLock's README asks for a much longer lock."""
+    if parameters.job_duration > parameters.lock_at_most_for:
+        yield BrokenRule.unsafe(
+            f"the lock expires after {seconds(parameters.lock_at_most_for)} and is never renewed, but the "
+            f"job takes {seconds(parameters.job_duration)}",
+            lock_at_most_for=2 * parameters.job_duration,
+        )
+
+
 def notices(parameters: ShedLockParameters) -> Iterator[str]:
-    """Yield a line if the job has no duration, or if the settings alone let runs overlap, skip or repeat."""
+    """Yield a line if the job has no duration, or if the settings alone let runs skip or repeat."""
     held = max(parameters.job_duration, parameters.lock_at_least_for)
     if not parameters.job_duration:
         yield Remark("without job_duration, the job runs until just before the next run is due")
     if parameters.job_duration > parameters.lock_at_most_for:
-        yield Hazard(
-            f"the lock expires after {seconds(parameters.lock_at_most_for)} and is never renewed, but the "
-            f"job takes {seconds(parameters.job_duration)}"
-        )
-    elif held >= parameters.interval:
+        return  # `rules` reports this
+    if held >= parameters.interval:
         yield (
             f"the lock is held for {seconds(held)} and a run is due every {seconds(parameters.interval)}, "
             "so jobs are missed even without a fault"
@@ -275,5 +283,6 @@ SPEC = ProtocolSpec(
     presets=PRESETS,
     # Nobody leads between two runs, and overlapping runs are measured as split brain.
     conditions=lambda parameters: dict.fromkeys(("convergence", "lasting_split", "stability")),
+    rules=rules,
     notices=notices,
 )

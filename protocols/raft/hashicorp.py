@@ -11,11 +11,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
-from protocols.api import MS, SECOND, ProtocolSpec, Remark, parameter
+from protocols.api import MS, SECOND, BrokenRule, Environment, ProtocolSpec, Remark, parameter
 from protocols.raft import product_spec
-from protocols.raft.parameters import RaftParameters, inherited
+from protocols.raft.parameters import ROUND_TRIPS_MIN, RaftParameters, inherited
 from protocols.raft.rpc import CallingRaft
-from protocols.validation import seconds
+from protocols.validation import rounded_up, seconds
 
 TIMEOUT_MIN = 5 * MS
 MULTIPLIER_MAX = 10
@@ -95,11 +95,26 @@ def _check_library(parameters: LibraryParameters) -> Iterator[str]:
         yield f"hashicorp/raft refuses an election_timeout that is shorter than {heartbeat}"
 
 
+def _round_trips(raft: RaftParameters, rtt_ns: int, name: str, fix: dict[str, int]) -> Iterator[BrokenRule]:
+    timeout_ns = raft.election_timeout[0]
+    if raft.nodes > 1 and timeout_ns < ROUND_TRIPS_MIN * rtt_ns:
+        fields = {"timeout": timeout_ns / SECOND, "rtt": rtt_ns / SECOND}
+        yield BrokenRule("timeout-below-ten-round-trips", (name,), fix, "the Raft paper, §5.6", fields)
+
+
+def _library_rules(parameters: LibraryParameters, environment: Environment) -> Iterator[BrokenRule]:
+    least_ns = rounded_up(ROUND_TRIPS_MIN * environment.round_trip_ns, 10 * MS)
+    names = ("heartbeat_timeout", "election_timeout")
+    fix = {name: least_ns for name in names if getattr(parameters, name) < least_ns}
+    return _round_trips(parameters.raft, environment.round_trip_ns, names[0], fix)
+
+
 LIBRARY = product_spec(
     "hashicorp-raft",
     "The Go library hashicorp/raft 1.7 and later, with the settings of raft.Config",
     LibraryParameters,
     _check_library,
+    rules=_library_rules,
     over_tcp=CallingRaft,
 )
 
@@ -203,6 +218,23 @@ def _check_multiplier(parameters: ConsulParameters | NomadParameters) -> Iterato
         yield f"the server does not start with a raft_multiplier above {MULTIPLIER_MAX}"
 
 
+def _least_multiplier(environment: Environment) -> int:
+    return rounded_up(ROUND_TRIPS_MIN * environment.round_trip_ns, SECOND) // SECOND
+
+
+def _agent_rules(
+    parameters: ConsulParameters | NomadParameters, environment: Environment
+) -> Iterator[BrokenRule]:
+    name, least = "raft_multiplier", _least_multiplier(environment)
+    fix = {name: least} if least <= MULTIPLIER_MAX else {}
+    return _round_trips(parameters.raft, environment.round_trip_ns, name, fix)
+
+
+def _vault_rules(parameters: VaultParameters, environment: Environment) -> Iterator[BrokenRule]:
+    name, least = "performance_multiplier", _least_multiplier(environment)
+    return _round_trips(parameters.raft, environment.round_trip_ns, name, {name: least})
+
+
 def _timeouts(parameters: _Product) -> Iterator[str]:
     raft = parameters.raft
     yield Remark(
@@ -213,7 +245,9 @@ def _timeouts(parameters: _Product) -> Iterator[str]:
 
 def _agent_spec(name: str, summary: str, parameters: type) -> ProtocolSpec:
     leaving = "a server that leaves the cluster on SIGTERM is not modelled, only the default of false"
-    spec = product_spec(name, summary, parameters, _check_multiplier, _timeouts, over_tcp=CallingRaft)
+    spec = product_spec(
+        name, summary, parameters, _check_multiplier, _timeouts, rules=_agent_rules, over_tcp=CallingRaft
+    )
     return replace(spec, not_modelled=(("leave_on_terminate", leaving),))
 
 
@@ -229,5 +263,6 @@ VAULT = product_spec(
     VaultParameters,
     lambda parameters: (),
     _timeouts,
+    rules=_vault_rules,
     over_tcp=CallingRaft,
 )

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from protocols.api import Group, Hazard, Host, Preset, ProtocolSpec, Role
+from protocols.api import BrokenRule, Environment, Group, Host, Preset, ProtocolSpec, Role
 from protocols.client_sessions import KeyValue, StateMachine, with_sessions
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import PYSYNCOBJ_0_3, RaftParameters, check, conditions, quorum_rules
@@ -38,9 +38,10 @@ def server_role(
     return Role("contender" if contend else "server", "n" if contend else "s", count, create, RaftStorage)
 
 
-def _notices(parameters: RaftParameters) -> Iterable[str]:
+def _rules(parameters: RaftParameters, environment: Environment) -> Iterable[BrokenRule]:
     if parameters.reads == "unsafe_lease":
-        yield Hazard("with reads: unsafe_lease, a partitioned leader can answer with outdated values")
+        reason = "with reads: unsafe_lease, a partitioned leader can answer with outdated values"
+        yield BrokenRule.unsafe(reason, reads="read_index")
 
 
 def make_spec(
@@ -56,7 +57,7 @@ def make_spec(
         parameters=RaftParameters,
         roles=(server_role(machine, service, process=process),),
         check=check,
-        notices=_notices,
+        rules=_rules,
         term_name="term",
         presets=(PYSYNCOBJ_0_3,),
         guarantees=("term_origin", "answer_origin", "needless_truncation", "durable_acknowledgement"),
@@ -73,6 +74,7 @@ def product_spec(
     notices: Callable[[Any], Iterable[str]] = lambda parameters: (),
     presets: tuple[Preset, ...] = (),
     *,
+    rules: Callable[[Any, Environment], Iterable[BrokenRule]],
     over_tcp: type[Raft],
     lossless_pause_ns: int | None = None,
 ) -> ProtocolSpec:
@@ -96,6 +98,7 @@ def product_spec(
         summary=summary,
         parameters=parameters,
         check=check,
+        rules=rules,
         notices=notices,
         presets=presets,
         conditions=lambda settings: conditions(settings.raft),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from protocols.api import MS, SECOND, parameter
+from protocols.api import MS, SECOND, BrokenRule, Environment, parameter
 from protocols.validation import check_choices
 
 TILT_PERIOD = 30 * SECOND
@@ -163,9 +163,21 @@ def notices(parameters: SentinelParameters) -> Iterator[str]:
         yield "min_replicas_to_write has no effect while min_replicas_max_lag is 0"
     if not parameters.min_replicas_to_write and parameters.min_replicas_max_lag not in (0, 10 * SECOND):
         yield "min_replicas_max_lag has no effect while min_replicas_to_write is 0"
-    for name in ("min_replicas_to_write", "wait_replicas"):
-        if getattr(parameters, name) == parameters.replicas:
-            yield f"{name} equals replicas, so no write succeeds while any Redis server is down"
+    if parameters.wait_replicas == parameters.replicas:
+        yield "wait_replicas equals replicas, so no write succeeds while any Redis server is down"
+
+
+def rules(parameters: SentinelParameters, environment: Environment) -> Iterator[BrokenRule]:
+    """Yield a rule if a promoted replica has too few replicas of its own to accept writes."""
+    needed, left = parameters.min_replicas_to_write, parameters.replicas - 1
+    if parameters.min_replicas_max_lag >= SECOND and needed > left >= 0:
+        yield BrokenRule(
+            "min-replicas-too-high",
+            ("min_replicas_to_write", "replicas"),
+            {"min_replicas_to_write": left},
+            "redis.conf: min-replicas-to-write",
+            {"needed": needed, "left": left},
+        )
 
 
 NOT_MODELLED = (

@@ -9,6 +9,7 @@ from protocols.sentinel.parameters import (
     SentinelParameters,
     check,
     notices,
+    rules,
 )
 from protocols.sentinel.quorum_rules import quorum_rules
 from protocols.sentinel.redis import Redis
@@ -26,6 +27,7 @@ SPEC = ProtocolSpec(
     term_name="epoch",
     replication=True,
     quorum_rules=quorum_rules,
+    rules=rules,
     notices=notices,
     not_modelled=NOT_MODELLED,
 )

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import ClassVar
 
-from protocols.api import MS, SECOND, Assumptions, Preset, Remark, Setting, parameter
+from protocols.api import MS, SECOND, Assumptions, BrokenRule, Environment, Preset, Remark, Setting, parameter
 from protocols.validation import check_choices
 
 RECIPES = ("sequential", "herd", "curator", "kazoo")
@@ -42,6 +42,7 @@ class EnsembleParameters:
         "Number of ticks without a message after which a leader drops a follower, or a follower leaves its "
         "leader (syncLimit).",
         1,
+        kind="timeout",
     )
     finalize_wait: int = parameter(
         200 * MS,
@@ -170,6 +171,15 @@ class ZooKeeperParameters(EnsembleParameters):
         """Return the shortest and the longest session timeout that servers grant, in ns."""
         return self.min_session_timeout or 2 * self.tick_time, self.max_session_timeout or 20 * self.tick_time
 
+    @property
+    def safe_session(self) -> int:
+        """Return the shortest session that outlasts a server's loss of its quorum, in ns.
+
+        A follower notices that loss within twice syncLimit ticks, and a leader that is synchronising a
+        follower within initLimit ticks.
+        """
+        return (max(2 * self.sync_limit, self.init_limit) + 3) * self.tick_time
+
     def granted(self, requested: int) -> int:
         """Return the session timeout that a client gets (ZooKeeperServer.processConnectRequest), in ns."""
         shortest, longest = self.session_bounds
@@ -181,6 +191,24 @@ class FixedRecipeParameters(ZooKeeperParameters):
     """The settings of a protocol that has only one recipe."""
 
     recipe: ClassVar[str] = "sequential"  # type: ignore[misc]
+
+
+def rules(parameters: ZooKeeperParameters, environment: Environment) -> Iterator[BrokenRule]:
+    """Yield a rule if a session can expire before a partitioned server disconnects its client."""
+    granted, least = parameters.granted(parameters.session_timeout), parameters.safe_session
+    if parameters.servers == 1 or granted >= least:
+        return
+    fix = {"session_timeout": least} if parameters.session_timeout < least else {}
+    if parameters.session_bounds[1] < least:
+        fix["max_session_timeout"] = least
+    yield BrokenRule(
+        "session-too-short",
+        ("session_timeout", "sync_limit", "init_limit", "tick_time", "servers"),
+        fix,
+        "ZooKeeper, Learner.java and LearnerHandler.java: their timeouts",
+        {"session": granted / SECOND},
+        only_if_stated=True,
+    )
 
 
 def notices(parameters: ZooKeeperParameters) -> Iterator[str]:
@@ -226,14 +254,12 @@ def _client_conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions
     """Return the conditions for exclusive leadership and increasing tokens.
 
     Both rely on a leader stepping down when it is Disconnected. No process may pause, and a session must
-    outlast the time that a server needs to notice that it has lost its quorum. That is twice syncLimit ticks
-    for a follower, and initLimit ticks for a leader that is synchronising a follower.
+    outlast the time that a server needs to notice that it has lost its quorum.
 
     A client is Disconnected after two thirds of its session timeout. With clock rates off by 10 %, that
     leaves a sixth as the longest safe reply delay. The leading contender reports any slower reply itself.
     """
-    ticks = max(2 * parameters.sync_limit, parameters.init_limit) + 3
-    long_enough = parameters.granted(parameters.session_timeout) >= ticks * parameters.tick_time
+    long_enough = parameters.granted(parameters.session_timeout) >= parameters.safe_session
     bounds = Assumptions(pause_ns=0) if long_enough else None
     if parameters.recipe == "kazoo":
         # kazoo's leader continues until its function returns, even if the session is lost.

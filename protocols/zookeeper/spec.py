@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 
-from protocols.api import EmptyStorage, Hazard, Process, ProtocolSpec, Role
+from protocols.api import BrokenRule, EmptyStorage, Process, ProtocolSpec, Role
 from protocols.quorum_rules import QuorumRules
 from protocols.zookeeper.history import ZooKeeperStorage
 from protocols.zookeeper.parameters import (
@@ -19,6 +19,7 @@ from protocols.zookeeper.parameters import (
     conditions,
     ensemble_conditions,
     notices,
+    rules,
 )
 from protocols.zookeeper.recipes import Contender, CreateWatch, NaiveCreate
 from protocols.zookeeper.server import QuorumPeer
@@ -55,6 +56,7 @@ def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> 
         releases_lock=True,
         guarantees=("primary_order", "ephemeral_lifetime", "session_lifetime"),
         conditions=conditions,
+        rules=rules,
         notices=notices,
     )
 
@@ -87,5 +89,5 @@ NAIVE_CREATE = replace(
         NaiveCreate,
     ),
     conditions=lambda parameters: {"exclusive_leadership": None, "token_order": None},
-    notices=lambda parameters: (Hazard("this recipe lets several nodes lead at once"), *notices(parameters)),
+    rules=lambda parameters, environment: [BrokenRule.unsafe("this recipe lets several nodes lead at once")],
 )

@@ -293,7 +293,7 @@ def _replaced(container: Any, path: Path, value: Any) -> Any:
     step, parts = path[0], container or {}
     if isinstance(container, tuple):
         parts = dict(enumerate(container))
-        if step not in parts:
+        if step not in parts and (step != len(parts) or len(path) > 1):  # the next index appends an item
             indices = f"0 to {len(parts) - 1}" if parts else "none: it is empty"
             raise ValueError(f"found the index {step}, expected one of the list's ({indices})")
     elif not isinstance(parts, Mapping):

@@ -66,7 +66,6 @@ def test_tune_does_not_say_that_a_setting_failed_if_it_only_was_not_tested(folde
     options = ("--set", "duration=4s", "--set", "faults=[]")
     found = json.loads(leadersim(folder, "tune", "toy.yaml", "--vary", timeouts, *options, "--json").stdout)
 
-    assert [each["vary"]["protocol.election_timeout"] for each in found["best"]] == ["[100ms,200ms]"]
     assert [each["disqualification"] for each in found["configurations"]] == [None, "first-leader-late"]
     assert "fail" not in [each["status"] for each in found["configurations"]]
 

@@ -16,7 +16,7 @@ from sim.trace.records import Violated
 from tests.e2e.browsing import Page
 from tests.support.paths import ROOT
 
-PAYOUTS = ROOT / "tests" / "data" / "payouts.yaml"
+PAYOUTS = ROOT / "tests" / "data" / "explain" / "payouts.yaml"
 NODES = ("n1", "n2", "n3", "n4", "n5")
 EVIL = "<script>window.pwned = true</script><img src=x onerror='window.pwned = true'>"
 

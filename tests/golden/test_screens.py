@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 
 import pytest
@@ -77,7 +78,8 @@ expect: {same_term: 0}
         ("compare", "compare leader-dies.yaml --protocol raft,bully --seeds 100"),
         (
             "tune",
-            "tune leader-dies.yaml --protocol etcd-cluster --set duration=20s --set faults.0.at=10s..12s "
+            "tune leader-dies.yaml --protocol etcd-cluster --set duration=20s --set faults.0.at=12s..13s "
+            "--set 'faults.1={at: 6s..7s, pause: leader, for: 1500ms}' "
             "--vary protocol.election_timeout=1s,2s",
         ),
     ],
@@ -94,6 +96,6 @@ def test_many_runs(
     monkeypatch.chdir(tmp_path)
     Path("leader-dies.yaml").write_text(QUICK)
 
-    assert status([*command.split(), "--jobs", "1"]) == 0
+    assert status([*shlex.split(command), "--jobs", "1"]) == 0
     shown = capsys.readouterr().out
     golden.check(SCREENS / f"{name}.txt", shown)

@@ -48,7 +48,7 @@ def test_neither_show_nor_the_stubs_nor_explain_offer_it(protocol: str) -> None:
     stubs = ast.parse((ROOT / "leadersim" / "config.pyi").read_text("utf-8"))
     (stub,) = (node for node in stubs.body if getattr(node, "name", "") == protocol.title().replace("-", ""))
     arguments = {node.arg for node in ast.walk(stub) if isinstance(node, ast.arg)}
-    advice = " ".join(each.setting for each in mitigations(from_dict(scenario(name=protocol))))
+    advice = " ".join(str(each) for each in mitigations(from_dict(scenario(name=protocol))))
 
     # Some names are ordinary words too, so only keys and words with an underscore count on the screen.
     shown = {*re.findall(r"^ +(\w+): ", screen, re.MULTILINE), *re.findall(r"\w+_\w+", screen)}

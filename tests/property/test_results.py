@@ -474,8 +474,10 @@ def test_6_the_better_of_two_sound_configurations_is_named(save: Save) -> None:
             "faults": faults,
         }
     )
-    leases = "protocol.lease_duration=30s,15s"
-    tuned = command("tune", path, "--vary", leases, "--seeds", ENOUGH_TO_RECOMMEND, "--json")
+    # A pause of 16 s deposes only the leader with the shortest lease, which shows what a short one costs.
+    pause = "faults=[{at: 10s..15s, pause: leader, for: 16s}, {at: 60s..65s, crash: leader}]"
+    options = "--vary", "protocol.lease_duration=30s,20s,15s", "--set", pause, "--set", "duration=2min"
+    tuned = command("tune", path, *options, "--seeds", ENOUGH_TO_RECOMMEND, "--json")
 
     assert best(compare(path, protocols, 2, "--json")) == [("kubernetes", [])]
-    assert best(tuned) == [("kubernetes", ["protocol.lease_duration=15s"])]
+    assert best(tuned) == [("kubernetes", ["protocol.lease_duration=20s"])]

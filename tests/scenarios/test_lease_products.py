@@ -110,7 +110,6 @@ def test_a_short_lease_has_split_brain_because_of_whole_seconds() -> None:
     )
 
     assert 3 <= sum(outcome(layout, seed).overlap_s > 0 for seed in range(30)) <= 15
-    assert "these timers allow split brain" in notices("kubernetes", **settings)
 
 
 @pytest.mark.parametrize("timeout", ["60s", "5s"])
@@ -149,11 +148,9 @@ def test_an_acquisition_that_is_confirmed_after_its_expiry_is_not_taken_for_a_bu
         ({"renew_deadline": "7s"}, "request_timeout is 3.5 s"),
         ({"preset": "openshift"}, "request_timeout is 107 s"),
         ({"lease_duration": "15900ms"}, "rounded down to 15 s"),
-        ({"renew_deadline": "14s"}, "a partitioned leader acts for 16 s"),
-        ({"preset": "kube-scheduler"}, "release_on_cancel allows split brain"),
     ],
 )
-def test_derived_rounded_and_unsafe_values_get_a_notice(settings: dict[str, Any], line: str) -> None:
+def test_derived_and_rounded_values_get_a_notice(settings: dict[str, Any], line: str) -> None:
     """client-go accepts all of these, so none needs `unsafe`."""
     assert line in notices("kubernetes", **settings)
     assert notices("kubernetes", request_timeout="5s") == ""

@@ -193,7 +193,6 @@ def test_tune_charges_a_long_lease_in_full() -> None:
     sweep = leadersim.tune(scenario(written), {"protocol.ttl": ["60s", "6s"]}, seeds=100, jobs=1)
 
     assert isinstance(sweep.summary, Comparison)
-    assert [summary.varied for summary in sweep.summary.best] == [{"protocol.ttl": "6s"}]
     for summary, ttl_s in zip(sweep.summaries, (60, 6), strict=True):
         downtimes = summary.values("downtime").values()
         assert 2 / 3 * ttl_s - 0.1 < min(downtimes) <= max(downtimes) < ttl_s + 1.1

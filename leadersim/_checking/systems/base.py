@@ -12,8 +12,10 @@ from analysis.formatting import counted
 from leadersim._checking.election import FileSetting
 from leadersim._loading import from_dict
 from protocols import registry
-from protocols.api import MS, SECOND, Hazard, ProtocolSpec
+from protocols.api import MS, SECOND, BrokenRule, Environment, ProtocolSpec
+from sim.cluster.topology import Topology
 from sim.rng.distributions import Histogram
+from sim.scenario import Scenario
 from sim.schema import histograms
 from sim.schema.quantities import written_duration
 from sim.trace.expectation import PERCENTILES
@@ -34,8 +36,6 @@ LIMITS = ("survives", "no_split_brain")
 STATISTICS = ("p50", "p99", "max")
 PERIODS_MAX = 1000
 """The most messages per timeout. A check of more would take many minutes."""
-ROUND_TRIPS_MIN = 10
-"""The fewest round trips in a timeout, as etcd's guide to tuning asks."""
 
 _SCALES_NS = (10 * MS, 100 * MS, SECOND, 10 * SECOND)
 ROUND_TIMEOUTS_NS = [step * scale for scale in _SCALES_NS for step in (10, 12, *range(15, 85, 5), 90)]
@@ -148,6 +148,21 @@ class System(ABC):
     def parameters(self) -> Any:
         """The protocol's parameters, which know the values that the program derives."""
         return from_dict({"duration": "1s", "protocol": self.block()}).protocol.parameters
+
+    @cached_property
+    def unchecked(self) -> Scenario:
+        """A scenario without faults, which loads even if the protocol refuses this combination of values."""
+        return from_dict(
+            {"duration": "1s", **self.environment(), "protocol": self.block() | {"unsafe": True}}
+        )
+
+    @cached_property
+    def _environment(self) -> Environment:
+        return Topology(self.unchecked).environment
+
+    def broken_rules(self, parameters: Any) -> list[BrokenRule]:
+        """Return the rules of the protocol that some parameters break on this network and these disks."""
+        return list(self.spec.rules(parameters, self._environment))
 
     @property
     def derived(self) -> tuple[str, ...]:
@@ -325,14 +340,14 @@ class System(ABC):
             yield self.recommendable(map(self.retimed, timeouts_ns))
 
     def recommendable(self, timers: Iterable[Values | None]) -> list[System]:
-        """Return the configurations with those of the timers that are valid, safe and fit the network."""
+        """Return the configurations with those of the timers that are valid and break no rule."""
         found: dict[int, System] = {}
         for values in filter(None, timers):
             parameters = replace(self.parameters, **values)
-            is_unsafe = any(isinstance(notice, Hazard) for notice in self.spec.notices(parameters))
-            if is_unsafe or any(self.spec.check(parameters)):
+            breaks_rule = any(values.keys() & rule.parameters for rule in self.broken_rules(parameters))
+            if breaks_rule or any(self.spec.check(parameters)):
                 continue
             other = self.changed(values)
-            if ROUND_TRIPS_MIN * self.rtt_ns <= other.timeout_ns <= PERIODS_MAX * other.period_ns:
+            if other.timeout_ns <= PERIODS_MAX * other.period_ns:
                 found.setdefault(other.timeout_ns, other)
         return list(found.values())

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from leadersim._checking.systems.base import FigureName, Values
 from leadersim._checking.systems.coordination import ConsensusSystem
 from protocols.api import MS
+from protocols.validation import rounded_up
 
 
 class Etcd(ConsensusSystem):
@@ -27,11 +28,13 @@ class Etcd(ConsensusSystem):
         return self.timeout_ns // 2, 3 * self.timeout_ns // 2
 
     def retimed(self, timeout_ns: int) -> Values | None:
-        """Keep the heartbeat interval if ten fit into the timeout, and round that up to whole intervals."""
-        heartbeat_ns = min(self.period_ns, timeout_ns // 10 // MS * MS)
+        """Keep the heartbeat interval if it suits the network and ten fit into the timeout."""
+        fixes = (rule.fix for rule in self.broken_rules(self.parameters))
+        suitable_ns = next(fixes, {}).get("heartbeat_interval", self.period_ns)
+        heartbeat_ns = min(suitable_ns, timeout_ns // 10 // MS * MS)
         return {
             "heartbeat_interval": heartbeat_ns,
-            "election_timeout": timeout_ns + -timeout_ns % heartbeat_ns,
+            "election_timeout": rounded_up(timeout_ns, heartbeat_ns),
         }
 
     def assumptions(self) -> list[str]:

@@ -9,11 +9,12 @@ from analysis.formatting import counted
 from leadersim._checking.election import FileSetting
 from leadersim._checking.systems.base import FaultCase, FaultRow, FigureName, Values
 from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_ENSEMBLE, OF_LEADER, LeaseSystem
-from protocols.api import SECOND
+from protocols.api import MS, SECOND
 from protocols.zookeeper.parameters import CURATOR
 from sim.schema.quantities import written_duration
 
 CLIENTS = 2
+_TICK_STEP_NS = 100 * MS
 _OF_SERVERS = ("server_dead", "server_killed")
 """The faults that measure the election among the servers themselves."""
 
@@ -23,7 +24,7 @@ class ZooKeeper(LeaseSystem):
 
     title, protocol, coordinator = "ZooKeeper client", "zookeeper-election", "ZooKeeper"
     member_noun = "server"
-    timers = ("session_timeout", "max_session_timeout")
+    timers = ("session_timeout", "max_session_timeout", "tick_time")
     concerns = (FigureName("survives", "pause"), FigureName("survives", "coordinator_outage"))
     client_settings: ClassVar[Mapping[str, FileSetting]] = {
         "session_timeout": FileSetting(
@@ -56,9 +57,14 @@ class ZooKeeper(LeaseSystem):
         return first_ns, first_ns + max(self.timeout_ns // 3, 3 * self.values["tick_time"])
 
     def retimed(self, timeout_ns: int) -> Values | None:
-        """Return the session timeout, and a maximum that allows it."""
+        """Return the session timeout, a maximum that allows it, and a shorter tick if it needs one."""
         shortest, longest = self.parameters.session_bounds
         timers = {"session_timeout": timeout_ns, "max_session_timeout": max(longest, timeout_ns)}
+        if self.members > 1 and timeout_ns < self.parameters.safe_session:
+            ticks = self.parameters.safe_session // self.values["tick_time"]
+            timers["tick_time"] = timeout_ns // ticks // _TICK_STEP_NS * _TICK_STEP_NS
+            if 20 * timers["tick_time"] < timeout_ns:  # the default maximum would fall below the session
+                return None
         return timers if timeout_ns >= shortest else None
 
     def assumptions(self) -> list[str]:

@@ -169,7 +169,7 @@ def _explain_files(names: Sequence[str], as_json: bool) -> None:
     """
     from leadersim._symptoms import symptoms_in_file
 
-    found = [
+    found: list[Item] = [
         asdict(occurrence.symptom) | {"file": name, "lines": occurrence.lines}
         for name in names
         for occurrence in symptoms_in_file(name, _read_log(name))

@@ -26,6 +26,9 @@ def tune(goal: str, **flags: Any) -> Exit:
     By default the best setting is the one with the least downtime per run. State constraints under `expect:`
     in the scenario, or with --set "expect.stale_writes=0". A recommendation needs 100 seeds, which
     is the default. A p99 needs 300, and gets 600 by default.
+
+    Settings that break a rule of the product are shown, but not recommended. A shorter timeout is recommended
+    only if a fault shows what a short one costs. If none does, tune prints a command that adds one.
     """
     request = Request.of(**flags)
     need_paths(request)

@@ -10,13 +10,16 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
-from protocols.api import MS, SECOND, parameter
+from protocols.api import MS, SECOND, BrokenRule, Environment, parameter
 from protocols.quorum_rules import ClusterView, QuorumRules
+from protocols.validation import rounded_up
 
 TIMERS = ("ttl", "loop_wait", "retry_timeout")
 STORES = ("etcd", "zookeeper")
 STORE_SECTIONS = ("consul", "etcd", "etcd3", "exhibitor", "kubernetes", "raft", "zookeeper")
 SYNCHRONOUS_MODES = ("false", "true", "quorum")
+_LAG_LIMIT_MIN = 1_000_000
+"""About the default of `maximum_lag_on_failover`, in bytes."""
 
 
 def store_section(document: Mapping[str, Any]) -> str:
@@ -139,16 +142,6 @@ class PatroniParameters:
         return dict(zip(TIMERS, (ttl, loop_wait, retry_timeout), strict=True))
 
     @property
-    def adjustment(self) -> str:
-        """How Patroni changes the timers, in words; "" if it uses them as they are."""
-        changes = ", ".join(
-            f"{name} from {getattr(self, name) / SECOND:g}s to {seconds}s"
-            for name, seconds in self.timers.items()
-            if seconds * SECOND != getattr(self, name)
-        )
-        return changes and f"Patroni changes {changes}"
-
-    @property
     def main_timer(self) -> int:
         """The time scale of a failover. `primary_start_timeout` counts only as far as a recovery takes."""
         return max(self.timers["ttl"] * SECOND, self.recovery_time // 5, self.replay_lag // 5)
@@ -194,15 +187,30 @@ def quorum_rules(parameters: PatroniParameters) -> PatroniRules:
     return PatroniRules(never_elected=members, setting=tag, failsafe_mode=parameters.failsafe_mode)
 
 
+def rules(parameters: PatroniParameters, environment: Environment) -> Iterator[BrokenRule]:
+    """Yield the rules of Patroni's documentation that the settings break.
+
+    etcd's rules do not apply, because the timers of the DCS are not among these settings.
+    """
+    source = "https://patroni.readthedocs.io/en/latest/dynamic_configuration.html"
+    adjusted = {name: s for name, s in parameters.timers.items() if s * SECOND != getattr(parameters, name)}
+    if adjusted:
+        loop_wait = rounded_up(parameters.loop_wait, SECOND)
+        retry_timeout = max(rounded_up(parameters.retry_timeout, SECOND), 3 * SECOND)
+        ttl = max(rounded_up(parameters.ttl, SECOND), 20 * SECOND, loop_wait + 2 * retry_timeout)
+        valid = zip(TIMERS, (ttl, loop_wait, retry_timeout), strict=True)
+        fix = {name: value for name, value in valid if value != getattr(parameters, name)}
+        used = [f"{name} {seconds} s" for name, seconds in adjusted.items()]
+        names = tuple(dict.fromkeys((*fix, *TIMERS)))
+        yield BrokenRule("timers-adjusted", names, fix, source, {"used": used})
+    name, lag = "maximum_lag_on_failover", parameters.maximum_lag_on_failover
+    if lag < _LAG_LIMIT_MIN and parameters.nodes > 1:
+        fix = {name: PatroniParameters().maximum_lag_on_failover}
+        yield BrokenRule("lag-limit-too-small", (name,), fix, source, {"lag": lag})
+
+
 def notices(parameters: PatroniParameters) -> Iterator[str]:
-    """Yield what Patroni changes of the settings, and what the simulation leaves out of the file."""
-    if parameters.adjustment and _adjusts_timers():
-        yield (
-            f"{parameters.adjustment}: it requires whole seconds, ttl >= 20s, retry_timeout >= 3s and "
-            "loop_wait + 2 * retry_timeout <= ttl"
-        )
-    elif parameters.adjustment:
-        yield f"{parameters.adjustment}: it requires whole seconds"
+    """Yield what the simulation leaves out of the file."""
     written = parameters.config.written if parameters.config else {}
     yield from (f"config: {line}" for line in written.get("notices", ()))
     if "tags" in written:

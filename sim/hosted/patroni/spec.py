@@ -11,7 +11,7 @@ from protocols.api import SECOND, Daemon, EmptyStorage, Group, ProtocolSpec, Rol
 from sim.errors import UserError, install_command
 from sim.hosted import fork_server, servers
 from sim.hosted.patroni.config import read_config
-from sim.hosted.patroni.parameters import PatroniParameters, check, notices, quorum_rules
+from sim.hosted.patroni.parameters import PatroniParameters, check, notices, quorum_rules, rules
 
 T = TypeVar("T")
 _MODULES = ("greenlet", "h11", "patroni", "etcd", "kazoo")
@@ -76,5 +76,6 @@ SPEC = ProtocolSpec(
     read_config=read_config,
     times_ns=(SECOND, 20 * SECOND),
     hosting=_run,
+    rules=rules,
     notices=notices,
 )

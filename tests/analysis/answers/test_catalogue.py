@@ -31,7 +31,7 @@ COUNTS = {"runs", "total"}
 @cache
 def modules() -> list[ast.Module]:
     """Return the code of the packages that may use the catalogue."""
-    return [source.tree for source in sources("analysis", "leadersim")]
+    return [source.tree for source in sources("analysis", "leadersim", "protocols", "sim")]
 
 
 def strings(tree: ast.AST) -> set[str]:

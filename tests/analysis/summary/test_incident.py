@@ -21,7 +21,7 @@ from tests.support.cli_fakes import S
 from tests.support.handmade_summaries import failover, ten_seconds
 from tests.support.paths import ROOT
 
-PAYOUTS = ROOT / "tests" / "data" / "payouts.yaml"
+PAYOUTS = ROOT / "tests" / "data" / "explain" / "payouts.yaml"
 
 
 def page_of(run: Result, *more: Finding) -> Answer:

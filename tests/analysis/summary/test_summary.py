@@ -353,26 +353,6 @@ def test_a_tie_is_called_a_tie(runs: int) -> None:
     assert [row[-1] for row in main_table(comparison).rows] == ["tie"] * 2
 
 
-def test_tune_recommends_nothing_without_an_effect_or_enough_runs() -> None:
-    """With an effect and enough runs, `tune` warns that crashes alone favour the shortest timeout."""
-    short, long = "protocol.ttl=1s", "protocol.ttl=2s"
-    useful = Comparison([taking(short, 1000), taking(long, 2000)], "tune")
-
-    assert Comparison([taking(short, 1000), taking(long, 1000)], "tune").best == []
-    assert Comparison([taking(short, 1000, 99), taking(long, 2000, 99)], "tune").status == "inconclusive"
-    assert useful.best == useful.summaries[:1]
-    assert "short-timeout-untested" in codes(useful)
-
-
-def test_tune_shows_the_needless_failovers_of_a_short_timeout() -> None:
-    """The short timeout still has less downtime."""
-    needless = [Followed(8 * S, "n2", 2, "timeout"), *elected(8 * S + 100 * MS, "n3", 3)]
-    short = summary_of(lambda seed: [*failover(S), *needless], 100, "protocol.ttl=1s")
-    finding = finding_of(Comparison([short, taking("protocol.ttl=2s", 2000)], "tune"), "less-stable")
-
-    assert (finding.place, finding.fields) == ("ttl=1s", {"ours": 2, "theirs": 1, "other": "ttl=2s"})
-
-
 def test_a_tie_goes_to_the_configuration_without_anomalies() -> None:
     """Missed jobs do not fail a run."""
     missing = summary_of(lambda seed: [AnomalyTotal(10 * S, "jobs_missed", 1)], 5, "a")

@@ -215,5 +215,5 @@ def test_a_warning_about_the_settings_has_no_incident_to_show(tmp_path: Path) ->
     path.write_text("duration: 1min\nprotocol: {name: kubernetes, renew_deadline: 14s}")
     estimate = leadersim.year(path, jobs=1)
 
-    assert estimate.as_dict()["deciding"] == "unsafe-settings"
+    assert estimate.as_dict()["deciding"] == "stale-leader-after-partition"
     assert "--show" not in str(estimate)

@@ -219,14 +219,15 @@ def test_a_gate_measures_only_its_figure(run: Run, simulated: list[str]) -> None
     assert simulated == ["machine_dead"] * 5
 
 
-def test_a_recommendation_says_if_it_gives_up_the_guarantee(run: Run) -> None:
-    """The guarantee needs a session of 13 ticks, which is 26 s."""
+def test_a_recommendation_keeps_the_guarantee(run: Run) -> None:
+    """The guarantee needs a session of 13 ticks, which is 26 s unless the tick is shortened."""
     Path("zoo.cfg").write_text("tickTime=2000\ninitLimit=10\nsyncLimit=5")
     result = leadersim.check(
         "zoo.cfg", require="failover_time.max < 20s", members=3, session_timeout="30s", detail="findings"
     )
 
-    assert "a partition can leave a stale leader" in result.findings[0].text
+    changes = dict(each.split("=") for each in result.as_dict()["elections"][0]["recommended"])
+    assert 13 * int(changes["tickTime"]) <= int(changes["sessionTimeout"]) < 26_000
 
 
 def test_a_failover_gate_warns_of_a_single_replica(run: Run) -> None:

@@ -82,6 +82,8 @@ def outcome(run: Run, line: str) -> tuple[int, list[str]]:
         (ETCD, "--members 4", 0, ["even-voters"]),
         (ETCD, "--members 5 --rtt 100ms --fsync 800ms", 0, []),
         (ETCD, "--rtt 101ms", 0, ["timeout-below-ten-round-trips"]),
+        (ETCD, "--rtt 201ms", 0, ["timeout-below-ten-round-trips", "heartbeat-below-half-round-trip"]),
+        (deployment("a", "15s", "5s"), "--rtt 2s", 0, []),  # ten round trips are a rule of Raft only
         (ETCD, "--fsync 1s", 0, ["slow-fsyncs"]),
         ("server = true\nbootstrap = true\nbootstrap_expect = 3", "", 1, ["would-not-start"]),
         ("cluster-init: true", "", 0, ["stale-leader-with-standby", "release-of-successor"]),
@@ -168,7 +170,7 @@ def test_slow_fsyncs_are_counted_in_the_metrics(run: Run, fast: int, expected: l
 def test_the_fix_of_unsafe_timers_removes_the_finding(run: Run) -> None:
     Path("a.yaml").write_text(deployment("shop", "15s", "14s"))
     fix = leadersim.check("a.yaml", detail="findings").findings[0].fields["fix"]
-    Path("a.yaml").write_text(deployment("shop", fix.partition("=")[2], "14s"))
+    Path("a.yaml").write_text(deployment("shop", f"{fix['lease_duration']:g}s", "14s"))
 
     assert outcome(run, "a.yaml") == (0, [])
 

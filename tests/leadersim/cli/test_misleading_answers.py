@@ -245,7 +245,7 @@ def test_stale_write_of_the_readme_is_no_bug_in_raft() -> None:
     assert explained["finding"]["code"] == "stale-write"
     assert ["pause" in row["names"][0] for row in explained["faults"] if row["necessary"]] == [True]
     assert explained["blame"] != "bug"
-    assert "workload.fenced=true" in [each["set"] for each in explained["mitigations"]]
+    assert ["workload.fenced=true"] in [each["set"] for each in explained["mitigations"]]
 
 
 def test_tune_refuses_a_setting_without_effect() -> None:

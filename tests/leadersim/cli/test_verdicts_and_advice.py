@@ -43,7 +43,7 @@ def test_timers_that_allow_split_brain_are_not_ranked_although_no_run_has_any() 
     short, long = (summary.as_dict() for summary in tuned.summaries)
     assert (short["status"], short["disqualification"], long["disqualification"]) == (
         "pass",
-        "unsafe-settings",
+        "stale-leader-after-partition",
         None,
     )
 
@@ -171,7 +171,8 @@ def test_explain_is_not_misled_by_the_phase_of_a_fixed_time() -> None:
     explanation = leadersim.explain(scenario)
 
     assert explanation.faults["necessary"].tolist() == [False, True]
-    assert explanation.mitigations == ["workload.fenced=true"]
+    # A session survives two thirds of its TTL, so 40 s are too short for the pause of 30 s.
+    assert explanation.mitigations == ["workload.fenced=true", "protocol.ttl=1min"]
 
 
 @pytest.mark.slow

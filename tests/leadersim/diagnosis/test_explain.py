@@ -61,7 +61,7 @@ def test_the_pause_was_necessary_and_the_cut_was_not(
         (False, True),
     ]
     assert len(output["minimal"]["faults"]) == 1
-    setting = output["mitigations"][0]["set"]
+    (setting,) = output["mitigations"][0]["set"]
     assert status(["run", incident, "--set", setting]) == 0
 
 
@@ -269,15 +269,13 @@ def test_a_setting_that_ends_in_an_exception_is_no_mitigation(
 ) -> None:
     """Fencing is still offered after a candidate has raised an exception."""
     monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=Raises))
-    offered = [Mitigation("protocol.name=slip", "none")]
+    offered = [Mitigation(("protocol.name=slip",), "none")]
     monkeypatch.setattr(  # these are tried whatever the budget
         "leadersim._diagnosis.explanation.likely_mitigations", lambda _, case: [*offered, *fence(case)]
     )
 
     assert status(["explain", incident, "--json"]) == 0
-    assert [each["set"] for each in json.loads(capsys.readouterr().out)["mitigations"]] == [
-        "workload.fenced=true"
-    ]
+    assert json.loads(capsys.readouterr().out)["mitigations"][0]["set"] == ["workload.fenced=true"]
 
 
 def test_a_run_that_went_well_has_nothing_to_explain(

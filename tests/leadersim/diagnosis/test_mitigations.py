@@ -1,4 +1,4 @@
-"""Mitigations: what is offered can be typed, changes one thing, is accepted, and is no less safe."""
+"""Mitigations: what is offered can be typed, changes what it names, is accepted, and is no less safe."""
 
 from __future__ import annotations
 
@@ -58,21 +58,21 @@ def values(of: Scenario) -> dict[str, Any]:
 
 
 def settings(found: list[Mitigation]) -> list[str]:
-    return [mitigation.setting for mitigation in found]
+    return [str(mitigation) for mitigation in found]
 
 
 @pytest.mark.parametrize(("name", "preset"), PRESETS)
-def test_each_can_be_typed_and_changes_one_value(name: str, preset: str) -> None:
+def test_each_can_be_typed_and_changes_what_it_names(name: str, preset: str) -> None:
     protocol: dict[str, Any] = {"name": name} | ({"preset": preset} if preset else {})
     before = scenario(workload=name != "raft", **protocol)
     found = mitigations(before)
     assert len(set(settings(found))) == len(found)
     for mitigation in found:
         after = scenario(
-            (mitigation.setting,), workload=name != "raft", **protocol
+            mitigation.settings, workload=name != "raft", **protocol
         )  # it raises what is refused
         old, new = map(values, (before, after))
-        assert [key for key in old if old[key] != new[key]] == [mitigation.setting.partition("=")[0]]
+        assert {key for key in old if old[key] != new[key]} == {*mitigation.paths}
         assert mitigation.cost
 
 
@@ -114,8 +114,8 @@ def test_what_breaks_a_rule_is_put_right_first() -> None:
 
 def test_times_of_a_protocol_of_ones_own_are_halved_and_doubled() -> None:
     found = mitigations(scenario(name="tests.leadersim.diagnosis.test_mitigations:OWN"))
-    assert Mitigation("protocol.patience=500ms", "not known") in found
-    assert Mitigation("protocol.patience=2s", "not known") in found
+    assert Mitigation(("protocol.patience=500ms",), "not known") in found
+    assert Mitigation(("protocol.patience=2s",), "not known") in found
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,12 +133,13 @@ def test_a_new_protocol_gets_the_mitigations_of_its_kinds(monkeypatch: pytest.Mo
     monkeypatch.setitem(BUILT_IN, "sessions", "")
     monkeypatch.setitem(registry._registered, "sessions", replace(OWN, parameters=SessionParameters))
     assert mitigations(scenario(workload=False, name="sessions")) == [
-        Mitigation("protocol.ping=1s", "more messages"),
-        Mitigation("protocol.recheck=true", "a read"),
-        Mitigation("protocol.session=4s", "a shorter loss of contact makes a healthy leader give up"),
+        Mitigation(("protocol.ping=1s",), "more messages"),
+        Mitigation(("protocol.recheck=true",), "a read"),
+        Mitigation(("protocol.session=4s",), "a shorter loss of contact makes a healthy leader give up"),
         Mitigation(
-            "protocol.session=16s",
+            ("protocol.session=16s",),
             "a dead or paused leader is replaced later, and longer faults can still cause this",
+            delays_failover=True,
         ),
     ]
 

@@ -108,7 +108,7 @@ class FailsLessIfImpatient(Toy):
 def test_a_setting_that_only_makes_a_failure_rarer_is_not_offered(case: Case) -> None:
     found = diagnose(case(FailsLessIfImpatient), OLDER_TERM, budget_s=6)
 
-    assert [each.setting for each in found.mitigations] == ["protocol.patience=200ms"]
+    assert [str(each) for each in found.mitigations] == ["protocol.patience=200ms"]
     assert 0.95 ** min(found.mitigations.values()) < 0.05
 
 

@@ -61,7 +61,7 @@ def test_the_longest_outage_is_explained_if_nothing_failed(tmp_path: Path) -> No
     assert explained["chain"][-1]["fields"]["duration"] == explanation.incident.metrics["longest_outage"]
     assert "chain-no-quorum-down-and-cut" in keys(explained)
     assert len(keys(explained)) <= 16
-    assert explanation.mitigations == ["protocol.servers=5"]
+    assert explanation.mitigations == ["protocol.servers=5", "protocol.ttl=2min"]
     for text in (
         " ".join(str(explanation).lower().split()),
         visible((tmp_path / "page.html").read_text("utf-8")),

@@ -199,18 +199,12 @@ def test_timers_are_adjusted_as_patroni_adjusts_them() -> None:
     assert [PatroniParameters(**each).timers for each in in_ns] == json.loads(done.stdout)
 
 
-def test_an_adjustment_is_reported() -> None:
-    (notice,) = scenario(ttl="25s").notices
-
-    assert notice.startswith("Patroni changes loop_wait from 10s to 5s: it requires")
-
-
 def test_the_mitigations_are_the_safeguards_and_the_timers() -> None:
-    costs = {each.setting.removeprefix("protocol."): each.cost for each in mitigations(scenario())}
+    costs = {str(each).removeprefix("protocol."): each.cost for each in mitigations(scenario())}
 
     assert {"watchdog=true", "failsafe_mode=true", "synchronous_mode=true"} < costs.keys()
     assert {"loop_wait=5s", "retry_timeout=5s", "ttl=1min"} < costs.keys()
-    assert "Patroni changes ttl from 15s to 20s" in costs["ttl=15s"]
+    assert "ttl=15s" not in costs  # Patroni would raise it to 20 s
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,53 @@
+"""Applies the rules that a protocol declares for its settings. Every command gets its findings from here."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import fields
+from typing import Any
+
+from analysis.answers import Finding
+from analysis.answers.catalogue import catalogue
+from analysis.formatting import listed
+from protocols.api import SECOND, BrokenRule
+from sim.cluster.topology import Topology
+from sim.errors import UserError
+from sim.scenario import Scenario
+from sim.schema.quantities import written_duration
+
+
+def rules_broken_by(scenario: Scenario) -> list[BrokenRule]:
+    """Return the rules that the protocol's settings break on the scenario's network and disks."""
+    protocol, stated = scenario.protocol, scenario.written["protocol"]
+    broken = protocol.spec.rules(protocol.parameters, Topology(scenario).environment)
+    return [rule for rule in broken if not rule.only_if_stated or rule.parameters[0] in stated]
+
+
+def finding_of(rule: BrokenRule, parameters: Any, spelled: Sequence[str] | None = None) -> Finding:
+    """Return the finding for a broken rule. `spelled` has its fix in the syntax of a product's own file."""
+    if rule.code not in catalogue():
+        raise UserError(f"a rule of the protocol has the unknown code {rule.code!r}; use BrokenRule.unsafe")
+    settings = as_settings(parameters, rule.fix)
+    if spelled is None:
+        spelled = [setting.removeprefix("protocol.") for setting in settings]
+    units = {field.name: field.metadata["unit"] for field in fields(parameters)}
+    fix = {name: value / SECOND if units[name] == "duration" else value for name, value in rule.fix.items()}
+    remedy = f"Set {listed(spelled)}." if spelled else "No setting can mend this."
+    values = {"parameters": list(rule.parameters), "fix": fix, "set": list(settings), "source": rule.source}
+    return Finding(rule.code, {**rule.fields, **values, "remedy": remedy})
+
+
+def as_settings(parameters: Any, values: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return stored values of a protocol's parameters as `--set` takes them, such as `protocol.ttl=15s`."""
+    units = {field.name: field.metadata["unit"] for field in fields(parameters)}
+    return tuple(f"protocol.{name}={_written(value, units[name])}" for name, value in values.items())
+
+
+def _written(value: Any, unit: str) -> str:
+    if unit == "duration":
+        return written_duration(value)
+    if unit == "duration_range":
+        return f"[{', '.join(map(written_duration, value))}]"
+    if unit == "flag":
+        return str(value).lower()
+    return f"{value:.3g}" if isinstance(value, float) else str(value)

@@ -1,0 +1,170 @@
+"""What `tune` needs from the scenarios: their timeouts, and a fault that shows what a short one costs."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from statistics import fmean
+from typing import Any
+
+from analysis.answers import Finding
+from analysis.formatting import format_duration
+from analysis.summary.comparison import Comparison
+from analysis.summary.summary import Candidate, Summary
+from leadersim import _replay_command as replay
+from leadersim._arguments import Source
+from leadersim._loading import load
+from leadersim._runner.trials import leaders_deposed, timeout_ns
+from leadersim._sweeps.grid import Configuration, settings
+from protocols.api import SECOND, fields_of_kind, timeout_fields
+from protocols.validation import rounded_up
+from sim.cluster.topology import Topology
+from sim.errors import UserError
+from sim.scenario import Scenario
+from sim.schema.quantities import written_duration
+from sim.schema.times import time_in
+from sim.schema.trust import Trusted
+
+_TRIALS = 10
+_DEPOSED_MIN = 4
+"""A fault tells two timeouts apart if the shorter one loses this many more leaders in `_TRIALS` runs."""
+
+
+def as_candidate(
+    configuration: Configuration,
+    source: Source,
+    overrides: Sequence[str],
+    protocol: str | None,
+    trusted: Trusted,
+) -> Configuration:
+    """Return a configuration with its timeouts, and with those of the scenario that it was varied from."""
+    scenario = configuration.scenario
+    candidate = Candidate(_timeouts(scenario), faults=tuple(_faults(scenario)))
+    try:
+        own = load(source, overrides, protocol, trusted=trusted)
+    except UserError:  # only the varied values make it valid
+        return replace(configuration, candidate=candidate)
+    if own.protocol.name == scenario.protocol.name:
+        is_same = own.protocol.parameters == scenario.protocol.parameters
+        is_own = is_same and {**own.written, "protocol": None} == {**scenario.written, "protocol": None}
+        candidate = replace(candidate, own_timeouts=_timeouts(own), is_own=is_own)
+    return replace(configuration, candidate=candidate)
+
+
+def _timeouts(scenario: Scenario) -> dict[str, float]:
+    parameters = scenario.protocol.parameters
+    values = {field.name: getattr(parameters, field.name) for field in timeout_fields(parameters)}
+    return {name: fmean(value) if isinstance(value, tuple) else value for name, value in values.items()}
+
+
+def _faults(scenario: Scenario) -> Iterator[str]:
+    for name, fault in zip(Topology(scenario).start_record.faults, scenario.faults, strict=False):
+        length = fault.duration_ns
+        yield f"{name} for {format_duration(length)}" if isinstance(length, int) else name
+
+
+def fault_to_add(
+    comparison: Comparison, configurations: Mapping[Summary, Configuration], arguments: Mapping[str, Any]
+) -> Iterator[Finding]:
+    """If no run showed what a short timeout costs, find a fault that does, and yield it with a command.
+
+    Products differ too much in what a timeout of a given length survives, so the fault is sized by trials.
+    `arguments` are those of the plan.
+    """
+    untested = comparison._tuning.untested
+    if untested is None or untested.long is untested.short:
+        return
+    short, long = (configurations[each].scenario for each in (untested.short, untested.long))
+    words, fault = _fault_for(short, untested.parameter)
+    lengths_ns = sorted({_two_digits(timeout_ns(short) * 1.1**power) for power in range(-30, 16)})
+    index = bisect_left(lengths_ns, _DEPOSED_MIN, key=lambda ns: leaders_deposed(short, fault, ns, _TRIALS))
+    if index == len(lengths_ns):
+        return
+    length_ns = lengths_ns[index]
+    deposed = [leaders_deposed(each, fault, length_ns, _TRIALS) for each in (short, long)]
+    if deposed[0] - deposed[1] < _DEPOSED_MIN:
+        return
+    startups_s = [s for each in comparison._tuning.ranked for s in each.values("startup_time").values()]
+    added = _adding(short, fault, length_ns, round(max(startups_s, default=0) * SECOND))
+    # Least downtime alone would still favour the short timeout, which also replaces a paused leader soonest.
+    lost = {*untested.long.values("leadership_lost").values()}
+    if len(lost) == 1 and not leaders_deposed(long, fault, length_ns * 6 // 5, 2 * _TRIALS):
+        added.append(f"expect.leadership_lost=<= {lost.pop():g}")
+    try:
+        load(short, added)
+    except UserError:  # the scenario's own faults or its liveness check leave no room
+        return
+    fields = {
+        "fault": words,
+        "duration": length_ns / SECOND,
+        "short": comparison.name(untested.short),
+        "long": comparison.name(untested.long),
+        "set": added,
+        "command": _command(configurations[untested.short], arguments, comparison.goal, added),
+    }
+    yield Finding("fault-to-add", fields)
+
+
+def _fault_for(scenario: Scenario, parameter: str) -> tuple[str, dict[str, str]]:
+    """Return the fault that a timeout is meant to outlast, in words and as an entry of `faults:`."""
+    protocol = scenario.protocol
+    if parameter not in [field.name for field in fields_of_kind(protocol.parameters, "renew_deadline")]:
+        return "a pause of the leader", {"pause": "leader"}
+    if any(role.name == "server" for role in protocol.spec.roles):
+        return "a pause of the servers", {"pause": "servers"}
+    return "an isolation of the leader", {"isolate": "leader"}
+
+
+def _two_digits(duration_ns: float) -> int:
+    return round(float(f"{duration_ns:.2g}"))
+
+
+def _adding(scenario: Scenario, fault: Mapping[str, str], length_ns: int, startup_ns: int) -> list[str]:
+    """Return the settings that put a fault between the first election and the scenario's own faults.
+
+    It has to come first, because the others may leave too few nodes to replace a leader.
+    """
+    written, step_ns = scenario.written, rounded_up(timeout_ns(scenario), SECOND // 10)
+    first_ns = max(rounded_up(startup_ns + 1, step_ns), 3 * step_ns)  # no earlier than in the trials
+    settled_ns = first_ns + step_ns + 4 * max(length_ns, step_ns)
+    faults = written.get("faults", ())
+    times = {
+        index: [time_in(written, end) for end in entry["at"].split("..")]
+        for index, entry in enumerate(faults)
+        if "at" in entry
+    }
+    times = {index: ends for index, ends in times.items() if ends[0] > startup_ns}
+    earliest_ns = min((ends[0] for ends in times.values()), default=scenario.duration_ns)
+    delay_ns = rounded_up(max(0, settled_ns - earliest_ns), SECOND)
+    keys = {"at": _window([first_ns, first_ns + step_ns]), **fault, "for": written_duration(length_ns)}
+    entry = "{" + ", ".join(f"{key}: {value}" for key, value in keys.items()) + "}"
+    added = [f"faults.{len(faults)}={entry}" if faults else f"faults=[{entry}]"]
+    if delay_ns:
+        added += [
+            f"faults.{index}.at={_window([end + delay_ns for end in ends])}" for index, ends in times.items()
+        ]
+        added.append(f"duration={written_duration(scenario.duration_ns + delay_ns)}")
+    return added
+
+
+def _window(ends_ns: Sequence[int]) -> str:
+    return "..".join(written_duration(end, "s") for end in ends_ns)
+
+
+def _command(
+    configuration: Configuration, arguments: Mapping[str, Any], goal: str, added: Sequence[str]
+) -> str:
+    """Return the command that repeats the search with further settings."""
+    source, flags = replay.origin(configuration.scenario)
+    words = ["leadersim", "tune", source]
+    for flag, value in zip(flags[::2], flags[1::2], strict=False):
+        if flag == "--set" and value not in settings(configuration.varied):
+            words += [flag, value]
+    if arguments["protocols"]:
+        words += ["--protocol", ",".join(arguments["protocols"])]
+    for path, values in arguments["vary"].items():
+        words += ["--vary", f"{path}={','.join(values)}"]
+    if goal != "downtime":
+        words += ["--minimise", goal]
+    return replay.quoted([*words, *replay.flags(None, added, configuration.scenario.needs_trust)])

@@ -1,0 +1,176 @@
+"""`run`, `tune`, `explain` and `check` apply the same rules: what one proposes, the others accept."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import leadersim
+from analysis.answers import Finding
+from analysis.summary.comparison import Comparison
+from leadersim._checking.deployment import deployments_of
+from leadersim._checking.election import Options
+from leadersim._checking.readers import read
+from leadersim._cli import status
+from leadersim._diagnosis.ablation import diagnose
+from leadersim._diagnosis.failure import signature_of
+from leadersim._diagnosis.mitigations import mitigations
+from leadersim._loading import from_dict, load, notices_of
+from protocols import registry
+from protocols.api import MS, Environment
+from sim.cluster.topology import Topology
+from sim.scenario import Scenario
+
+PRODUCTS = {
+    # The code of a rule, a file that breaks it at a round trip of 300 ms, and the same as a protocol.
+    "etcd": (
+        "timeout-below-ten-round-trips",
+        "election-timeout: 1000\nheartbeat-interval: 100",
+        {"name": "etcd-cluster"},
+    ),
+    "consul": (
+        "timeout-below-ten-round-trips",
+        "server = true\nbootstrap_expect = 3\nperformance { raft_multiplier = 2 }",
+        {"name": "consul-cluster", "raft_multiplier": 2},
+    ),
+    "kubernetes": (
+        "no-safety-margin",
+        "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n"
+        "leaderElection: {leaseDuration: 17s, renewDeadline: 10s, retryPeriod: 2s}",
+        {"name": "kubernetes", "preset": "kube-scheduler", "lease_duration": "17s"},
+    ),
+    "zookeeper": (
+        "session-too-short",
+        "tickTime=2000\ninitLimit=10\nsyncLimit=5",
+        {"name": "zookeeper-election", "session_timeout": "10s"},
+    ),
+    "patroni": (
+        "timers-adjusted",
+        "ttl: 25\nloop_wait: 10\nretry_timeout: 10",
+        {"name": "patroni", "ttl": "25s"},
+    ),
+}
+CRASH = {"at": "12s..13s", "power_off": "leader"}
+
+
+def far_apart(protocol: Any, **more: Any) -> Scenario:
+    """Return a scenario with a round trip of 300 ms."""
+    return from_dict({"duration": "30s", "protocol": protocol, "network": {"latency": "150ms"}, **more})
+
+
+def broken(scenario: Scenario) -> list[Finding]:
+    return [finding for finding in notices_of(scenario) if finding.is_broken_rule]
+
+
+@pytest.mark.parametrize("product", PRODUCTS)
+def test_check_and_run_agree_on_the_rule_and_its_fix(product: str, tmp_path: Path) -> None:
+    code, text, protocol = PRODUCTS[product]
+    (tmp_path / "file").write_text(text)
+    options: dict[str, Any] = {"session_timeout": "10s"} if product == "zookeeper" else {}
+    checked = leadersim.check(tmp_path / "file", members=3, rtt="300ms", detail="findings", **options)
+    scenario = far_apart(protocol)
+    found = broken(scenario)
+
+    assert found[0].code == code
+    assert [(each.code, each.fields["fix"]) for each in checked.findings if each.is_broken_rule] == [
+        (each.code, each.fields["fix"]) for each in found
+    ]
+    assert broken(load(scenario, found[0].fields["set"])) == []
+
+
+@pytest.mark.parametrize("product", PRODUCTS)
+def test_explain_proposes_the_fix_and_nothing_that_breaks_a_rule(product: str) -> None:
+    scenario = far_apart(PRODUCTS[product][2], faults=[{"at": "12s", "pause": "leader", "for": "12s"}])
+    fix = tuple(broken(scenario)[0].fields["set"])
+    mended = load(scenario, fix)
+
+    assert mitigations(scenario)[0].settings == fix
+    assert [each for each in mitigations(mended, [0]) if broken(load(mended, each.settings))] == []
+
+
+@pytest.mark.parametrize("product", PRODUCTS)
+def test_run_accepts_what_check_may_recommend(product: str, tmp_path: Path) -> None:
+    (tmp_path / "file").write_text(PRODUCTS[product][1])
+    (deployment,) = deployments_of(read([str(tmp_path / "file")], Options(members=3, rtt=300 * MS), None))
+    assert deployment is not None
+    candidates = next(deployment.system.candidates(0))
+
+    assert candidates
+    assert [each for each in candidates if broken(far_apart(each.block()))] == []
+
+
+@pytest.mark.parametrize(
+    ("protocol", "fix"),
+    [
+        ("etcd-election", {"heartbeat_interval": 0.3, "election_timeout": 3}),
+        ("hashicorp-raft", {"heartbeat_timeout": 3, "election_timeout": 3}),
+        ("nomad-cluster", {"raft_multiplier": 3}),
+        ({"name": "vault-cluster", "performance_multiplier": 1}, {"performance_multiplier": 3}),
+        ({"name": "consul-lock", "raft_multiplier": 1}, {"raft_multiplier": 3}),
+    ],
+)
+def test_other_users_of_raft_need_ten_round_trips_too(protocol: Any, fix: dict[str, float]) -> None:
+    assert broken(far_apart(protocol))[0].fields["fix"] == fix
+
+
+def test_only_naive_recipes_break_a_rule_by_default() -> None:
+    defaults = {name: from_dict({"duration": "1s", "protocol": name}) for name in registry.BUILT_IN}
+
+    assert [name for name, each in defaults.items() if bool(broken(each)) != ("naive" in name)] == []
+
+
+def test_the_environment_has_the_longest_median_round_trips() -> None:
+    """The servers are 140 ms apart, plus twice the median jitter. One link of a contender is slower."""
+    regions = {
+        "place": {"all": "us", "s2": "eu", "s3": "ap"},
+        "matrix": {"us": {"eu": "30ms", "ap": "70ms"}, "eu": {"ap": "140ms"}},
+        "jitter": {"uniform": ["0ms", "10ms"]},
+    }
+    network = {"regions": regions, "links": [{"from": "n1", "to": "s1", "latency": "400ms"}]}
+    disk = {"fsync": {"lognormal": {"median": "1ms", "p99": "8ms"}}}
+    scenario = from_dict({"duration": "1s", "protocol": "etcd-election", "network": network, "disk": disk})
+
+    assert Topology(scenario).environment == Environment(150 * MS, 405 * MS, ((8 * MS, 0.01),))
+
+
+@pytest.mark.slow
+def test_the_command_that_tune_prints_leads_to_a_recommendation(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """750 ms are under ten round trips, and 1500 ms do not outlast the pause that is added."""
+    protocol = {"name": "etcd-cluster", "heartbeat_interval": "150ms", "election_timeout": "1500ms"}
+    values = {"schema": 2, "duration": "22s", "protocol": protocol, "network": {"latency": "70ms"}}
+    (tmp_path / "etcd.yaml").write_text(json.dumps(values | {"faults": [CRASH]}))
+    timeouts = {"protocol.election_timeout": ["750ms", "1500ms", "3s"]}
+    first = leadersim.tune(tmp_path / "etcd.yaml", timeouts, jobs=1, out=tmp_path / "out").summary
+    assert isinstance(first, Comparison)
+    (command,) = (each.fields["command"] for each in first.findings if each.code == "fault-to-add")
+
+    assert (first.best, [*map(first.is_ranked, first.summaries)]) == ([], [False, True, True])
+    assert leadersim.read(tmp_path / "out").summary.status == "inconclusive"
+    assert status([*shlex.split(command)[1:], "--jobs", "1", "--json"]) == 0
+    best = json.loads(capsys.readouterr().out)["best"]
+    assert [each["vary"] for each in best] == [{"protocol.election_timeout": "3s"}]
+
+
+@pytest.mark.slow
+def test_a_search_without_time_finds_the_longer_lease_and_names_the_rest() -> None:
+    """A standby waits for the lease, so a failover takes 15 s longer with one of 30 s."""
+    case = {
+        "seed": 1,
+        "duration": "90s",
+        "protocol": {"name": "kubernetes"},
+        "faults": [{"at": "20s", "freeze": "leader", "for": "25s"}],
+    }
+    incident = leadersim.run(case)
+    signature = signature_of(incident, incident.summary.findings[0])
+    diagnosis = diagnose(case, signature, budget_s=0.01)
+    (longer,) = diagnosis.mitigations
+
+    assert longer.settings == ("protocol.lease_duration=30s",)
+    assert longer.failover_s == pytest.approx((17, 32), abs=2)
+    assert ("protocol.renew_deadline=5s",) in [each.settings for each in diagnosis.untried]
