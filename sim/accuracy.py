@@ -31,7 +31,6 @@ class Condition:
     """When a deviation matters. All parts must hold; the head of `accuracy.yaml` describes them."""
 
     settings: Mapping[str, list[Any]] = field(default_factory=dict)
-    above: Mapping[str, int] = field(default_factory=dict)
     narrower_than: Mapping[str, str] = field(default_factory=dict)
     run: list[Trait] = field(default_factory=list)
     fault: list[Kind] = field(default_factory=list)

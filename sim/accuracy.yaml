@@ -15,7 +15,6 @@
 # All parts of a condition must hold. sim/accuracy.py lists their values.
 #
 #   settings         for each parameter, or for `preset`, the values of which it has one
-#   above            for each parameter, a number that it exceeds
 #   narrower_than    for each parameter that is a range, a duration that its width is below
 #   run              what the run had, such as clients or the loss of a quorum
 #   fault            the kinds of disturbance of which one occurred; the remaining keys are about that one
@@ -221,23 +220,21 @@ protocols:
   consul-cluster:
     compared_with: [real processes, real code]
     agreement: With `raft_prevote_disabled`, median failover times are within 9 % of Consul 1.7.3, when its leader is
-      killed or stopped. Releases with pre-vote were not measured, but their library was compared; see hashicorp-raft.
+      killed or stopped. In ten experiments with six trials each, the same servers lose and regain their votes as in
+      Consul 1.22.0, and the median times to that and to a new leader are within 3 s, except as noted below. Only the
+      duration of a graceful leave was fitted.
     deviations:
       - *hashicorp-loss
       - *hashicorp-back-off
       - *hashicorp-disk
-      - &autopilot
-        text: Only the Raft election is modelled, and neither gossip nor autopilot.
-        name: autopilot
-        when: {fault: [crash, power_off, stop, partition], run: [no quorum], above: {nodes: 3}}
-        warning: The loss of the quorum may be too pessimistic. If servers fail one after another, autopilot can
-          remove the dead ones in between, which is not simulated.
+      - &gossip
+        text: Gossip is reduced to messages among the servers, and a server counts as failed after a fixed silence. Real
+          gossip waits longer if few agents can confirm a suspicion, so the third of five servers to fail was removed
+          10 s later than in the model. A removed server that was away for less than 30 s is added again up to 30 s
+          too late.
+        no_warning: Only the moment of a change of members is off, by less than the 30 s in which it varies anyway.
       - text: The work of a new leader before it serves is not modelled.
         no_warning: The failover time ends when Raft serves, as it did in the measurements.
-      - &leave
-        text: >-
-          `leave_on_terminate` is not modelled.
-        no_warning: A scenario that sets it is refused, and `check` has a warning of its own.
 
   consul-lock:
     compared_with: [real processes]
@@ -324,8 +321,10 @@ protocols:
       - *hashicorp-loss
       - *hashicorp-back-off
       - *hashicorp-disk
-      - *autopilot
-      - *leave
+      - *gossip
+      - text: >-
+          `leave_on_terminate` is not modelled.
+        no_warning: A scenario that sets it is refused, and `check` has a warning of its own.
       - text: The work of a new leader before it serves is not modelled.
         no_warning: The failover time ends when Raft serves.
 
@@ -337,7 +336,8 @@ protocols:
       - *hashicorp-loss
       - *hashicorp-back-off
       - *hashicorp-disk
-      - *autopilot
+      - text: Autopilot is not modelled. By default it removes no server of Vault.
+        no_warning: No scenario can turn it on, and even then it waits for 24 hours by default.
       - text: The work of a new leader before it serves is not modelled, and can take seconds.
         name: vault-setup
         when: {fault: [crash, power_off, stop, pause, freeze, partition], of: leader, election: [during, after]}

@@ -795,8 +795,8 @@ leaves-on-terminate:
   severity: warning
   title: servers that leave when they stop
   one: >-
-    With leave_on_terminate, a server that stops leaves the cluster, which is not simulated. Remove it from
-    servers that come back.
+    With leave_on_terminate, a server of Nomad that stops leaves the cluster, which is not simulated. Remove it
+    from servers that come back.
   about: >-
     Each server that leaves makes the quorum smaller. In the simulation, a stopped server remains a voter.
 unused-entry:

@@ -32,7 +32,7 @@ from protocols.api import (
 from protocols.lease.base import Contender, RequestId, contender_role, release_on_stop_parameter
 from protocols.lease.consul_rpc import Failed, Pool, Respond
 from protocols.raft import server_role
-from protocols.raft.hashicorp import CONSUL, ConsulParameters
+from protocols.raft.hashicorp import CONSUL, ConsulParameters, autopilot
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import RaftParameters, inherited, service_conditions
 from protocols.raft.server import Raft
@@ -118,6 +118,8 @@ class ConsulLockParameters:
     )
     raft_multiplier: int = inherited("raft_multiplier", of=ConsulParameters)
     raft_prevote_disabled: bool = inherited("raft_prevote_disabled", of=ConsulParameters)
+    cleanup_dead_servers: bool = inherited("cleanup_dead_servers", of=ConsulParameters)
+    min_quorum: int = inherited("min_quorum", of=ConsulParameters)
     release_on_stop: bool = release_on_stop_parameter(True)
     unsafe: bool = parameter(
         False, "flag", "Accept a session_ttl below 10s, as a lower session_ttl_min does."
@@ -126,7 +128,13 @@ class ConsulLockParameters:
     @property
     def cluster(self) -> ConsulParameters:
         """The settings of the servers."""
-        return ConsulParameters(self.servers, self.raft_multiplier, self.raft_prevote_disabled)
+        return ConsulParameters(
+            self.servers,
+            self.raft_multiplier,
+            self.raft_prevote_disabled,
+            self.cleanup_dead_servers,
+            self.min_quorum,
+        )
 
     @property
     def raft(self) -> RaftParameters:
@@ -498,6 +506,7 @@ class Endpoints(Service):
 
 def _server(host: Host, group: Group, parameters: Any, storage: RaftStorage, **parts: Any) -> Raft:
     parts["service"] = lambda member, raft: Endpoints(member, parameters)
+    parts["extensions"] = partial(autopilot, parameters.cluster, group)
     return Raft(host, group, parameters.raft, storage, **parts)
 
 

@@ -11,10 +11,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
-from protocols.api import MS, SECOND, BrokenRule, Environment, ProtocolSpec, Remark, parameter
+from protocols.api import MS, SECOND, BrokenRule, Environment, Group, ProtocolSpec, Remark, parameter
 from protocols.raft import product_spec
+from protocols.raft.autopilot import Autopilot, AutopilotSettings
 from protocols.raft.parameters import ROUND_TRIPS_MIN, RaftParameters, inherited
 from protocols.raft.rpc import CallingRaft
+from protocols.raft.server import Raft
 from protocols.validation import rounded_up, seconds
 
 TIMEOUT_MIN = 5 * MS
@@ -131,6 +133,20 @@ def _pre_vote(product: str, release: str) -> Any:
     return parameter(True, "flag", doc)
 
 
+def _cleanup_dead_servers() -> Any:
+    doc = (
+        "autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When "
+        "that server returns, it has no vote until a leader has added it again."
+    )
+    cost = "a server that is gone for good counts towards the quorum until an operator removes it"
+    return parameter(True, "flag", doc, kind="safeguard", mitigation=(False, cost))
+
+
+def _min_quorum() -> Any:
+    doc = "autopilot.min_quorum: no failed server is removed if fewer voters than this would remain."
+    return parameter(0, "count", doc, minimum=0, requires="cleanup_dead_servers")
+
+
 def _scaled(nodes: int, multiplier: int, **settings: Any) -> RaftParameters:
     """Return the library's defaults with the three timeouts multiplied."""
     default = LibraryParameters()
@@ -171,12 +187,27 @@ class ConsulParameters(_Product):
         "raft_prevote_disabled: elections have no pre-vote, and a failover takes about half as long again. "
         "true also simulates releases from before June 2024, which have neither pre-vote nor this setting.",
     )
+    cleanup_dead_servers: bool = _cleanup_dead_servers()
+    min_quorum: int = _min_quorum()
+    leave_on_terminate: bool = parameter(
+        False,
+        "flag",
+        "leave_on_terminate: on SIGTERM a server hands over the leadership and gives up its vote, even below "
+        "min_quorum. Otherwise it exits at once.",
+    )
 
     @property
     def raft(self) -> RaftParameters:
-        """The settings of the model. A server does not leave on SIGTERM (`leave_on_terminate`)."""
+        """The settings of the model."""
         scaled = _scaled(self.nodes, self.raft_multiplier, pre_vote=not self.raft_prevote_disabled)
-        return replace(scaled, snapshot_entries=16384)
+        return replace(scaled, snapshot_entries=16384, membership="single")
+
+    @property
+    def autopilot(self) -> AutopilotSettings:
+        """The settings of autopilot, with the timers of memberlist's `DefaultLANConfig`."""
+        return AutopilotSettings(
+            SECOND, 4 * SECOND, self.cleanup_dead_servers, self.min_quorum, self.leave_on_terminate
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,14 +217,22 @@ class NomadParameters(_Product):
     nodes: int = inherited("nodes", 3)
     raft_multiplier: int = _multiplier(1, "server.raft_multiplier", f"At most {MULTIPLIER_MAX}.")
     pre_vote: bool = _pre_vote("Nomad", "1.9")
+    cleanup_dead_servers: bool = _cleanup_dead_servers()
+    min_quorum: int = _min_quorum()
 
     @property
     def raft(self) -> RaftParameters:
         """The settings of the model. Nomad scales CommitTimeout too, and does not leave on SIGTERM."""
         commit_timeout = self.raft_multiplier * LibraryParameters().commit_timeout
-        return _scaled(
+        scaled = _scaled(
             self.nodes, self.raft_multiplier, commit_timeout=commit_timeout, pre_vote=self.pre_vote
         )
+        return replace(scaled, membership="single")
+
+    @property
+    def autopilot(self) -> AutopilotSettings:
+        """The settings of autopilot, with the timers of memberlist's `DefaultWANConfig`."""
+        return AutopilotSettings(5 * SECOND, 30 * SECOND, self.cleanup_dead_servers, self.min_quorum)
 
 
 @dataclass(frozen=True, slots=True)
@@ -243,19 +282,28 @@ def _timeouts(parameters: _Product) -> Iterator[str]:
     )
 
 
+def autopilot(parameters: ConsulParameters | NomadParameters, group: Group, server: Raft) -> list[Autopilot]:
+    """Return the component that removes and adds servers."""
+    return [Autopilot(server, parameters.autopilot, group.servers)]
+
+
 def _agent_spec(name: str, summary: str, parameters: type) -> ProtocolSpec:
-    leaving = "a server that leaves the cluster on SIGTERM is not modelled, only the default of false"
-    spec = product_spec(
-        name, summary, parameters, _check_multiplier, _timeouts, rules=_agent_rules, over_tcp=CallingRaft
+    return product_spec(
+        name, summary, parameters, _check_multiplier, _timeouts, rules=_agent_rules, over_tcp=CallingRaft, extensions=autopilot
     )
-    return replace(spec, not_modelled=(("leave_on_terminate", leaving),))
 
 
 CONSUL = _agent_spec(
     "consul-cluster", "Leader election among Consul servers on hashicorp/raft 1.7 and later", ConsulParameters
 )
-NOMAD = _agent_spec(
-    "nomad-cluster", "Leader election among the servers of Nomad 1.9 and later", NomadParameters
+NOMAD = replace(
+    _agent_spec("nomad-cluster", "Leader election among the servers of Nomad 1.9 and later", NomadParameters),
+    not_modelled=(
+        (
+            "leave_on_terminate",
+            "a server that leaves the cluster on SIGTERM is not modelled, only the default of false",
+        ),
+    ),
 )
 VAULT = product_spec(
     "vault-cluster",

@@ -9,6 +9,7 @@ from typing import Any
 
 from protocols.api import BrokenRule, Environment, Group, Host, Preset, ProtocolSpec, Role
 from protocols.client_sessions import KeyValue, StateMachine, with_sessions
+from protocols.raft.extension import Extension
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import PYSYNCOBJ_0_3, RaftParameters, check, conditions, quorum_rules
 from protocols.raft.server import Raft
@@ -77,15 +78,19 @@ def product_spec(
     rules: Callable[[Any, Environment], Iterable[BrokenRule]],
     over_tcp: type[Raft],
     lossless_pause_ns: int | None = None,
+    extensions: Callable[[Any, Group, Raft], Iterable[Extension]] | None = None,
 ) -> ProtocolSpec:
     """Return the specification of a product that runs Raft, and has settings and rules of its own.
 
     The dataclass `parameters` has a field `nodes`, and a property `raft` that returns the `RaftParameters`
     which its settings amount to. `over_tcp` is the server for scenarios in which TCP matters; see `Role`.
+    `extensions` returns the product's own components of a server, given the settings and the group.
     """
 
     def role(server: type[Raft]) -> Role:
         def create(host: Host, group: Group, settings: Any, storage: RaftStorage, **parts: Any) -> Raft:
+            if extensions is not None:
+                parts["extensions"] = partial(extensions, settings, group)
             return server(host, group, settings.raft, storage, **parts)
 
         return server_role(process=create)

@@ -177,7 +177,7 @@ class _History:
             low_ns, high_ns = self._setting(name)
             if high_ns - low_ns >= duration(width):
                 return False
-        return all(self._setting(name) > limit for name, limit in when.above.items())
+        return True
 
     def _setting(self, name: str) -> Any:
         if name == "preset":

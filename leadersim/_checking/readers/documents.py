@@ -35,8 +35,9 @@ _STATEMENT = re.compile(
 _VARIABLE = re.compile(r"\$\{[^{}\n]*\}|\$\w+")
 _YAML = re.compile(r"""---|%YAML|- |\{\s*($|["}])|\[\s*($|\{)|(\{\s*)?["']?[\w./-]+["']?:(\s|$)""")
 _HCL = re.compile(
-    r'^[ \t]*"?((storage|ha_storage|backend) +"?\w+"?\s*\{|(server|performance)"?[ =]*(\{|true|false)'
-    r"|(bootstrap_expect|raft_prevote_disabled|raft_multiplier)\b)",
+    r'^[ \t]*"?((storage|ha_storage|backend) +"?\w+"?\s*\{'
+    r'|(server|performance|autopilot)"?[ =]*(\{|true|false)'
+    r"|(bootstrap_expect|raft_prevote_disabled|raft_multiplier|leave_on_terminate)\b)",
     re.MULTILINE,
 )
 _RELEVANT = re.compile(

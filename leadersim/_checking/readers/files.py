@@ -48,6 +48,7 @@ _MENTIONS = (
     "heartbeat.interval", "initial.cluster", "listen.(peer|client).urls", "etcd_(data_dir|pre_vote|opts)",
     "etcd-arg", "cluster-init", "tls-san", "clusterconfiguration", "kubeschedulerconfiguration", "ticktime",
     "initlimit", "synclimit", "clientport=", "raft_multiplier", "bootstrap.expect",
+    "min_quorum", "cleanup_dead_servers", "leave_on_terminate",
     r'storage\W+(raft|consul)\b', r'storage "\w+" *\{', r'server"? *(=|(?<="):) *true',
     "patroni[_:]", "loop_wait", "restapi:", "dcs:", "kind: (postgresql|postgrescluster|perconapgcluster)",
     "sentinel(:| monitor| down-after)", "redis-sentinel", "--sentinel", "kube-(scheduler|controller)[a-z-]*:",

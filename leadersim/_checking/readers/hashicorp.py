@@ -21,6 +21,13 @@ OTHER_LOCKS = ("dynamodb", "etcd", "gcs", "mysql", "postgresql", "spanner", "zoo
 
 _HCL = "{name} = {value}"
 _NO_PRE_VOTE = "raft_prevote_disabled"
+_AUTOPILOT = {("autopilot", "cleanup_dead_servers"): "flag", ("autopilot", "min_quorum"): "count"}
+_OPTIONAL = {
+    "consul": {(_NO_PRE_VOTE,): "flag", ("leave_on_terminate",): "flag", **_AUTOPILOT},
+    "nomad": _AUTOPILOT,
+    "vault": {},
+}
+"""The settings that are passed on to the model only if a file has them, each with its path and its unit."""
 _CHECKED = 'only "raft" and "consul" can be checked'
 _CLIENT = "this agent is not a server; pass the configuration of a server"
 
@@ -78,11 +85,13 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str, elsewhere:
         )
     template = _template(documents[0]) if documents else _HCL
     draft.take(key, entry, FileSetting(key, getattr(spec.parameters(), key), "count", template), elsewhere)
-    if draft.system == "consul":
-        draft.optional[_NO_PRE_VOTE] = FileSetting(_NO_PRE_VOTE, False, "flag", template)
-        if disabled := _last(documents, _NO_PRE_VOTE):
-            draft.take(_NO_PRE_VOTE, disabled, draft.optional[_NO_PRE_VOTE])
-    if (leaves := _last(documents, "leave_on_terminate")) and value_of(leaves, "flag"):
+    for path, unit in _OPTIONAL[draft.system].items():
+        name = path[-1]
+        draft.optional[name] = FileSetting(name, getattr(spec.parameters(), name), unit, template)
+        if written := _last(documents, *path):
+            draft.take(name, written, draft.optional[name])
+    leaves = _last(documents, "leave_on_terminate")
+    if draft.system == "nomad" and leaves and value_of(leaves, "flag"):
         draft.report("leaves-on-terminate", leaves.location)
     if misplaced := _last(documents, key):
         draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
@@ -164,13 +173,20 @@ def _nomad(document: ConfigDocument) -> Draft:
 def _consul(files: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield the servers. Consul merges the files of a folder, so those without `server` apply to all."""
     paths = ("server",), ("bootstrap_expect",), ("performance", "raft_multiplier"), (_NO_PRE_VOTE,)
-    files = [document for document in files if any(_last([document], *path) for path in paths)]
+    own = [document for document in files if any(_last([document], *path) for path in paths)]
+    # Nomad has these settings too, so a file with nothing else only adds to a server of Consul.
+    files = [
+        document
+        for document in files
+        if document in own
+        or (not document.root.all("server") and any(_last([document], *path) for path in _OPTIONAL["consul"]))
+    ]
     parts = [document for document in files if not _last([document], "server")]
     for process in processes:
         is_agent = process.runs("consul") and process.subcommand in ("", "agent", "consul")
         if is_agent or (process.executable == "agent" and "consul" in process.image):
             yield from _consul_process(process, files)
-    for document in sorted(files, key=parts.__contains__):
+    for document in sorted(own, key=parts.__contains__):
         draft = Draft.of("consul", document)
         role = _last([document], "server")
         if role and role.node.text == "false":

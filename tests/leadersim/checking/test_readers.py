@@ -421,12 +421,28 @@ def test_a_secret_in_place_of_a_value_is_not_shown(name: str, tmp_path: Path) ->
     summary(written(tmp_path, text))
 
 
-def test_consul_passes_on_raft_prevote_disabled_and_notes_leave_on_terminate(tmp_path: Path) -> None:
-    """The setting may be in another file of the folder."""
-    found = written(tmp_path, "server = true\nleave_on_terminate = true", "raft_prevote_disabled = true")
+def test_consul_passes_on_the_settings_that_affect_its_voters(tmp_path: Path) -> None:
+    """They may be in other files of the folder."""
+    server = "server = true\nleave_on_terminate = true"
+    files = {
+        "a_hcl": server,
+        "b_hcl": "raft_prevote_disabled = true",
+        "c_hcl": "autopilot { min_quorum = 3 }",
+    }
+    (election,) = written(tmp_path, **files).elections
 
-    (election,) = found.elections
-    assert election.settings["raft_prevote_disabled"].value
+    assert {name: setting.value for name, setting in election.settings.items()} == {
+        "raft_multiplier": 5,
+        "raft_prevote_disabled": True,
+        "leave_on_terminate": True,
+        "min_quorum": 3,
+    }
+    assert not election.findings
+
+
+def test_nomad_reports_that_leave_on_terminate_is_not_simulated(tmp_path: Path) -> None:
+    (election,) = written(tmp_path, a_hcl="server { enabled = true }\nleave_on_terminate = true").elections
+
     assert [(each.code, each.location.line) for each in election.findings] == [("leaves-on-terminate", 2)]
 
 

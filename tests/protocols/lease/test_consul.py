@@ -16,11 +16,13 @@ from tests.support.lease_solo import Solo
 KILL = {"at": "10s", "crash": "leader"}  # 2.5 s after the renewal at 7.5 s
 
 
-def changes(*faults: dict[str, Any], duration: str = "2min", **settings: Any) -> tuple[list[float], ...]:
+def changes(
+    *faults: dict[str, Any], duration: str = "2min", seed: int = 1, **settings: Any
+) -> tuple[list[float], ...]:
     """Return the times in seconds at which successors began to lead, and at which holders stepped down."""
     protocol = {"name": "consul-lock", "nodes": 2, **settings}
     records = simulate(
-        from_dict({"duration": duration, "protocol": protocol, "faults": [*faults]}), 1
+        from_dict({"duration": duration, "protocol": protocol, "faults": [*faults]}), seed
     ).records
     led, followed = ([r.at_ns / 1e9 for r in records if type(r) is kind] for kind in (Led, Followed))
     return led[1:], followed
@@ -68,12 +70,12 @@ def test_a_new_consul_leader_restarts_the_timers() -> None:
 
 
 def test_the_holder_has_no_deadline_of_its_own() -> None:
-    """The holder's query waits for five minutes on servers without a leader, although no renewal succeeds."""
+    """No renewal succeeds. A query that a follower has forwarded fails, but one at the old leader waits."""
     apart = {"at": "10s", "partition": [["s1"], ["s2"], ["s3"]]}
-    led, stepped_down = changes(apart, duration="4min")
+    runs = [changes(apart, duration="4min", seed=seed) for seed in range(4)]
 
-    assert led == []
-    assert all(at_s > 5 * 60 for at_s in stepped_down)
+    assert [led for led, _ in runs] == [[]] * 4
+    assert max(stepped_down for _, (stepped_down,) in runs) > 5 * 60
 
 
 @pytest.mark.parametrize(("preset", "retries_s"), [("consul-lock", 3 * 1), ("vault", 5 * 2)])

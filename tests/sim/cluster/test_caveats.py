@@ -68,8 +68,6 @@ ZOOKEEPER = "{name: zookeeper-election, session_timeout: 4s, recipe: %s}"
         (ZOOKEEPER % "curator", fault("crash: servers, restart_after: 5s", "15s"), ["session-given-up"]),
         (ZOOKEEPER % "curator", fault("crash: servers, restart_after: 3s", "15s"), []),
         (ZOOKEEPER % "kazoo", fault("crash: servers, restart_after: 5s", "15s"), []),
-        ("{name: nomad-cluster, nodes: 5}", fault("crash: [n1, n2, n3]"), ["autopilot"]),
-        ("{name: nomad-cluster, nodes: 3}", fault("crash: [n1, n2]"), []),
         ("{name: raft, preset: pysyncobj-0.3, election_timeout: [400ms, 500ms]}", "", ["polled-timers"]),
         ("{name: raft, preset: pysyncobj-0.3}", "", []),
     ],

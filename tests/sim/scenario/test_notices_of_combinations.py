@@ -40,7 +40,6 @@ def test_a_notice_appears_only_where_it_is_true(
         ("kubernetes", "servers", "one API server"),
         ("database-row", "servers", "lists its settings"),
         ("raft", "servers", "did you mean 'nodes'"),
-        ("consul-cluster", "leave_on_terminate", "is not modelled"),
         ("nomad-cluster", "leave_on_terminate", "is not modelled"),
     ],
 )
