@@ -82,18 +82,21 @@ class Bully(_Protocol):
         """
 
 class ConsulCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, leave_on_terminate: bool | None = None, unsafe: bool | None = None) -> None:
         r"""Leader election among Consul servers on hashicorp/raft 1.7 and later
 
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             raft_multiplier: performance.raft_multiplier: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. At most 10.
             raft_prevote_disabled: raft_prevote_disabled: elections have no pre-vote, and a failover takes about half as long again. true also simulates releases from before June 2024, which have neither pre-vote nor this setting.
+            cleanup_dead_servers: autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When that server returns, it has no vote until a leader has added it again.
+            min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
+            leave_on_terminate: leave_on_terminate: on SIGTERM a server hands over the leadership and gives up its vote, even below min_quorum. Otherwise it exits at once.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
 class ConsulLock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, servers: int | None = None, session_ttl: str | None = None, lock_delay: str | None = None, serf_health: bool | None = None, suspicion_timeout: str | None = None, monitor_retries: int | None = None, monitor_retry_time: str | None = None, retry_interval: str | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, preset: Literal['consul-lock', 'vault'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, servers: int | None = None, session_ttl: str | None = None, lock_delay: str | None = None, serf_health: bool | None = None, suspicion_timeout: str | None = None, monitor_retries: int | None = None, monitor_retry_time: str | None = None, retry_interval: str | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, preset: Literal['consul-lock', 'vault'] | None = None) -> None:
         r"""A lock held by a Consul session, as `consul lock` and Vault on Consul storage use it
 
         Args:
@@ -108,6 +111,8 @@ class ConsulLock(_Protocol):
             retry_interval: The delay after a failed attempt to acquire the lock. `consul lock` exits instead, and this is the time until its supervisor starts it again.
             raft_multiplier: performance.raft_multiplier: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. At most 10.
             raft_prevote_disabled: raft_prevote_disabled: elections have no pre-vote, and a failover takes about half as long again. true also simulates releases from before June 2024, which have neither pre-vote nor this setting.
+            cleanup_dead_servers: autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When that server returns, it has no vote until a leader has added it again.
+            min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
             preset: Start from the defaults of this product; other keys in the block override them.
@@ -266,13 +271,15 @@ class LockServer(_Protocol):
         """
 
 class NomadCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, pre_vote: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, pre_vote: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, unsafe: bool | None = None) -> None:
         r"""Leader election among the servers of Nomad 1.9 and later
 
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             raft_multiplier: server.raft_multiplier: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. At most 10.
             pre_vote: Nomad has pre-vote since 1.9, and no setting for it. false simulates an older release.
+            cleanup_dead_servers: autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When that server returns, it has no vote until a leader has added it again.
+            min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 

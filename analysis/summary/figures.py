@@ -300,7 +300,7 @@ def _election_columns(compared: Sequence[Runs]) -> list[Compared]:
 
 def _downtime_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
     yield _mean("downtime", "downtime")._replace(essential=True)
-    yield Compared(availability_title(compared), Goal("availability").text)
+    yield Compared(availability_title(compared), Goal("availability").text, essential=True)
     if any(runs.runs_with("split_brain_time") for runs in compared):
         yield _mean("exactly\none leader", "one_leader_share")
 

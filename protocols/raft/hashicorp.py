@@ -289,7 +289,14 @@ def autopilot(parameters: ConsulParameters | NomadParameters, group: Group, serv
 
 def _agent_spec(name: str, summary: str, parameters: type) -> ProtocolSpec:
     return product_spec(
-        name, summary, parameters, _check_multiplier, _timeouts, rules=_agent_rules, over_tcp=CallingRaft, extensions=autopilot
+        name,
+        summary,
+        parameters,
+        _check_multiplier,
+        _timeouts,
+        rules=_agent_rules,
+        over_tcp=CallingRaft,
+        extensions=autopilot,
     )
 
 
