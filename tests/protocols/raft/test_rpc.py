@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import pytest
 
 from leadersim import run
-from protocols.api import MS, SECOND, Group
+from protocols.api import MS, SECOND, ChangeMembers, Group
 from protocols.client_sessions import NOOP
 from protocols.raft import rpc
 from protocols.raft.hashicorp import LibraryParameters
@@ -44,7 +44,7 @@ class Server:
     def __init__(self) -> None:
         self.host, names = RecordingHost("n1"), ("n1", "n2")
         self.sockets: list[Socket] = []
-        parameters = LibraryParameters(nodes=2, pre_vote=False).raft
+        parameters = replace(LibraryParameters(nodes=2, pre_vote=False).raft, membership="single")
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(rpc, "Connections", self._attach)
             self.raft = rpc.CallingRaft(self.host, Group(names, names), parameters, RaftStorage())
@@ -104,6 +104,18 @@ def test_after_a_success_two_appends_are_in_flight_and_new_entries_wait(leader: 
 
     leader.deliver(log, ACCEPTED)
     assert (log.sent[2].prev_log_index, len(log.sent[2].entries)) == (1, 1)
+
+
+def test_a_leader_that_has_committed_its_own_removal_sends_no_more_entries(leader: Server) -> None:
+    [log] = leader.sockets
+    tell(leader.raft, "n1", ACCEPTED)
+    leader.deliver(log, ACCEPTED)
+    tell(leader.raft, "n1", ChangeMembers(removed=("n1",)))
+    leader.raft.replicate(NOOP)  # it waits for the reply to the change
+    log.sent.clear()
+
+    leader.deliver(log, AppendEntriesReply(1, True, 2, 0, 0))
+    assert (leader.raft.role, log.sent) == ("follower", [])
 
 
 @pytest.mark.parametrize("term", [1, 2])
