@@ -234,9 +234,11 @@ class Choice(NamedTuple):
     overrides: tuple[str, ...] = ()
 
     def __str__(self) -> str:
-        """Return it as `--protocol` takes it."""
+        """Return it as `--protocol` takes it, which is without a label that has one of its separators."""
         protocol = self.overrides[0].removeprefix("protocol=") if self.overrides else self.name
-        return protocol if self.label == self.name else f"{self.label}={protocol}"
+        if self.label == self.name or not set(self.label).isdisjoint(",={"):
+            return protocol
+        return f"{self.label}={protocol}"
 
 
 def choices(value: Any) -> list[Choice]:

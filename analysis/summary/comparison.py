@@ -168,9 +168,7 @@ class Comparison(Displayed):
 
     @cached_property
     def _tuning(self) -> Tuning:
-        ranked = [summary for summary in self.summaries if self.is_ranked(summary)]
-        leading = [] if self._is_too_few else self._best_of(self.summaries)
-        return Tuning(self.summaries, ranked, leading, self._goal, self.name, self._is_identical)
+        return tuning_of(self)
 
     @property
     def _runs(self) -> int:
@@ -475,6 +473,14 @@ class Comparison(Displayed):
             ],
             **self._answer().as_dict(),
         }
+
+
+def tuning_of(comparison: Comparison) -> Tuning:
+    """Return the advice that follows from the ranking of a comparison."""
+    summaries = comparison.summaries
+    ranked = [summary for summary in summaries if comparison.is_ranked(summary)]
+    leading = [] if comparison._is_too_few else comparison._best_of(summaries)
+    return Tuning(summaries, ranked, leading, comparison._goal, comparison.name, comparison._is_identical)
 
 
 def _distinguishing(summaries: Sequence[Summary], purpose: Purpose) -> list[Dimension]:

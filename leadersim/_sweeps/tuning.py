@@ -10,10 +10,10 @@ from typing import Any
 
 from analysis.answers import Finding
 from analysis.formatting import format_duration
-from analysis.summary.comparison import Comparison
+from analysis.summary.comparison import Comparison, tuning_of
 from analysis.summary.summary import Candidate, Summary
 from leadersim import _replay_command as replay
-from leadersim._arguments import Source
+from leadersim._arguments import Source, labelled
 from leadersim._loading import load
 from leadersim._runner.trials import leaders_deposed, timeout_ns
 from leadersim._sweeps.grid import Configuration, settings
@@ -72,7 +72,8 @@ def fault_to_add(
     Products differ too much in what a timeout of a given length survives, so the fault is sized by trials.
     `arguments` are those of the plan.
     """
-    untested = comparison._tuning.untested
+    tuning = tuning_of(comparison)
+    untested = tuning.untested
     if untested is None or untested.long is untested.short:
         return
     short, long = (configurations[each].scenario for each in (untested.short, untested.long))
@@ -85,7 +86,7 @@ def fault_to_add(
     deposed = [leaders_deposed(each, fault, length_ns, _TRIALS) for each in (short, long)]
     if deposed[0] - deposed[1] < _DEPOSED_MIN:
         return
-    startups_s = [s for each in comparison._tuning.ranked for s in each.values("startup_time").values()]
+    startups_s = [s for each in tuning.ranked for s in each.values("startup_time").values()]
     added = _adding(short, fault, length_ns, round(max(startups_s, default=0) * SECOND))
     # Least downtime alone would still favour the short timeout, which also replaces a paused leader soonest.
     lost = {*untested.long.values("leadership_lost").values()}
@@ -101,7 +102,7 @@ def fault_to_add(
         "short": comparison.name(untested.short),
         "long": comparison.name(untested.long),
         "set": added,
-        "command": _command(configurations[untested.short], arguments, comparison.goal, added),
+        "command": _command([*configurations.values()], arguments, comparison.goal, added),
     }
     yield Finding("fault-to-add", fields)
 
@@ -153,18 +154,22 @@ def _window(ends_ns: Sequence[int]) -> str:
 
 
 def _command(
-    configuration: Configuration, arguments: Mapping[str, Any], goal: str, added: Sequence[str]
+    grid: Sequence[Configuration], arguments: Mapping[str, Any], goal: str, added: Sequence[str]
 ) -> str:
     """Return the command that repeats the search with further settings."""
-    source, flags = replay.origin(configuration.scenario)
-    words = ["leadersim", "tune", source]
-    for flag, value in zip(flags[::2], flags[1::2], strict=False):
-        if flag == "--set" and value not in settings(configuration.varied):
-            words += [flag, value]
-    if arguments["protocols"]:
-        words += ["--protocol", ",".join(arguments["protocols"])]
+    first, protocols = grid[0], arguments["protocols"]
+    source, flags = replay.origin(first.scenario)
+    pairs = zip(flags[::2], flags[1::2], strict=False)
+    changes = [value for flag, value in pairs if flag == "--set" and value not in settings(first.varied)]
+    common = [change for change in changes if change.partition("=")[0] != "protocol"]
+    if len(protocols) > 1 and common != changes:  # `--set protocol=` would make them all the same
+        blocks = {each.label: each.scenario.as_dict()["protocol"] for each in grid}
+        changes, protocols = common, [str(choice) for choice in labelled([*blocks.items()])]
+    words = ["leadersim", "tune", source, *replay.flags(None, changes)]
+    if protocols:
+        words += ["--protocol", ",".join(protocols)]
     for path, values in arguments["vary"].items():
         words += ["--vary", f"{path}={','.join(values)}"]
     if goal != "downtime":
         words += ["--minimise", goal]
-    return replay.quoted([*words, *replay.flags(None, added, configuration.scenario.needs_trust)])
+    return replay.quoted([*words, *replay.flags(None, added, first.scenario.needs_trust)])

@@ -158,6 +158,24 @@ def test_the_command_that_tune_prints_leads_to_a_recommendation(
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("is_labelled", [True, False])
+def test_the_command_that_tune_prints_keeps_the_protocols_apart(
+    is_labelled: bool, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Without labels of their own, they are called "raft nodes=3" and "raft nodes=5"."""
+    sizes = {f"size {nodes}": {"name": "raft", "nodes": nodes} for nodes in (3, 5)}
+    values = {"duration": "4s", "protocol": "raft", "faults": [{"at": "2s", "crash": "leader"}]}
+    timeouts = {"protocol.election_timeout": ["[150ms, 300ms]", "[600ms, 900ms]"]}
+    first = leadersim.tune(values, timeouts, protocols=sizes if is_labelled else [*sizes.values()], jobs=1)
+    (command,) = (each.fields["command"] for each in first.summary.findings if each.code == "fault-to-add")
+
+    status([*shlex.split(command)[1:], "--seeds", "1", "--jobs", "1", "--json"])
+    repeated = json.loads(capsys.readouterr().out)["configurations"]
+    assert [each["protocol"] for each in repeated] == [each.protocol for each in first.summaries]
+    assert [each["system"] for each in repeated] == [each.system for each in first.summaries]
+
+
+@pytest.mark.slow
 def test_a_search_without_time_finds_the_longer_lease_and_names_the_rest() -> None:
     """A standby waits for the lease, so a failover takes 15 s longer with one of 30 s."""
     case = {
