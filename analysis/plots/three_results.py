@@ -17,6 +17,7 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import NullFormatter
 
+from analysis.answers.finding import MODEL_LIMIT
 from analysis.formatting import counted, format_percent, format_seconds, listed
 from analysis.grouping import group_by
 from analysis.measures.distribution import Observed, format_observed
@@ -32,7 +33,7 @@ from analysis.plots.style import (
 )
 from analysis.summary.dimensions import Dimension, described, differing, dimensions, joined
 from analysis.summary.figures import availability_title
-from analysis.summary.results import Spread, election_time, per_run
+from analysis.summary.results import Spread, election_time, per_run, warnings_of
 from analysis.summary.summary import Summary
 from analysis.summary.varied import SETTINGS
 from analysis.sweep import Sweep, Variants, missing_runs
@@ -367,6 +368,7 @@ def _notes(summaries: Sequence[Summary], panels: Sequence[_Panel], axis: _Axis) 
     if any(summary.runs_with("split_brain_time") for summary in summaries):
         yield "Split brain can raise the availability, since clients of either leader count as served."
     yield from _caveats(summaries, where)
+    yield from _model_limits(summaries, where)
     spreads = [panel.spread(summary) for panel in panels for summary in summaries]
     if any(spread.highest.censored for spread in spreads if spread):
         yield "↑ marks a lower bound: a run ended before the election or the split brain did."
@@ -380,15 +382,25 @@ def _notes(summaries: Sequence[Summary], panels: Sequence[_Panel], axis: _Axis) 
 
 
 def _caveats(summaries: Sequence[Summary], where: Callable[[Sequence[Summary]], str]) -> Iterator[str]:
-    """Yield the serious findings of the configurations that have no ring, since a figure travels alone."""
+    """Yield what counts against the configurations that have no ring, since a figure travels alone."""
     by_caveat: dict[str, list[Summary]] = {}
     for summary in (each for each in summaries if not each.unsafe):
-        caveats = [f"Warning of {finding.title}" for finding in summary.findings if finding.is_serious]
+        caveats = [f"Warning of {title}" for title in warnings_of(summary).values()]
         if summary.disqualification is not None:
             caveats = [f"Ruled out, because of {summary.disqualification.title}"]
         for caveat in caveats:
             by_caveat.setdefault(caveat, []).append(summary)
     yield from (f"{caveat}: {where(some)}." for caveat, some in by_caveat.items())
+
+
+def _model_limits(summaries: Sequence[Summary], where: Callable[[Sequence[Summary]], str]) -> Iterator[str]:
+    """Yield each known limit of the model in full, because only its text says which figure is off."""
+    by_limit: dict[str, list[Summary]] = {}
+    for summary in summaries:
+        for finding in summary.findings:
+            if finding.code == MODEL_LIMIT:
+                by_limit.setdefault(finding.fields["notice"], []).append(summary)
+    yield from (f"Limit of the model for {where(some)}: {limit}" for limit, some in by_limit.items())
 
 
 def _unmeasured(summaries: Sequence[Summary], where: Callable[[Sequence[Summary]], str]) -> Iterator[str]:

@@ -22,7 +22,6 @@ from analysis.answers import (
     by_severity,
     rank_of,
 )
-from analysis.answers.finding import MODEL_LIMIT
 from analysis.confidence import FEWEST_FOR_A_MEAN
 from analysis.formatting import (
     counted,
@@ -34,6 +33,7 @@ from analysis.summary import side_by_side
 from analysis.summary.dimensions import Dimension, described, dimensions, joined
 from analysis.summary.goal import Goal
 from analysis.summary.layout import comparison_table
+from analysis.summary.results import warnings_of
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
 from analysis.summary.tuning import LEADERS_LOST, Tuning, disqualification_for_tuning
 from analysis.verdict import ACCEPTED, decide
@@ -142,7 +142,7 @@ class Comparison(Displayed):
             best.sort(key=lambda summary: goal.value(summary) or 0)
             best = [summary for summary in best if not goal.is_worse(summary, best[0])]
         # Of two that tie, one with further warnings, such as missed jobs, is the worse.
-        return [s for s in best if not any({*_serious(other)} < {*_serious(s)} for other in best)]
+        return [s for s in best if not any({*warnings_of(other)} < {*warnings_of(s)} for other in best)]
 
     @cached_property
     def _outlasts(self) -> bool:
@@ -405,8 +405,8 @@ class Comparison(Displayed):
             opening = ""
         if unranked and winners:
             yield f"No protocol can be ranked {self._where(unranked, self.summaries)}."
-        if warned := [summary for summary in self.best if _serious(summary)]:
-            titles = dict.fromkeys(title for summary in warned for title in _serious(summary).values())
+        if warned := [summary for summary in self.best if warnings_of(summary)]:
+            titles = dict.fromkeys(title for summary in warned for title in warnings_of(summary).values())
             yield f"Mind the warnings for {self._described(warned)}: {listed(list(titles))}."
 
     def _ranking(self, group: Sequence[Summary]) -> str:
@@ -421,8 +421,8 @@ class Comparison(Displayed):
         avoided = [
             title
             for other in equals
-            for code, title in _serious(other).items()
-            if code not in _serious(best[0])
+            for code, title in warnings_of(other).items()
+            if code not in warnings_of(best[0])
         ]
         name, value = self.name(best[0]), goal.text(best[0])
         if len(best) > 1:
@@ -438,7 +438,7 @@ class Comparison(Displayed):
             sentences = [f"{name} ties for the lowest {goal.label} ({value}), and recovers soonest."]
         else:
             sentences = [f"{name} has the lowest {goal.label}: {value}."]
-        if len(best) == 1 and (warnings := _serious(best[0])):
+        if len(best) == 1 and (warnings := warnings_of(best[0])):
             sentences.append(f"Mind the warnings for {name}: {listed([*warnings.values()])}.")
         if excluded:
             sentences.append(exclusion)
@@ -489,11 +489,6 @@ def _distinguishing(summaries: Sequence[Summary], purpose: Purpose) -> list[Dime
     found = [each for each in (scenario, protocol) if len(each.values) > 1]
     found += [each for each in settings if purpose == "tune" or len(each.values) > 1]
     return found or [protocol]
-
-
-def _serious(summary: Summary) -> dict[str, str]:
-    """Return the titles of a configuration's serious findings, by code. A limit of the model is none."""
-    return {f.code: f.title for f in summary.findings if f.is_serious and f.code != MODEL_LIMIT}
 
 
 def _verdict(summary: Summary) -> str:

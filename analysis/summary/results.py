@@ -5,6 +5,7 @@ from __future__ import annotations
 from statistics import fmean
 from typing import NamedTuple
 
+from analysis.answers.finding import MODEL_LIMIT
 from analysis.measures.columns import AT_LEAST, Row
 from analysis.measures.distribution import Observed
 from analysis.summary.runs import Runs
@@ -33,6 +34,11 @@ def per_run(runs: Runs, metric: str) -> Spread | None:
     if not values:
         return None
     return Spread(Observed(fmean(values), is_censored), min(values), Observed(max(values), is_censored))
+
+
+def warnings_of(summary: Summary) -> dict[str, str]:
+    """Return the titles of a configuration's serious findings, by code. A limit of the model is none."""
+    return {f.code: f.title for f in summary.findings if f.is_serious and f.code != MODEL_LIMIT}
 
 
 def results_of(summary: Summary) -> Row:

@@ -10,7 +10,7 @@ import pytest
 from matplotlib.axes import Axes
 
 from analysis import plots
-from analysis.answers import terminal
+from analysis.answers import Finding, terminal
 from analysis.summary.dimensions import described, differing
 from analysis.summary.summary import Summary
 from analysis.summary.varied import Number
@@ -110,3 +110,12 @@ def test_a_narrow_terminal_has_one_table_and_a_verbose_one_every_column(sweep: S
     assert {"p50", "brain", "downtime", "verdict"} <= set(only.split())
     assert "outage" not in only
     assert "outage" in "".join(headers(verbose=True))
+
+
+@pytest.mark.parametrize("others", [[], rival(9)], ids=["safe", "unsafe"])
+def test_the_plot_says_which_figure_a_limit_of_the_model_affects(others: list[Record]) -> None:
+    limited = at("etcd", 1, [*failover(S), *others])
+    limited._notices = [Finding("model-limit", {"notice": "Elections are too rare."})]
+    figure = plots.comparison(Sweep([limited, at("raft", 1, failover(S))])).figure
+
+    assert any("etcd: Elections are too rare." in text.get_text() for text in figure.texts)
