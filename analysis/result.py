@@ -270,13 +270,8 @@ class Result(Run, Displayed):
         if verbose:
             blocks += of_one_run(self.metrics, self.verdict)
         steps = list(answer.steps)
-        if self.metrics["stale_writes"] and not started(self.records).fenced:
-            is_service = self.scenario is not None and self.scenario.protocol.spec.is_service
-            fix = _FENCE_THE_SERVICE if is_service else _FENCE
-            if self.verdict.status == "unsafe_as_expected":
-                # The file expects the harm, so it would fail once that is gone.
-                fix += ' --set "expect={}"'
-            steps.insert(0, Step("fix", fix))
+        if remedy := usual_remedy(self):
+            steps.insert(0, Step("fix", remedy))
         steps += year_steps(self.summary, self.scenario)
         return replace(answer, blocks=blocks, steps=steps)
 
@@ -365,6 +360,18 @@ class Result(Run, Displayed):
         write_text(directory / CLOSE_UP, json.dumps(self.close_up, default=str) + "\n")
         write_jsonl(directory / "trace.jsonl", records)
         write_parquet(directory / "trace.parquet", records)
+
+
+def usual_remedy(result: Result) -> str:
+    """Return the advice that is known to prevent the harm of a run without any search, or ""."""
+    if not result.metrics["stale_writes"] or started(result.records).fenced:
+        return ""
+    is_service = result.scenario is not None and result.scenario.protocol.spec.is_service
+    remedy = _FENCE_THE_SERVICE if is_service else _FENCE
+    if result.verdict.status == "unsafe_as_expected":
+        # The file expects the harm, so it would fail once that is gone.
+        return f'{remedy} --set "expect={{}}"'
+    return remedy
 
 
 def year_steps(summary: Summary, scenario: Scenario | None) -> list[Step]:

@@ -24,7 +24,7 @@ from analysis.answers import (
 )
 from analysis.formatting import counted
 from analysis.measures.distribution import Distribution
-from analysis.result import Result
+from analysis.result import Result, usual_remedy
 from analysis.summary.comparison import Comparison
 from analysis.summary.details import of_one_run
 from analysis.summary.events import events_table
@@ -69,10 +69,12 @@ def of_only_run(sweep: Sweep, analysis: Analysis | None = None) -> Answer | None
         run = sweep.result()
     except UserError:
         return None
-    answer = replace(sweep._answer(), steps=_with_replay(run._answer().steps, run.replay))
+    steps = analysis.steps if analysis else run._answer().steps
+    answer = replace(sweep._answer(), steps=_with_replay(steps, run.replay))
     # An analysis has its own lanes with all messages, so the run need not be repeated for them.
     picture = Lanes(run.metrics, () if analysis else run.close_up)
-    return incident_page(picture, answer, [*_details(run), *_settings(sweep, summary)], analysis)
+    details = [*_details(run), *_settings(sweep, summary)]
+    return incident_page(picture, answer, details, analysis, replay=run.replay, remedy=usual_remedy(run))
 
 
 def _comparison(sweep: Sweep, comparison: Comparison) -> Iterator[Answer]:

@@ -7,7 +7,7 @@ what was harmed, and what would have prevented it. All else is folded away, exce
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from operator import attrgetter
 
 from analysis.answers import (
@@ -87,7 +87,13 @@ class Analysis:
 
 
 def incident_page(
-    picture: Lanes, answer: Answer, details: Sequence[Block], analysis: Analysis | None = None
+    picture: Lanes,
+    answer: Answer,
+    details: Sequence[Block],
+    analysis: Analysis | None = None,
+    *,
+    replay: str = "",
+    remedy: str = "",
 ) -> Answer:
     """Return the page of a run.
 
@@ -96,14 +102,15 @@ def incident_page(
         answer: What its summary says, with the steps of the run.
         details: Further folded sections.
         analysis: What `explain` has found out, if it has been asked.
+        replay: The command that repeats the run, if there is one.
+        remedy: What is known to prevent its harm without a search, if anything.
     """
     metrics, facts, findings = picture.metrics, picture.metrics.facts, answer.findings
     if analysis is None:
-        prevention = list(_without_search(facts, answer.steps))
+        prevention = list(_without_search(facts, findings, replay, remedy))
     else:
         prevention = list(analysis.prevention)
         details = [*analysis.details, *details]
-        answer = replace(answer, steps=list(dict.fromkeys([*analysis.steps, *_replay(answer.steps)])))
     happened = events_table(facts, _EVENTS_MAX, brief=True)
     blocks = [
         Section("What happened", happened or [Paragraph("No fault struck, and no leader was replaced.")]),
@@ -247,24 +254,19 @@ def _in_own_names(finding: Finding, metrics: Metrics) -> str:
 # What would have prevented it -----------------------------------------------------------------------
 
 
-def _replay(steps: Sequence[Step]) -> list[Step]:
-    return [step for step in steps if step.label == "replay"]
-
-
-def _without_search(facts: Facts, steps: Sequence[Step]) -> Iterator[Block]:
+def _without_search(facts: Facts, findings: Sequence[Finding], replay: str, remedy: str) -> Iterator[Block]:
     """Yield the usual remedy, if the run knows one, and the command that searches for others."""
-    if not facts.outages and all(step.label != "why" for step in steps):
+    if not facts.outages and not any(map(_is_harm, findings)):
         yield Paragraph("This run had no outage, and no harm whose cause could be searched for.")
         return
-    for step in steps:
-        if step.label == "fix":
-            yield Paragraph(f"The usual remedy is this. {step.text}")
+    if remedy:
+        yield Paragraph(f"The usual remedy is this. {remedy}")
     text = "No change was tested for this page."
-    if replay := _replay(steps):
+    if replay:
         yield Paragraph(
             f"{text} This command searches for one, and adds the cause, the remedy and its price:"
         )
-        yield Code(f"{explaining(replay[0].command)} -o post-mortem.html")
+        yield Code(f"{explaining(replay)} -o post-mortem.html")
     else:
         yield Paragraph(f"{text} `leadersim explain` searches for one, and adds the cause and the price.")
 

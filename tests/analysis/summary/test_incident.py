@@ -12,8 +12,10 @@ from analysis.answers import Answer, Finding, Lanes, Section, Severity, Table, m
 from analysis.answers.catalogue import catalogue
 from analysis.answers.lanes import drawing
 from analysis.formatting import format_seconds
+from analysis.report import of_only_run
 from analysis.summary import incident
 from analysis.summary.events import events, events_table
+from analysis.sweep import gather
 from leadersim import Result
 from sim.trace.records import AnomalyTotal, Violated
 from tests.property import generated_scenarios as generated
@@ -118,6 +120,18 @@ def test_a_run_gives_the_command_that_completes_its_page_if_there_is_something_t
 
     assert "leadersim explain" not in leadersim.report(quiet)
     assert "leadersim explain" in leadersim.report(crashed).partition("<details>")[0]
+
+
+def test_the_fix_of_a_broken_rule_is_not_offered_as_what_would_have_prevented_an_outage() -> None:
+    """The rule of ten round trips asks for a longer timeout, with which the outage would be longer."""
+    values = {"duration": "9s", "protocol": "etcd-cluster", "network": {"latency": "70ms"}}
+    run = leadersim.run(values | {"faults": [{"at": "5s", "crash": "leader"}]})
+    (rule,) = (each for each in run.summary.findings if each.code == "timeout-below-ten-round-trips")
+    page = of_only_run(gather([run]))
+
+    assert page is not None
+    assert rule in page.listed
+    assert rule.fields["set"][0] not in markdown.render(Answer(blocks=[page.blocks[3]]))
 
 
 def test_the_page_names_only_findings_that_exist() -> None:
