@@ -25,7 +25,7 @@ def rules_broken_by(scenario: Scenario) -> list[BrokenRule]:
 
 def finding_of(rule: BrokenRule, parameters: Any, spelled: Sequence[str] | None = None) -> Finding:
     """Return the finding for a broken rule. `spelled` has its fix in the syntax of a product's own file."""
-    if rule.code not in catalogue():
+    if rule.code not in catalogue() or not catalogue()[rule.code].is_rule:
         raise UserError(f"a rule of the protocol has the unknown code {rule.code!r}; use BrokenRule.unsafe")
     settings = as_settings(parameters, rule.fix)
     if spelled is None:

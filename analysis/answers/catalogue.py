@@ -47,6 +47,7 @@ class CatalogueEntry:
         one: The template for one run, and for findings that are not counted in runs.
         many: The template for many runs, or "" if `one` serves.
         about: A paragraph on what it means and what to do about it.
+        is_rule: Whether it reports that settings break a rule of their protocol.
     """
 
     severity: Severity
@@ -54,6 +55,7 @@ class CatalogueEntry:
     one: str
     many: str
     about: str
+    is_rule: bool
 
 
 @cache
@@ -65,7 +67,12 @@ def catalogue() -> dict[str, CatalogueEntry]:
     loaded = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
     return {
         code: CatalogueEntry(
-            Severity(entry["severity"]), entry["title"], entry["one"], entry.get("many", ""), entry["about"]
+            Severity(entry["severity"]),
+            entry["title"],
+            entry["one"],
+            entry.get("many", ""),
+            entry["about"],
+            entry.get("rule", False),
         )
         for code, entry in loaded.items()
     }

@@ -18,6 +18,7 @@
 # A finding has a stable code, and:
 #
 #   severity  unsafe, error, inconclusive, warning, note, or detail (shown only with --verbose)
+#   rule      true if it reports a `BrokenRule`, and so has the fields `fix`, `set` and `remedy`
 #   title     its subject in a few words
 #   one       its sentences for one run
 #   many      its sentences for many runs, of which {runs} out of {total} have it; without them, `one` serves
@@ -440,6 +441,7 @@ safety-not-guaranteed:
     faults strike within a range of times, or use fencing.
 unsafe-settings:
   severity: warning
+  rule: true
   title: unsafe settings
   one: "The settings are unsafe: {notice}. {remedy}"
   about: >-
@@ -936,6 +938,7 @@ quorum-of-all:
   about: A sentinel often shares a machine or a zone with the master, and then fails together with it.
 unsafe-timers:
   severity: error
+  rule: true
   title: timers that allow split brain
   one: >-
     A partitioned leader acts for {acting:seconds}, but a standby may take over after {waiting:seconds}. {remedy}
@@ -1016,6 +1019,7 @@ even-voters:
     majority. Sentinel also counts sentinels that no longer exist, until `SENTINEL RESET`.
 stale-leader-after-partition:
   severity: warning
+  rule: true
   title: a stale leader after a partition
   one: >-
     A partitioned leader acts for up to {acting:seconds}, but a second replica may take over after
@@ -1026,6 +1030,7 @@ stale-leader-after-partition:
     rolling update runs a second replica even of a Deployment that has one.
 no-safety-margin:
   severity: warning
+  rule: true
   title: timers without a safety margin
   one: >-
     A partitioned leader acts for {acting:seconds}, which leaves no margin before a second replica may take
@@ -1035,6 +1040,7 @@ no-safety-margin:
     usually notices the expiry late.
 stale-leader-with-standby:
   severity: note
+  rule: true
   title: default timers that are unsafe once there is a standby
   one: >-
     With a second replica, a partition can leave a stale leader: it acts for up to {acting:seconds}, and is
@@ -1044,6 +1050,7 @@ stale-leader-with-standby:
     second replica. One also runs during a rolling update.
 unsafe-timers-in-code:
   severity: note
+  rule: true
   title: timers without a safety margin that are fixed in the program
   one: >-
     A partitioned leader acts for up to {acting:seconds}, and a second replica may take over after
@@ -1063,6 +1070,7 @@ release-of-successor:
     bug.
 timeout-below-ten-round-trips:
   severity: warning
+  rule: true
   title: a timeout below ten round trips
   one: >-
     The timeout of {timeout:seconds} is below ten round trips of {rtt:seconds}. {remedy}
@@ -1072,6 +1080,7 @@ timeout-below-ten-round-trips:
     network does not show that. The round trip is the median between the two members that are furthest apart.
 heartbeat-below-half-round-trip:
   severity: warning
+  rule: true
   title: a heartbeat interval below half a round trip
   one: >-
     The heartbeat interval of {heartbeat:seconds} is below half the round trip of {rtt:seconds}. {remedy}
@@ -1080,6 +1089,7 @@ heartbeat-below-half-round-trip:
     network, and detect no failure sooner.
 slow-fsyncs:
   severity: warning
+  rule: true
   title: fsyncs that outlast the election timeout
   one: >-
     At least one fsync in {one_in:,} takes over {limit:seconds}, which can cost the leader its role. {remedy}
@@ -1089,6 +1099,7 @@ slow-fsyncs:
     metrics that you passed, or from the percentile that you stated.
 timers-adjusted:
   severity: warning
+  rule: true
   title: timers that Patroni overrides
   one: >-
     Patroni uses {used:and} instead, because it requires whole seconds, loop_wait + 2 * retry_timeout <= ttl,
@@ -1098,6 +1109,7 @@ timers-adjusted:
     values.
 lag-limit-too-small:
   severity: warning
+  rule: true
   title: a lag limit below Patroni's default
   one: >-
     A standby that lags by over {lag:byte|bytes} is not promoted, so under load there may be no failover.
@@ -1107,6 +1119,7 @@ lag-limit-too-small:
     position only once in a cycle. The simulated standbys keep up, so the figures do not show this.
 min-replicas-too-high:
   severity: warning
+  rule: true
   title: a master that cannot write after a failover
   one: >-
     After a failover the new master has {left:replica|replicas}, but needs {needed} to accept writes. {remedy}
@@ -1123,6 +1136,7 @@ not-simulated:
     on this election is inconclusive.
 session-too-short:
   severity: warning
+  rule: true
   title: a session that can expire unnoticed
   one: >-
     A session of {session:seconds} can expire before a partitioned server tells its client, so two clients may

@@ -89,7 +89,7 @@ class Finding:
     @property
     def is_broken_rule(self) -> bool:
         """Whether the settings break a rule of their protocol. The field `fix` has values that keep it."""
-        return "source" in self.fields and "fix" in self.fields
+        return catalogue()[self.code].is_rule
 
     @property
     def verdict(self) -> str:
@@ -110,9 +110,15 @@ class Finding:
 
         Raises:
             LookupError: The code is unknown, or a field is missing.
+            TypeError: A field has the wrong type.
         """
         finding = cls(saved["code"], dict(saved["fields"]), place=str(saved["place"]))
         str(finding)  # a damaged file must be refused when it is read, and not when it is shown
+        texts = finding.fields["set"] if finding.is_broken_rule else []
+        if finding.code == "fault-to-add":
+            texts = [finding.fields["command"]]
+        if not all(isinstance(text, str) for text in texts):
+            raise TypeError(f"{finding.code} has a command or a setting that is not text")
         return finding
 
     def as_dict(self) -> dict[str, Any]:

@@ -192,3 +192,14 @@ def test_a_search_without_time_finds_the_longer_lease_and_names_the_rest() -> No
     assert longer.settings == ("protocol.lease_duration=30s",)
     assert longer.failover_s == pytest.approx((17, 32), abs=2)
     assert ("protocol.renew_deadline=5s",) in [each.settings for each in diagnosis.untried]
+
+
+@pytest.mark.parametrize("damage", [{}, {"set": [1], "command": 1}], ids=["missing", "not text"])
+@pytest.mark.parametrize("code", ["unsafe-settings", "fault-to-add"])
+def test_saved_advice_is_refused_without_its_settings_or_command(code: str, damage: dict[str, Any]) -> None:
+    fields = {"notice": "a", "remedy": "b", "fault": "c", "duration": 1, "short": "d", "long": "e"}
+    saved = {"code": code, "place": "", "fields": fields | {"set": ["duration=1s"], "command": "leadersim"}}
+    Finding.from_dict(saved)
+
+    with pytest.raises((LookupError, TypeError)):
+        Finding.from_dict(saved | {"fields": fields | damage})
