@@ -13,7 +13,7 @@ from protocols.api import SECOND, BrokenRule
 from sim.cluster.topology import Topology
 from sim.errors import UserError
 from sim.scenario import Scenario
-from sim.schema.quantities import written_duration
+from sim.schema.quantities import flow_text, written_parameter
 
 
 def rules_broken_by(scenario: Scenario) -> list[BrokenRule]:
@@ -40,14 +40,5 @@ def finding_of(rule: BrokenRule, parameters: Any, spelled: Sequence[str] | None 
 def as_settings(parameters: Any, values: Mapping[str, Any]) -> tuple[str, ...]:
     """Return stored values of a protocol's parameters as `--set` takes them, such as `protocol.ttl=15s`."""
     units = {field.name: field.metadata["unit"] for field in fields(parameters)}
-    return tuple(f"protocol.{name}={_written(value, units[name])}" for name, value in values.items())
-
-
-def _written(value: Any, unit: str) -> str:
-    if unit == "duration":
-        return written_duration(value)
-    if unit == "duration_range":
-        return f"[{', '.join(map(written_duration, value))}]"
-    if unit == "flag":
-        return str(value).lower()
-    return f"{value:.3g}" if isinstance(value, float) else str(value)
+    written = {name: written_parameter(value, units[name]) for name, value in values.items()}
+    return tuple(f"protocol.{name}={flow_text(value)}" for name, value in written.items())

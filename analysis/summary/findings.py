@@ -21,7 +21,7 @@ UNTESTED = ("no-fault-struck", "first-leader-late", "ended-too-early", "nothing-
 UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
 """The broken rules that keep a configuration out of every ranking, unless its store checks fencing tokens."""
 _RULING_OUT = (*UNTESTED, *UNSAFE_SETTINGS, "stale-writes-pending")
-_SUBJECTS = ("name", "expected", "fault", "reason", "notice", "bound")
+SUBJECTS = ("name", "property", "fault", "notice", "bound")
 """The fields that tell apart findings which share a code, but are each about something else."""
 _SUMMED = {"fenced-split-brain": "rejected", "uncaught-exception": "count", "program-exited": "count"}
 """The fields that are totals over all runs. Any other field is that of the run with the finding's seed."""
@@ -57,7 +57,7 @@ def subject_of(finding: Finding) -> tuple[Any, ...]:
     if "property" in finding.fields:  # whether or not an assumption was broken
         return (finding.metric,)
     traceback = finding.detail if "exception" in finding.fields else ""
-    return finding.code, traceback, *(finding.fields.get(name) for name in _SUBJECTS)
+    return finding.code, traceback, *(finding.fields.get(name) for name in (*SUBJECTS, "expected", "reason"))
 
 
 def of_single_runs(runs: Runs) -> list[Finding]:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from analysis.answers import Finding, by_severity
 from analysis.grouping import group_by
+from analysis.summary.findings import SUBJECTS
 from analysis.summary.summary import Summary
 
 Names = Mapping[Summary, str]
@@ -16,9 +17,7 @@ Describe = Callable[[Sequence[Summary]], str]
 _SEPARATE_MAX = 3
 """A finding is repeated with the figures of up to this many scenarios or causes."""
 _NAMED_MAX = 4
-_SUBJECTS = ("name", "property", "fault", "notice", "bound")
-"""The fields that tell apart findings which share a code, but are each about something else."""
-_CAUSES = ("protocol", "bound", "exception", "message", "reason", "expected")
+_CAUSES = ("protocol", "exception", "message", "reason", "expected")
 """The further fields that are not figures, so that one finding cannot stand for another if they differ."""
 
 
@@ -38,7 +37,7 @@ def merged(names: Names, describe: Describe | None = None) -> list[Finding]:
     """
     owned = [(summary, finding) for summary in names for finding in summary.findings]
     found = []
-    for alike in group_by(owned, lambda pair: (pair[1].code, *map(pair[1].fields.get, _SUBJECTS))).values():
+    for alike in group_by(owned, lambda pair: (pair[1].code, *map(pair[1].fields.get, SUBJECTS))).values():
         variants = _variants(alike)
         for finding, source, owners in variants[:_SEPARATE_MAX]:
             placed = _placed(finding, owners, names, describe)

@@ -191,7 +191,7 @@ def _scaled(parameters: Any, field: Field[Any], factor: float) -> Any:
     value = getattr(parameters, field.name)
     if field.metadata["unit"] == "duration_range":
         return tuple(int(end * factor) for end in value)
-    return value * factor if field.metadata["unit"] == "ratio" else int(value * factor)
+    return round(value * factor, 9) if field.metadata["unit"] == "ratio" else int(value * factor)
 
 
 def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:

@@ -324,3 +324,28 @@ def written_duration(value_ns: float, unit: str | None = None, resolution_ns: in
     decimals = f".{rest_ns * SECOND // DURATIONS[unit]:09}".rstrip("0") if rest_ns else ""
     sign = "-" if rounded_ns < 0 else ""
     return f"{sign}{whole}{decimals}{unit}"
+
+
+def written_parameter(value: Any, unit: str) -> Any:
+    """Convert the stored value of a parameter to its form in a scenario: 50_000_000, "duration" -> "50ms".
+
+    `unit` is one of `protocols.api.Unit`. The result is a string, a number, a bool or a list of strings.
+    """
+    if unit == "duration_range":
+        return [written_duration(end) for end in value]
+    if unit == "file":
+        return value or ""
+    if unit == "rate":
+        return f"{SECOND / value:g}/s"
+    return written_duration(value) if unit == "duration" else value
+
+
+def flow_text(value: Any) -> str:
+    """Return a result of `written_parameter` in the flow style of YAML, as `--set` takes it.
+
+    >>> flow_text(["150ms", "300ms"]), flow_text(True)
+    ('[150ms, 300ms]', 'true')
+    """
+    if isinstance(value, list):
+        return f"[{', '.join(map(flow_text, value))}]"
+    return str(value).lower() if isinstance(value, bool) else str(value) or '""'

@@ -6,8 +6,8 @@ import pytest
 
 from analysis.formatting import format_duration, format_value, three_digits
 from analysis.measures.metrics import format_metric
-from leadersim._cli.commands.show import written
 from protocols.api import SECOND
+from sim.schema.quantities import written_parameter
 
 
 @pytest.mark.parametrize(
@@ -84,4 +84,4 @@ def test_metric_is_shown_in_its_unit(name: str, value: float | None, expected: s
 )
 def test_default_is_shown_as_a_scenario_writes_it(value: object, unit: str, expected: object) -> None:
     """It can be copied into a file."""
-    assert written(value, unit) == expected
+    assert written_parameter(value, unit) == expected

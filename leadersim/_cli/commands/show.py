@@ -23,7 +23,7 @@ from analysis.answers.catalogue import catalogue
 from analysis.grouping import group_by
 from analysis.measures.metrics import METRICS, anomaly_metric
 from leadersim._cli.output.console import Exit, color_option, json_of, rendered, say
-from protocols.api import SECOND, ParameterKind, has_effect, listed_fields
+from protocols.api import ParameterKind, has_effect, listed_fields
 from sim.errors import UserError
 from sim.file_kinds import FileKind, mismatch
 from sim.files import read_argument, text_of
@@ -310,11 +310,9 @@ def _one_line(text: str) -> str:
 
 def _yaml(value: Any) -> str:
     """Return a default in YAML flow style; None means that there is no default."""
-    if isinstance(value, list):
-        return f"[{', '.join(map(_yaml, value))}]"
-    if value is None:
-        return "required"
-    return str(value).lower() if isinstance(value, bool) else str(value) or '""'
+    from sim.schema.quantities import flow_text
+
+    return "required" if value is None else flow_text(value)
 
 
 # Protocols and workloads ----------------------------------------------------------------------------
@@ -352,43 +350,31 @@ def _component(spec: Any) -> Item:
 
 
 def _parameter(field: Field[Any]) -> Item:
+    from sim.schema.quantities import written_parameter
+
     unit, minimum = field.metadata["unit"], field.metadata["minimum"]
     minimum_unit = "duration" if unit == "duration_range" else unit  # it applies to both ends of a range
     return {
         "name": field.name,
         "unit": unit,
-        "default": None if field.default is MISSING else written(field.default, unit),
+        "default": None if field.default is MISSING else written_parameter(field.default, unit),
         "doc": field.metadata["doc"],
-        "minimum": None if minimum is None else written(minimum, minimum_unit),
+        "minimum": None if minimum is None else written_parameter(minimum, minimum_unit),
         "kind": field.metadata["kind"],
         "requires": field.metadata["requires"],
     }
 
 
 def _preset(spec: Any, preset: Any) -> Item:
+    from sim.schema.quantities import written_parameter
+
     units = {field.name: field.metadata["unit"] for field in listed_fields(spec.parameters)}
     settings = [
-        {"name": name, "value": written(setting.value, units[name]), "source": setting.source}
+        {"name": name, "value": written_parameter(setting.value, units[name]), "source": setting.source}
         for name, setting in preset.settings.items()
         if name in units
     ]
     return {"name": preset.name, "summary": preset.summary, "settings": settings}
-
-
-def written(value: Any, unit: str) -> Any:
-    """Convert the stored value of a parameter to its form in a scenario: 50_000_000, "duration" -> "50ms".
-
-    `unit` is one of `protocols.api.Unit`. The result is a string, a number, a bool or a list of strings.
-    """
-    from sim.schema.quantities import written_duration
-
-    if unit == "duration_range":
-        return [written_duration(end) for end in value]
-    if unit == "file":
-        return value or ""
-    if unit == "rate":
-        return f"{SECOND / value:g}/s"
-    return written_duration(value) if unit == "duration" else value
 
 
 def _setting_rows(parameters: Iterable[Item]) -> list[Row]:
