@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import cached_property
 from importlib.metadata import PackageNotFoundError, version
@@ -149,6 +149,11 @@ class Result(Run, Displayed):
     def close_up(self) -> list[Any]:
         """The messages around the most notable event, in the internal format of the timeline viewer."""
         return close_up(self.metrics, self.excerpt)
+
+    @cached_property
+    def _values(self) -> Mapping[str, Any]:
+        """The keys and values of the scenario, which a saved result has too. They are empty if unknown."""
+        return self.scenario.as_dict() if self.scenario else {}
 
     def __repr__(self) -> str:
         return f"<{self.name}, {self.protocol}, seed {self.seed}: {self.verdict.status}>"
@@ -344,6 +349,7 @@ class Result(Run, Displayed):
             "leadersim": installed_version(),
             **self.as_dict(),
             "replay": self.replay,
+            "values": self._values,
             "level": self.level,
             "drawn": self.drawn,
             "preconditions": [asdict(condition) for condition in self.preconditions],
@@ -445,7 +451,7 @@ def _with_sums(path: Path, records: list[Record], details: list[Record]) -> Resu
         return Result(records, details, tally, Costs(), accepted, level=_level(details), expect=None)
     try:
         sums = saved["sums"]
-        return Result(
+        result = Result(
             records,
             details,
             OperationTally.from_dict(sums["tally"]),
@@ -456,8 +462,10 @@ def _with_sums(path: Path, records: list[Record], details: list[Record]) -> Resu
             expect=_conditions(saved.get("expect")),
             notices=[*map(Finding.from_dict, saved.get("notices", ()))],
         )
+        result._values = dict(saved.get("values", {}))
     except (LookupError, TypeError, ValueError) as error:
         raise TraceError(f"{path}: not the result of a run: {error!r}") from error
+    return result
 
 
 def _saved_result(path: Path, records: Sequence[Record]) -> dict[str, Any]:

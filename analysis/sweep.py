@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -22,7 +21,7 @@ from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.results import results_of
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES as SUMMARY_TABLES
-from analysis.summary.summary import Candidate, Summary, with_seed
+from analysis.summary.summary import Candidate, Summary
 from analysis.summary.varied import NOT_VARIED, SETTINGS, SUFFIXES, Number, cells
 from analysis.verdict import judge
 from sim.errors import TraceError, UserError
@@ -269,13 +268,6 @@ def not_finished(finding: Finding) -> Conclusion:
 # Reading -----------------------------------------------------------------------------------------
 
 
-def _settings(result: Result) -> str:
-    """Return a text that is the same for runs that differ only in their seed, as far as that is known."""
-    if result.scenario is None:
-        return with_seed(result.replay, 0)
-    return json.dumps(result.scenario.as_dict() | {"seed": 0}, default=str)
-
-
 def _flat(value: Any, path: str = "") -> Iterator[tuple[str, str]]:
     """Yield the paths and values of the settings in a scenario. A list of plain values is one setting."""
     if isinstance(value, Mapping):
@@ -285,14 +277,6 @@ def _flat(value: Any, path: str = "") -> Iterator[tuple[str, str]]:
         yield from _flat(dict(enumerate(value)), path)
     elif path != "seed":
         yield path, json.dumps(value, default=str, ensure_ascii=False).replace('"', "")
-
-
-def _known_settings(values: Mapping[str, Any] | None, replay: str) -> set[tuple[str, str]]:
-    """Return the settings of a scenario. Of a saved run, only those in its replay command are known."""
-    if values:
-        return set(_flat(values))
-    arguments = re.findall(r"--set (?:'([^=']+)=([^']*)'|([^=\s]+)=(\S+))", replay)
-    return {(quoted or path, quoted_text or text) for quoted, quoted_text, path, text in arguments}
 
 
 class Variants:
@@ -329,10 +313,10 @@ class Variants:
     def of_run(self, result: Result, folder: Path | None = None) -> str:
         """Return the number of the next run. The runs in a `folder` are pooled only with each other."""
         name = result.name, result.protocol
-        key = folder, name, _settings(result)
+        settings = frozenset(_flat(result._values))
+        key = folder, name, settings
         # If a seed is repeated, the user's files have changed, or its run would be counted twice.
         if key not in self._pools or result.seed in self._pools[key][1]:
-            settings = _known_settings(result.scenario.as_dict() if result.scenario else None, result.replay)
             self._pools[key] = self.new([name], settings), set()
         number, seeds = self._pools[key]
         seeds.add(result.seed)
@@ -341,7 +325,7 @@ class Variants:
     def of_sweep(self, sweep: Sweep) -> dict[Summary, str]:
         """Return the number of each configuration of the next sweep."""
         names = {summary: (summary.scenario, summary.protocol) for summary in sweep.summaries}
-        settings = {each: _known_settings(sweep.scenarios.get(each), each.replay(0)) for each in names}
+        settings = {each: set(_flat(sweep.scenarios.get(each, {}))) for each in names}
         if sweep.results:  # it was gathered, so its configurations have nothing in common
             return {summary: self.new([name], settings[summary]) for summary, name in names.items()}
         return dict.fromkeys(names, self.new(names.values(), set.intersection(*settings.values())))
@@ -390,7 +374,7 @@ def gather(results: Sequence[Result]) -> Sweep:
             verdict = judge(run.metrics, run.preconditions, run.expect, among_many=True)
             summary.add(rows_of(run.metrics, verdict, METRICS, STORED[:-1]))
         by_summary[summary] = runs
-    scenarios = {summary: run.scenario.as_dict() for summary, (run, *_) in by_summary.items() if run.scenario}
+    scenarios = {summary: run._values for summary, (run, *_) in by_summary.items()}
     return Sweep(list(by_summary), scenarios=scenarios, results=by_summary)
 
 
