@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from bisect import bisect_right
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -239,13 +238,8 @@ def _stale_writes(facts: Facts) -> Iterator[Event]:
     places = {(record.node, record.term): record.made_at for record in reversed(located)}
     by_leadership = group_by(facts.stale_writes, attrgetter("node", "term"))
     for number, ((node, term), writes) in enumerate(by_leadership.items()):
-        effects = [f"{store_name(writes[0].resource)} accepted {counted(len(writes), 'write')}"]
+        effects = [f"{facts.start.store_name(writes[0].resource)} accepted {counted(len(writes), 'write')}"]
         if place := places.get((node, term)):
             effects.append(f"made at {place}")
         weight = inf if number < _ALIKE_MAX else SECOND
         yield Event(writes[0].at_ns, f"{node} wrote as a stale leader", tuple(effects), weight)
-
-
-def store_name(node: str) -> str:
-    """Return the user's name for a store. A default name such as r1 would not say what it is."""
-    return "the store" if re.fullmatch(r"[rs]\d+", node) else node

@@ -39,7 +39,7 @@ from analysis.formatting import (
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
-from analysis.summary.events import events_table, store_name
+from analysis.summary.events import events_table
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import explaining
 
@@ -241,7 +241,7 @@ def _in_own_names(finding: Finding, metrics: Metrics) -> str:
     if finding.code == "stale-write" and facts.stale_writes:
         writes = facts.stale_writes
         nodes = listed(list(dict.fromkeys(write.node for write in writes)))
-        accepted = f"{store_name(writes[0].resource)} accepted {counted(len(writes), 'write')}"
+        accepted = f"{facts.start.store_name(writes[0].resource)} accepted {counted(len(writes), 'write')}"
         return capitalised(f"{accepted} from {nodes}, which had already been replaced as leader.")
     is_overlap = finding.fields.get("property") == "exclusive_leadership"
     if facts.split_brain and (is_overlap or finding.code == "split-brain"):
