@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from sim.scenario import Scenario
 
 TRACES = ("trace.jsonl", "trace.parquet")
+_DEPTH_MAX = 64
 CLOSE_UP = "close-up.json"
 EVENTS_MAX = 10
 _FENCE = "Let the store check fencing tokens: --set workload.fenced=true"
@@ -462,10 +463,22 @@ def _with_sums(path: Path, records: list[Record], details: list[Record]) -> Resu
             expect=_conditions(saved.get("expect")),
             notices=[*map(Finding.from_dict, saved.get("notices", ()))],
         )
-        result._values = dict(saved.get("values", {}))
+        result._values = scenario_values(saved.get("values", {}))
     except (LookupError, TypeError, ValueError) as error:
         raise TraceError(f"{path}: not the result of a run: {error!r}") from error
     return result
+
+
+def scenario_values(saved: Any) -> dict[str, Any]:
+    """Return the saved values of a scenario. Raise ValueError if they are nested too deeply to be shown."""
+    values = dict(saved)
+    level: list[Any] = [values]
+    for _ in range(_DEPTH_MAX):
+        lists = [[*each.values()] if isinstance(each, dict) else each for each in level]
+        level = [item for each in lists if isinstance(each, list) for item in each]
+    if level:
+        raise ValueError("the scenario is nested too deeply")
+    return values
 
 
 def _saved_result(path: Path, records: Sequence[Record]) -> dict[str, Any]:

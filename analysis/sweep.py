@@ -16,13 +16,13 @@ from analysis.formatting import setting_name
 from analysis.grouping import group_by
 from analysis.measures.columns import KEY, RESULTS, Columns, Row, series, shown, with_columns
 from analysis.measures.metrics import METRICS
-from analysis.result import Result, read_run
+from analysis.result import Result, read_run, scenario_values
 from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.results import results_of
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES as SUMMARY_TABLES
 from analysis.summary.summary import Candidate, Summary
-from analysis.summary.varied import NOT_VARIED, SETTINGS, SUFFIXES, Number, cells
+from analysis.summary.varied import NOT_VARIED, NUMBER_MAX, SETTINGS, SUFFIXES, Number, cells
 from analysis.verdict import judge
 from sim.errors import TraceError, UserError
 from sim.file_kinds import run_folders
@@ -399,15 +399,18 @@ def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
             f"{folder}: some of its files contain the same runs; run the sweep with --resume to repair it"
         )
     try:
-        scenarios = {_summary(each): dict(each["values"]) for each in description["configurations"]}
+        scenarios = {
+            _summary(each): scenario_values(each["values"]) for each in description["configurations"]
+        }
         summaries, purpose, goal = list(scenarios), description["purpose"], description["goal"]
         owners, planned = [summaries[part.configuration] for part in parts], int(description["planned"])
         notices = [*map(Finding.from_dict, description["notices"])]
         if purpose not in get_args(Purpose) or split_percentile(goal)[0] not in METRICS or not summaries:
             raise ValueError(purpose, goal)
-        if len({tuple(cells(each.varied, each.numbers)) for each in summaries}) > 1:
+        columns = [cells(each.varied, each.numbers) for each in summaries]
+        if len({(*each, *map(type, each.values())) for each in columns}) > 1:
             raise ValueError("the configurations vary different settings")
-    except (LookupError, TypeError, ValueError, AttributeError) as error:
+    except (LookupError, TypeError, ValueError, AttributeError, OverflowError) as error:
         path = folder / sweep_files.DESCRIPTION
         raise TraceError(f"{path}: not the description of a sweep: {error!r}") from error
     for owner, part in zip(owners, parts, strict=True):
@@ -426,7 +429,7 @@ def _summary(described: Mapping[str, Any]) -> Summary:
     scenario, protocol, replay = (str(described[key]) for key in ("scenario", "protocol", "replay"))
     notices = map(Finding.from_dict, described["notices"])
     numbers = {path: Number(*number) for path, number in described["numbers"].items()}
-    if not all(isinstance(value, int | float) and unit in SUFFIXES for value, unit in numbers.values()):
+    if not all(abs(value) < NUMBER_MAX and unit in SUFFIXES for value, unit in numbers.values()):
         raise ValueError("invalid number")
     saved = described["candidate"]
     timeouts, own = (

@@ -399,7 +399,7 @@ def _model_limits(summaries: Sequence[Summary], where: Callable[[Sequence[Summar
     for summary in summaries:
         for finding in summary.findings:
             if finding.code == MODEL_LIMIT:
-                by_limit.setdefault(finding.fields["notice"], []).append(summary)
+                by_limit.setdefault(str(finding.fields["notice"]), []).append(summary)
     yield from (f"Limit of the model for {where(some)}: {limit}" for limit, some in by_limit.items())
 
 

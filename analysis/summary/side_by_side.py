@@ -37,7 +37,7 @@ def merged(names: Names, describe: Describe | None = None) -> list[Finding]:
     """
     owned = [(summary, finding) for summary in names for finding in summary.findings]
     found = []
-    for alike in group_by(owned, lambda pair: (pair[1].code, *map(pair[1].fields.get, SUBJECTS))).values():
+    for alike in group_by(owned, lambda pair: _subject(pair[1])).values():
         variants = _variants(alike)
         for finding, source, owners in variants[:_SEPARATE_MAX]:
             placed = _placed(finding, owners, names, describe)
@@ -63,6 +63,11 @@ def _variants(alike: Sequence[tuple[Summary, Finding]]) -> list[_Variant]:
             variants.append(same := _Variant(worst, source, []))
         same.owners.extend(summary for summary, _ in pairs)
     return variants
+
+
+def _subject(finding: Finding) -> str:
+    """Return what a finding is about. It is text, because the fields of a saved one may not be hashable."""
+    return repr([finding.code, *map(finding.fields.get, SUBJECTS)])
 
 
 def _cause(finding: Finding) -> str:

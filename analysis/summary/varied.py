@@ -17,6 +17,8 @@ SUFFIXES = {
 SETTINGS = "settings"
 """The varied setting that tells apart results which come from separate calls. Its values name themselves."""
 NOT_VARIED = "not varied"
+NUMBER_MAX = 2**63
+"""No column can hold an integer of this size."""
 
 
 class Number(NamedTuple):

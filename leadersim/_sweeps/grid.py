@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from analysis.answers import Finding
 from analysis.grouping import group_by
 from analysis.summary.summary import Candidate, Summary
-from analysis.summary.varied import Number, cells
+from analysis.summary.varied import NUMBER_MAX, Number, cells
 from leadersim import _replay_command as replay
 from leadersim._arguments import Choice, Source, parsed
 from protocols.api import SECOND
@@ -255,7 +255,7 @@ def _numbers(path: str, texts: Sequence[str]) -> dict[str, Number]:
 
 def _number(value: Any) -> Number | None:
     if isinstance(value, int | float):
-        return Number(value) if abs(value) < 2**63 else None
+        return Number(value) if abs(value) < NUMBER_MAX else None
     for unit, read in _QUANTITIES.items():
         with suppress(ValueError):
             return Number(read(value), unit)

@@ -13,7 +13,7 @@ import pytest
 import leadersim
 from leadersim._sweeps import plan
 from leadersim.config import LockServer, Raft
-from leadersim.errors import UserError
+from leadersim.errors import TraceError, UserError
 from protocols import registry
 from tests.support.program import leadersim as command
 
@@ -159,3 +159,24 @@ def test_a_wrong_protocol_option_is_refused(argument: str, folder: Path) -> None
     done = command("run", "toy.yaml", "--protocol", argument, folder=folder)
 
     assert (done.returncode, "--protocol" in done.stderr) == (2, True)
+
+
+@pytest.mark.parametrize(
+    "damage",
+    [
+        {"numbers": {"network.latency": [float("nan"), "seconds"]}},
+        {"numbers": {"network.latency": [1, "seconds"]}},  # the other configuration has a float
+        {"candidate": {"timeouts": {"ttl": 10**400}}},
+        {"values": json.loads('{"a":' * 400 + "1" + "}" * 400)},
+    ],
+    ids=["not a number", "another type", "too large", "too deep"],
+)
+def test_a_saved_sweep_with_impossible_values_is_refused(damage: dict[str, Any], tmp_path: Path) -> None:
+    leadersim.sweep(TOY, seeds=1, vary={"network.latency": ["1ms", "2ms"]}, jobs=1, out=tmp_path / "out")
+    description = tmp_path / "out" / "sweep.json"
+    saved = json.loads(description.read_text())
+    saved["configurations"][0] |= damage
+    description.write_text(json.dumps(saved))
+
+    with pytest.raises(TraceError):
+        leadersim.read(tmp_path / "out")
