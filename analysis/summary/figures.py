@@ -395,6 +395,7 @@ def _failovers(runs: Runs) -> Iterable[str]:
     return _listed(changes, "failover_time") if exceeds_downtime and has_slow_failover(runs) else []
 
 
+DOWNTIME = Figure("downtime", _downtime, _downtime_lines, _downtime_columns)
 FIGURES = (
     Figure("election time", _elections, _election_lines, _election_columns),
     Figure(
@@ -403,7 +404,7 @@ FIGURES = (
         _split_brain_lines,
         lambda _: [Compared("split\nbrain", _split_brain_cell, essential=True)],
     ),
-    Figure("downtime", _downtime, _downtime_lines, _downtime_columns),
+    DOWNTIME,
     Figure("failover time", _failovers, _change_lines, _change_columns),
     Figure("writes", _writes, _write_lines, _write_columns),
     Figure("workload", _anomalies),  # for many runs, anomalies are among the writes and the `harm_columns`

@@ -9,7 +9,7 @@ from textwrap import wrap
 from analysis.answers import Block, Column, Paragraph, Table
 from analysis.formatting import format_seconds
 from analysis.measures.distribution import Distribution
-from analysis.summary.figures import FIGURES, Compared, harm_columns, has_partial_outages
+from analysis.summary.figures import DOWNTIME, FIGURES, Compared, harm_columns, has_partial_outages
 from analysis.summary.goal import Goal
 from analysis.summary.runs import Runs
 from sim.trace.expectation import PERCENTILES
@@ -25,7 +25,7 @@ def figures(runs: Runs) -> list[Block]:
 
 
 def _of_one_run(runs: Runs) -> Table:
-    downtime_first = sorted(FIGURES, key=lambda figure: figure.label != "downtime")
+    downtime_first = sorted(FIGURES, key=lambda figure: figure is not DOWNTIME)
     rows = [
         ["" if number else figure.label, line]
         for figure in downtime_first
