@@ -115,7 +115,7 @@ def test_a_narrow_terminal_has_one_table_and_a_verbose_one_every_column(sweep: S
 @pytest.mark.parametrize("others", [[], rival(9)], ids=["safe", "unsafe"])
 def test_the_plot_says_which_figure_a_limit_of_the_model_affects(others: list[Record]) -> None:
     limited = at("etcd", 1, [*failover(S), *others])
-    limited._notices = [Finding("model-limit", {"notice": "Elections are too rare."})]
+    limited._notices = (Finding("model-limit", {"notice": "Elections are too rare."}),)
     figure = plots.comparison(Sweep([limited, at("raft", 1, failover(S))])).figure
 
     assert any("etcd: Elections are too rare." in text.get_text() for text in figure.texts)

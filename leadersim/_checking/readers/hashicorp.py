@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from leadersim._checking.election import FileSetting
+from leadersim._checking.election import FileSetting, Unit
 from leadersim._checking.readers.documents import UNKNOWN, ConfigDocument, ConfigNode, replicas
 from leadersim._checking.readers.draft import Draft, value_of
 from leadersim._checking.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, basename, in_file
@@ -21,8 +21,11 @@ OTHER_LOCKS = ("dynamodb", "etcd", "gcs", "mysql", "postgresql", "spanner", "zoo
 
 _HCL = "{name} = {value}"
 _NO_PRE_VOTE = "raft_prevote_disabled"
-_AUTOPILOT = {("autopilot", "cleanup_dead_servers"): "flag", ("autopilot", "min_quorum"): "count"}
-_OPTIONAL = {
+_AUTOPILOT: dict[tuple[str, ...], Unit] = {
+    ("autopilot", "cleanup_dead_servers"): "flag",
+    ("autopilot", "min_quorum"): "count",
+}
+_OPTIONAL: dict[str, dict[tuple[str, ...], Unit]] = {
     "consul": {(_NO_PRE_VOTE,): "flag", ("leave_on_terminate",): "flag", **_AUTOPILOT},
     "nomad": _AUTOPILOT,
     "vault": {},
