@@ -225,9 +225,13 @@ def _shape(kind: str) -> tuple[type, frozenset[str], frozenset[str], dict[str, A
 
 
 def _tuples(hint: Any, value: Any) -> Any:
-    """Convert JSON lists to tuples where the type hint requires it."""
-    if get_origin(hint) is tuple and isinstance(value, list):
+    """Convert JSON lists to tuples where the type hint requires it. Raise TypeError if they do not fit it."""
+    if get_origin(hint) is tuple:
         inner: Sequence[Any] = get_args(hint)
+        if not isinstance(value, list):
+            raise TypeError(f"found {type(value).__name__} instead of a list")
+        if inner[-1] is not ... and len(value) != len(inner):
+            raise TypeError(f"found a list of {len(value)} items instead of {len(inner)}")
         return tuple(_tuples(inner[0], item) for item in value)
     if hint is str and type(value) is not str:
         raise TypeError(f"found {type(value).__name__} in a list of strings")

@@ -266,6 +266,14 @@ def test_a_file_that_is_no_trace_or_newer_is_refused(tmp_path: Path, content: by
     assert _error(path).startswith(f"{path}{message}")
 
 
+@pytest.mark.parametrize("pair", [("name",), 5])
+def test_a_pair_that_is_none_is_refused(tmp_path: Path, pair: Any) -> None:
+    path = tmp_path / "x.jsonl"
+    write_jsonl(path, [SAMPLE[0], RunEnded(1, "duration", deviations=(pair,))])
+
+    assert _error(path).startswith(f"{path}:3: RunEnded")
+
+
 @pytest.mark.parametrize("name", ["none.jsonl", "none.parquet"])
 def test_a_file_that_is_not_there_is_a_user_error(tmp_path: Path, name: str) -> None:
     assert "No such file" in _error(tmp_path / name)
