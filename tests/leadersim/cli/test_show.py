@@ -256,6 +256,7 @@ def test_dry_run_names_good_and_bad_files(monkeypatch: pytest.MonkeyPatch, capsy
         return FakeScenario()
 
     monkeypatch.setattr("leadersim._loading.load", load)
+    monkeypatch.setattr("leadersim._loading.notices_of", lambda scenario: ())
     monkeypatch.setattr("sim.run.topology_of", lambda scenario: scenario)
     monkeypatch.setattr("sim.run.build", lambda layout, seed: None)
 
