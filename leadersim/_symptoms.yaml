@@ -18,12 +18,13 @@ Kubernetes:
       - &starved The pod was paused, or throttled by its CPU limit. See container_cpu_cfs_throttled_periods_total.
     remedy: &longer-timers >-
       Longer timers hide a short stall of the API server, but slow down every failover. These figures are for two replicas. The command
-      below prints the timers to set in your manifest; give it the length of your longest stall.
+      below prints the timers to set in your manifest; give it the length of your longest stall. If the server refused connections, require
+      coordinator_outage instead.
     table: &timers
       - ["lease, deadline, retry", survives a stall under, failover (p99)]
       - ["15 s, 10 s, 2 s", 10 s, 21 s]
       - ["30 s, 25 s, 2 s", 25 s, 36 s]
-    check: &check-outage deploy.yaml --require 'survives.coordinator_outage >= 20s'
+    check: &check-stall deploy.yaml --require 'survives.coordinator_hang >= 20s'
 
   lease-timeout:
     summary: a request for the Lease had no reply in time
@@ -55,7 +56,7 @@ Kubernetes:
       - *starved
     remedy: *longer-timers
     table: *timers
-    check: *check-outage
+    check: *check-stall
 
   lease-unreachable:
     summary: the connection to the API server failed
@@ -70,7 +71,7 @@ Kubernetes:
     remedy: >-
       With a renewDeadline of 10 s and a retryPeriod of 2 s, the leader survives refused connections for under 8 s. If the only API
       server takes longer to restart, run several, or lengthen the timers.
-    check: *check-outage
+    check: deploy.yaml --require 'survives.coordinator_outage >= 20s'
 
   lease-etcd-error:
     summary: the API server answered, but etcd failed
@@ -400,6 +401,19 @@ ZooKeeper:
       - If the session id is 0x0, the client has never connected. Check the address and the firewall.
     remedy: A longer session timeout hides short stalls, but slows down every failover. The servers limit it to maxSessionTimeout.
     see: [zookeeper-slow-fsync]
+
+  zookeeper-session-lost:
+    summary: a client's session has ended
+    messages: ["State change: LOST", Session expired event received, Session timeout has elapsed while SUSPENDED]
+    meaning: >-
+      The servers have expired the client's session, or Curator has given it up after a session timeout without a connection. Its
+      ephemeral znodes are gone or soon will be, so it no longer leads, and another client may have taken over before this line.
+    causes:
+      - The client paused for longer than the session timeout. See its garbage collection log, and the machine's swapping.
+      - The client reached no server for so long. Look for "have not heard from server" just before.
+      - The servers had no quorum for so long. Did other clients lose their sessions at the same time?
+    remedy: A longer session timeout hides longer stalls, but slows down every failover. Only fencing stops a late write.
+    see: [zookeeper-silence]
 
   zookeeper-slow-fsync:
     summary: this server's disk stalled

@@ -645,7 +645,7 @@ fault-to-add:
 best-at-edge:
   severity: note
   title: the edge of the grid
-  one: The best {parameter} is the {edge} that was tried, so a value beyond it may be better still.
+  one: The best {parameter} is the {edge} that was tried, so nothing is known of values beyond it.
   about: The figure that is minimised was still falling at the end of the values in `--vary`.
 limits-of-advice:
   severity: note
@@ -1078,6 +1078,13 @@ timeout-below-ten-round-trips:
     The guide to tuning etcd asks for ten round trips, to allow for the variance of a real network, and the Raft paper
     (§5.6) for an order of magnitude. With less, a few lost packets cause an election. A simulation of a steady
     network does not show that. The round trip is the median between the two members that are furthest apart.
+timeout-below-round-trip:
+  severity: warning
+  rule: true
+  title: a timeout below one round trip
+  one: >-
+    No reply can arrive within the {name} of {timeout:seconds}, because a round trip takes {rtt:seconds}. {remedy}
+  about: The contenders give up their requests before the answer can arrive. The default suits a local network.
 heartbeat-below-half-round-trip:
   severity: warning
   rule: true

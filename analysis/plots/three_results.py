@@ -33,6 +33,7 @@ from analysis.plots.style import (
 )
 from analysis.summary.dimensions import Dimension, described, differing, dimensions, joined
 from analysis.summary.figures import availability_title
+from analysis.summary.layout import on_slow_requests
 from analysis.summary.results import Spread, election_time, per_run, warnings_of
 from analysis.summary.summary import Summary
 from analysis.summary.varied import SETTINGS
@@ -57,6 +58,7 @@ _UNSAFE: Any = {
     "color": ANOMALY,
     "linestyle": "",
 }
+_RULED_OUT: Any = _UNSAFE | {"marker": "s", "color": SOFT}
 _AXIS_UNITS: dict[str, dict[str, float]] = {
     # For each unit of a setting, the units in which an axis can show it, from the smallest, with their sizes.
     "": {"": 1},
@@ -84,8 +86,8 @@ def comparison(source: Source, x: str | None = None) -> Axes:
 
     The lines show the median election time, and the mean split brain and availability of a run. Bands or bars
     reach from the lowest to the highest value of any run. A red ring marks an unsafe configuration in every
-    panel. An arrow marks a lower bound, where a run ended before the measured duration did. What was not
-    measured leaves a gap, and is named in a note.
+    panel, and a grey square one that is ruled out for another reason. An arrow marks a lower bound, where a
+    run ended before the measured duration did. What was not measured leaves a gap, and is named in a note.
 
     Values that are not single quantities, such as ranges, are shown in their given order, and not connected.
     Without a varied setting, the x axis has the scenarios or the protocols. Each combination of further
@@ -292,6 +294,8 @@ def _draw_panel(ax: Axes, panel: _Panel, shown: Sequence[Summary], axis: _Axis, 
             points.append((x, y, low, high))
             if own[text].unsafe:
                 ax.plot(x, y, label="unsafe", zorder=4, clip_on=False, **_UNSAFE)
+            elif own[text].disqualification:
+                ax.plot(x, y, label="ruled out", zorder=4, clip_on=False, **_RULED_OUT)
             if spread.highest.censored:
                 top = y if spread.typical.censored else high
                 ax.annotate("↑", (x, top), (0, 5), textcoords="offset points", ha="center", size=13)
@@ -343,6 +347,8 @@ def _legend(summaries: Sequence[Summary], lines: Dimension, axis: _Axis) -> list
     ]
     if any(summary.unsafe for summary in summaries):
         handles.append(Line2D([], [], label="unsafe", **_UNSAFE))
+    if any(summary.disqualification and not summary.unsafe for summary in summaries):
+        handles.append(Line2D([], [], label="ruled out", **_RULED_OUT))
     return handles
 
 
@@ -367,6 +373,7 @@ def _notes(summaries: Sequence[Summary], panels: Sequence[_Panel], axis: _Axis) 
         yield f"Unsafe, because of {listed(list(titles), 'or')}: {where(unsafe)}."
     if any(summary.runs_with("split_brain_time") for summary in summaries):
         yield "Split brain can raise the availability, since clients of either leader count as served."
+    yield from on_slow_requests(summaries)
     yield from _caveats(summaries, where)
     yield from _model_limits(summaries, where)
     spreads = [panel.spread(summary) for panel in panels for summary in summaries]
@@ -416,7 +423,7 @@ def _unmeasured(summaries: Sequence[Summary], where: Callable[[Sequence[Summary]
     if partly:
         yield f"The election time covers only the runs that had a leader change to time: {where(partly)}."
     if any(len(summary.times("election_time")) > 1 for summary in summaries):
-        yield "Where leaders changed in several ways, the median is that of the slowest."
+        yield "Where leaders changed in several ways, the median is that of the slowest frequent one."
     if errors := sum(bool(run["error"]) for summary in summaries for run in summary.rows("runs")):
         total = counted(sum(summary.runs for summary in summaries), "run")
         yield f"Left out: {errors:,} of {total}, which ended with an error."

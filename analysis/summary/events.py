@@ -79,12 +79,12 @@ def events(facts: Facts, brief: bool = False) -> list[Event]:
         during = (each for each in _outages_during(change, facts) if each.leader_change)
         own = next((untold.pop(each.from_ns) for each in during if each.from_ns in untold), None)
         event = _leader_change(change, facts, own, brief)
-        # The times count from the onset, which may be a last contact well before the fault.
-        margin_ns = _NEGLIGIBLE * change.election.value * SECOND
+        fault = change.fault or (own.fault if own else None)
         if interruption := interruptions.pop((change.old.node, change.onset_ns), None):
             found.append(replace(event, what=_interruption(interruption).what))
-        elif change.fault and 0 <= change.fault.at_ns - change.onset_ns <= margin_ns:
-            by_fault[id(change.fault)].append(event)
+        # The onset may be a last contact well before the fault. An effect is never told before its cause.
+        elif fault and fault.at_ns >= change.onset_ns:
+            by_fault[id(fault)].append(event)
         else:
             found.append(event)
     for outage in untold.values():
@@ -159,6 +159,8 @@ def _other_time(change: LeaderChange, outage: Outage | None) -> list[str]:
     name, time = "election time", change.election
     if change.planned:
         name, time = "handover time", change.failover
+    elif change.from_last_contact and change.onset_ns == change.last_contact_ns:
+        name = "election time since the last contact"
     downtime_ns = outage.downtime_ns if outage else 0
     if time.censored or isclose(time.value * SECOND, downtime_ns, rel_tol=_NEGLIGIBLE):
         return []

@@ -288,14 +288,15 @@ def _mean(title: str, metric: str) -> Compared:
     return Compared(title, Goal(metric).text, Goal(metric))
 
 
-def _percentile(title: str, metric: str, name: str) -> Compared:
-    return Compared(f"{title} {name}", partial(_time, metric, name), Goal(metric, name))
+def _typical(title: str, metric: str) -> Compared:
+    return Compared(f"{title} p50", lambda runs: format_observed(runs.typical(metric)), essential=True)
 
 
 def _election_columns(compared: Sequence[Runs]) -> list[Compared]:
+    metric = "election_time"
     tail = "p99" if min(runs.runs for runs in compared) >= PERCENTILES["p99"][1] else "max"
-    median, slow = (_percentile("election\ntime", "election_time", name) for name in ("p50", tail))
-    return [median._replace(essential=True), slow]
+    slow = Compared(f"election\ntime {tail}", partial(_time, metric, tail), Goal(metric, tail))
+    return [_typical("election\ntime", metric), slow]
 
 
 def _downtime_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
@@ -307,9 +308,9 @@ def _downtime_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
 
 def _change_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
     if any(map(has_slow_failover, compared)):
-        yield _percentile("failover\ntime", "failover_time", "p50")._replace(essential=True)
+        yield _typical("failover\ntime", "failover_time")
     if any(runs.times("handover_time") for runs in compared):
-        yield _percentile("handover\ntime", "handover_time", "p50")._replace(essential=True)
+        yield _typical("handover\ntime", "handover_time")
     yield Compared("longest\noutage", partial(_time, "longest_outage", "max"))
 
 

@@ -124,9 +124,15 @@ def incident_page(
         ),
     ]
     subject = [*(each for each in answer.subject if not each.minor), Paragraph(_SIMULATION, minor=True)]
-    warnings = [finding for finding in answer.listed if finding.is_serious and not _is_harm(finding)]
+    warnings = [finding for finding in answer.listed if _qualifies_the_page(finding)]
     conclusion = answer.conclusion and _conclusion(answer.conclusion, metrics, analysis)
     return Answer(answer.title, subject, (), blocks, warnings, conclusion, picture=picture)
+
+
+def _qualifies_the_page(finding: Finding) -> bool:
+    """Return whether a finding is a warning about this run, rather than about what else might happen."""
+    is_hypothetical = finding.is_broken_rule or finding.code == "safety-not-guaranteed"
+    return finding.is_serious and not (_is_harm(finding) or is_hypothetical)
 
 
 def _conclusion(verdict: Conclusion, metrics: Metrics, analysis: Analysis | None) -> Conclusion:

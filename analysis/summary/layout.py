@@ -7,8 +7,9 @@ from statistics import fmean
 from textwrap import wrap
 
 from analysis.answers import Block, Column, Paragraph, Table
-from analysis.formatting import format_seconds
+from analysis.formatting import format_seconds, listed
 from analysis.measures.distribution import Distribution
+from analysis.measures.timeline import OutageReason
 from analysis.summary.figures import DOWNTIME, FIGURES, Compared, harm_columns, has_partial_outages
 from analysis.summary.goal import Goal
 from analysis.summary.runs import Runs
@@ -109,15 +110,25 @@ def _comparison_legend(summaries: Sequence[Runs]) -> Iterator[str]:
         period = format_seconds(max(periods))
         yield f"Downtime and availability are means over runs of up to {period}, from their first leader on."
         yield "Downtime adds up all outages of a run."
+    yield from on_slow_requests(summaries)
     if any(summary.runs_with("split_brain_time") for summary in summaries):
         yield "Split brain is given as the share of the runs that had any."
     if any(map(has_partial_outages, summaries)):
         yield "Downtime is that of the average client; some were not served for longer."
     if any(len(summary.times("election_time")) > 1 for summary in summaries):
-        yield "Where leaders changed in several ways, the times are those of the slowest."
+        yield "Where leaders changed in several ways, p50 is that of the slowest frequent one."
     if any(row["blocked_s"] for summary in summaries for row in summary.rows("leader_changes")):
         yield "Some election times include time in which no election was possible."
     yield from _on_safety(summaries)
+
+
+def on_slow_requests(summaries: Sequence[Runs]) -> Iterator[str]:
+    """Yield a sentence if some downtime depends on the scenario's `client_timeout`."""
+    slow = (OutageReason.STALLED.value, OutageReason.FAILING.value)
+    affected = [runs for runs in summaries if any(row["reason"] in slow for row in runs.rows("outages"))]
+    if timeouts := sorted({runs.setting("timeout_s") for runs in affected}):
+        limits = listed([*map(format_seconds, timeouts)], "or")
+        yield f"Some downtime is due to requests that failed or took longer than client_timeout ({limits})."
 
 
 def _on_safety(summaries: Sequence[Runs]) -> Iterator[str]:

@@ -22,7 +22,7 @@ class Spread(NamedTuple):
 
 def election_time(runs: Runs) -> Spread | None:
     """Return the median and the range of the election times, or None if no leader had to be replaced."""
-    median, longest = (runs.percentile("election_time", name) for name in ("p50", "max"))
+    median, longest = runs.typical("election_time"), runs.percentile("election_time", "max")
     if median is None or longest is None:
         return None
     return Spread(median, min(row.observations[0].value for row in runs.times("election_time")), longest)

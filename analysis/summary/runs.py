@@ -185,6 +185,18 @@ class Runs:
         """
         return largest(self.times(metric) if metric in TIMES else [self.distribution(metric)], name)
 
+    def typical(self, metric: str) -> Observed | None:
+        """Return the median of a time after the slowest of the frequent causes, or None if there is none.
+
+        A cause is frequent if it occurs in at least half as many runs as any other. `percentile` also counts
+        rare ones, so that a single run can decide it.
+
+        Args:
+            metric: "election_time", "failover_time" or "handover_time".
+        """
+        most = max((row.runs for row in self.times(metric)), default=0)
+        return largest([row for row in self.times(metric) if 2 * row.runs >= most], "p50")
+
     def times(self, metric: str) -> list[Distribution]:
         """Return the distribution of a time in each line of `by_fault`.
 

@@ -354,8 +354,8 @@ class Summary(Runs, Displayed):
 
     def _steps(self) -> Iterator[Step]:
         deciding, replay = self.deciding, self.replay(self.worst_seed)
-        # A scenario that expects harm would fail once that is gone.
-        if self.status != "unsafe_as_expected":
+        # Beside harm, this would seem to be its remedy. The warning of the rule has the values too.
+        if self.status == "pass":
             settings = (each for rule in self._notices if rule.is_broken_rule for each in rule.fields["set"])
             if flags := " ".join(f"--set {shlex.quote(each)}" for each in dict.fromkeys(settings)):
                 yield Step("fix", f"Keep to the rules of {self.protocol}: {flags}")

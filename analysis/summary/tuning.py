@@ -20,6 +20,7 @@ from analysis.summary.goal import Goal
 from analysis.summary.summary import Summary
 
 LEADERS_LOST = Goal("leadership_lost")
+_MESSAGES = Goal("messages_per_second")
 
 
 class Untested(NamedTuple):
@@ -122,7 +123,7 @@ class Tuning:
             yield Finding("less-stable", stability, place=self.name(best))
         yield from self._edges(best)
         rate = 1 - 0.05 ** (1 / best.runs)  # the one-sided 95 % bound, about 3 / runs
-        yield Finding("limits-of-advice", {"count": best.runs, "rate": rate})
+        yield Finding("limits-of-advice", {"count": best.runs, "rate": rate}, place=self.name(best))
         if best.setting("fencing") == "unfenced":
             yield Finding("unfenced-store")
 
@@ -147,6 +148,7 @@ class Tuning:
         if tied:
             sentences.append(f"There is no significant difference to {listed([*map(self.name, tied)])}.")
         sentences += [self._against(best, other) for other in self._alternatives(best)]
+        sentences += self._on_messages(best)
         if _is_longer_than_own(best) and not best.times("failover_time"):
             sentences.append("A longer timeout also delays a failover, which these runs did not measure.")
         if faults := best.candidate.faults:
@@ -154,6 +156,13 @@ class Tuning:
         else:
             sentences.append("The scenario has no faults.")
         return " ".join(sentences)
+
+    def _on_messages(self, best: Summary) -> Iterator[str]:
+        """Yield a sentence if the best setting sends far more messages than another, which no goal counts."""
+        quietest = min(self.ranked, key=lambda each: _MESSAGES.value(each) or 0)
+        ours, theirs = _MESSAGES.value(best), _MESSAGES.value(quietest)
+        if ours and theirs and ours >= 2 * theirs:
+            yield f"It sends {ours / theirs:.1f} times as many messages as {self.name(quietest)}."
 
     def _alternatives(self, best: Summary) -> list[Summary]:
         """Return the scenario's own settings, and the next better and the next worse by the goal."""

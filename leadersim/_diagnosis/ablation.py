@@ -334,6 +334,8 @@ def _mitigations(
     """Return the first two candidates with which no run fails, how many were tried, and those left."""
     end_s, scenario = work_s() + budget_s, from_dict(case)
     fences = [each.settings for each in fence(scenario)]
+    if reruns.signature.period_ns:  # fencing shortens no outage
+        candidates = [each for each in candidates if each.settings not in fences]
     effective: dict[Mitigation, int] = {}
     tried: set[tuple[str, ...]] = set()
     untried = []

@@ -11,13 +11,14 @@ from dataclasses import Field, dataclass, fields, replace
 from typing import Any
 
 from analysis.answers import Severity
-from analysis.formatting import format_seconds, listed
+from analysis.formatting import format_duration, format_seconds, listed
 from analysis.measures.timeline import OutageReason
 from analysis.result import Result
 from analysis.summary.findings import UNSAFE_SETTINGS, UNTESTED
 from leadersim._loading import load
 from leadersim._rules import as_settings, rules_broken_by
-from leadersim._runner.trials import median_failover_s, timeout_ns
+from leadersim._runner.single import run
+from leadersim._runner.trials import deposing_ns, median_failover_s, timeout_ns
 from protocols.api import (
     Assumptions,
     ParameterKind,
@@ -42,6 +43,9 @@ class Mitigation:
         settings: Each change as `--set` takes it, such as `protocol.ttl=15s`. Most have only one.
         cost: The drawback of the change, in words. It includes the failover times, once they are measured.
         delays_failover: Whether it lengthens a timeout.
+        hastens_failover: Whether it shortens a timeout.
+        remaining: The titles of the harms that the user's run still has with it. `priced` finds them.
+        outage_s: The longest outage of that run, in seconds, or None if it did not end.
         is_likely: Whether it suits what happened so well that it is tried even if time is short.
         failover_s: The median failover time after a failure of the leader's machine, in seconds, without and
             with the change. It is None until `priced` has measured it.
@@ -50,6 +54,9 @@ class Mitigation:
     settings: tuple[str, ...]
     cost: str
     delays_failover: bool = False
+    hastens_failover: bool = False
+    remaining: tuple[str, ...] = ()
+    outage_s: float | None = None
     is_likely: bool = False
     failover_s: tuple[float, float] | None = None
 
@@ -65,6 +72,7 @@ class Mitigation:
 HALF, TWICE = 0.5, 2
 _LONGER = (2, 3, 4, 6, 8)
 """The factors by which a timeout may be lengthened."""
+_SHORTER = (0.25, HALF, 0.7)
 _UNKNOWN = "not known"
 _GIVES_UP_SOONER = "a shorter loss of contact makes a healthy leader give up"
 _LONGER_FAULTS = "longer faults can still cause this"
@@ -76,7 +84,7 @@ STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
     ("poll", HALF, "more messages"),
     ("safeguard", 1, _UNKNOWN),
     ("renew_deadline", HALF, _GIVES_UP_SOONER),
-    ("election_timeout", HALF, "a shorter delay starts an election"),
+    ("election_timeout", HALF, "a leader that is merely slow is replaced sooner"),
     ("lease", HALF, _GIVES_UP_SOONER),
 )
 
@@ -92,6 +100,7 @@ def mitigations(scenario: Scenario, needed: Collection[int] = ()) -> list[Mitiga
         *_fixes(scenario),
         *_changes(scenario),
         *_longer_timeouts(scenario, needed),
+        *_shorter_timeouts(scenario),
         *_longer_pauses(scenario),
         *fence(scenario),
     )
@@ -102,15 +111,23 @@ def mitigations(scenario: Scenario, needed: Collection[int] = ()) -> list[Mitiga
 
 
 def priced(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
-    """Return a mitigation with the failover times that trials show, if it lengthens a timeout."""
-    if not mitigation.delays_failover:
-        return mitigation
-    before_s, after_s = median_failover_s(scenario), median_failover_s(load(scenario, mitigation.settings))
-    if before_s is None or after_s is None:
-        return mitigation
-    times = f"{format_seconds(after_s)} instead of {format_seconds(before_s)}"
-    cost = f"the median failover after a machine failure takes {times}, and {_LONGER_FAULTS}"
-    return replace(mitigation, cost=cost, failover_s=(before_s, after_s))
+    """Return a mitigation with the harm that it leaves, and the measured cost of a changed timeout."""
+    changed = load(scenario, mitigation.settings)
+    again = run(changed, seed=scenario.seed)
+    remaining = tuple(finding.title for finding in again.summary.findings if finding.verdict == "fail")
+    mitigation = replace(mitigation, remaining=remaining, outage_s=again.metrics["longest_outage"])
+    if mitigation.delays_failover:
+        before_s, after_s = median_failover_s(scenario), median_failover_s(changed)
+        if before_s is not None and after_s is not None:
+            times = f"{format_seconds(after_s)} instead of {format_seconds(before_s)}"
+            cost = f"the median failover after a machine failure takes {times}, and {_LONGER_FAULTS}"
+            return replace(mitigation, cost=cost, failover_s=(before_s, after_s))
+    elif mitigation.hastens_failover and not scenario.protocol.spec.is_hosted:  # its trials take too long
+        before_ns, after_ns = (deposing_ns(each, {"pause": "leader"}) for each in (scenario, changed))
+        if before_ns is not None and after_ns is not None and after_ns < before_ns:
+            times = f"{format_duration(after_ns)} instead of {format_duration(before_ns)}"
+            return replace(mitigation, cost=f"a leader loses its role in a pause of about {times}")
+    return mitigation
 
 
 def _repairs(protocol: Component) -> Iterator[Mitigation]:
@@ -147,7 +164,8 @@ def _changes(scenario: Scenario) -> Iterator[Mitigation]:
     parameters = scenario.protocol.parameters
     for field, new, cost in _candidates(parameters):
         if new != getattr(parameters, field.name) and _is_allowed(scenario, {field.name: new}):
-            yield Mitigation(as_settings(parameters, {field.name: new}), cost)
+            is_timeout = field.metadata["kind"] in ("election_timeout", "lease")
+            yield Mitigation(as_settings(parameters, {field.name: new}), cost, hastens_failover=is_timeout)
 
 
 def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Any, str]]:
@@ -185,6 +203,24 @@ def _longer_timeouts(scenario: Scenario, needed: Collection[int]) -> Iterator[Mi
         outlasting = [factor for factor in allowed if factor * present_ns > length_ns > 0]
         for factor in outlasting[:2] or allowed[:1]:
             yield _delaying(as_settings(parameters, scaled[factor]), is_likely=bool(outlasting))
+
+
+def _shorter_timeouts(scenario: Scenario) -> Iterator[Mitigation]:
+    """Yield all timers shortened together, each as far as is allowed, since one may limit another."""
+    parameters = scenario.protocol.parameters
+    # The timers of a coordination service's own election have no part in the failover of a lease.
+    kinds: tuple[ParameterKind, ...] = ("heartbeat", "election_timeout")
+    if fields_of_kind(parameters, "lease"):
+        kinds = ("renewal", "poll", "renew_deadline", "lease")
+    effective = [field for field in effective_fields(parameters) if not field.metadata["mitigation"]]
+    timers = [field for kind in kinds for field in effective if field.metadata["kind"] == kind]
+    for factors in (_SHORTER[1:], _SHORTER):
+        values: dict[str, Any] = {}
+        for field in timers:
+            shorter = (values | {field.name: _scaled(parameters, field, factor)} for factor in factors)
+            values = next((each for each in shorter if _is_allowed(scenario, each)), values)
+        if values := {name: value for name, value in values.items() if value != getattr(parameters, name)}:
+            yield Mitigation(as_settings(parameters, values), _GIVES_UP_SOONER, hastens_failover=True)
 
 
 def _scaled(parameters: Any, field: Field[Any], factor: float) -> Any:

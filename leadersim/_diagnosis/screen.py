@@ -28,7 +28,7 @@ from analysis.summary.incident import Analysis
 from leadersim._diagnosis.ablation import Ablation, Diagnosis
 from leadersim._diagnosis.blame import Blame
 from leadersim._diagnosis.injected import InjectedFault
-from leadersim._diagnosis.mitigations import Mitigation, tolerated_findings
+from leadersim._diagnosis.mitigations import Mitigation
 from leadersim._diagnosis.step import ChainStep
 from leadersim._diagnosis.story import Story
 from leadersim._replay_command import flags, quoted
@@ -181,8 +181,8 @@ def _remedies(incident: Result, explained: Explained) -> Iterator[Block]:
     if advice := _advice(explained):
         assert incident.scenario is not None  # `explain` has loaded it
         yield from _meanings(incident.scenario, advice)
-        if titles := _remaining(incident, explained):
-            yield Paragraph(f"The following may still happen: {listed(titles)}.")
+        if advice.remaining:
+            yield Paragraph(f"It does not prevent the following: {listed(advice.remaining)}.")
 
 
 def _meanings(scenario: Scenario, advice: Mitigation) -> Iterator[Paragraph]:
@@ -315,7 +315,15 @@ def _conditions(diagnosis: Diagnosis) -> Iterator[Section]:
 def _prevention(explained: Explained) -> Iterator[Section]:
     diagnosis, is_bug = explained.diagnosis, explained.blame is Blame.BUG
     blocks: list[Block] = []
-    if diagnosis.mitigations:
+    is_outage = explained.finding.metric == "longest_outage"
+    if diagnosis.mitigations and is_outage:
+        rows = [[str(each), format_seconds(each.outage_s), each.cost] for each in diagnosis.mitigations]
+        blocks.append(Table([Column("setting"), Column("longest\noutage", "number"), Column("cost")], rows))
+        threshold = format_seconds(explained.finding.fields["threshold"])
+        runs = counted(min(diagnosis.mitigations.values()), "run")
+        text = f"The table has the outage of this run. In all of {runs}, it stayed below {threshold}."
+        blocks.append(Paragraph(text, minor=True))
+    elif diagnosis.mitigations:
         rows = [
             [str(mitigation), _of_runs(0, runs), mitigation.cost]
             for mitigation, runs in diagnosis.mitigations.items()
@@ -332,7 +340,8 @@ def _prevention(explained: Explained) -> Iterator[Section]:
         settings = (setting for each in diagnosis.untried for setting in each.settings)
         names = listed([*dict.fromkeys(setting.removeprefix("protocol.") for setting in settings)])
         blocks.append(Paragraph(f"The search ended before it had tried {names}.", minor=True))
-    yield Section("What hides it" if is_bug else "What prevents it", blocks)
+    title = "What shortens it" if is_outage else "What prevents it"
+    yield Section("What hides it" if is_bug else title, blocks)
 
 
 # The conclusion -------------------------------------------------------------------------------------
@@ -355,20 +364,9 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
             sentences.append(f"This setting keeps the outage below {threshold}: {setting}.")
         else:
             sentences.append(f"This setting prevents it: {setting}.")
-        if titles := _remaining(incident, explained):
-            sentences.append(
-                f"It need not prevent the following, so the run can still fail: {listed(titles)}."
-            )
+        if setting.remaining:
+            sentences.append(f"The run then still fails, because of {listed(setting.remaining)}.")
     return Conclusion(summary.status, label, " ".join(sentences))
-
-
-def _remaining(incident: Result, explained: Explained) -> list[str]:
-    """Return the titles of the other harms that a mitigation was allowed to leave."""
-    tolerated = tolerated_findings(incident, explained.finding.metric)
-    others = (
-        f for f in incident.summary.findings if f.code != explained.finding.code and f.code in tolerated
-    )
-    return [finding.title for finding in others if finding.severity in (Severity.UNSAFE, Severity.ERROR)]
 
 
 def _too_few(diagnosis: Diagnosis) -> str:

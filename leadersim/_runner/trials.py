@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Mapping
 from statistics import median
 from typing import Any
@@ -15,6 +16,9 @@ from sim.run import simulate
 from sim.scenario import Scenario
 from sim.schema.quantities import written_duration
 
+TRIALS = 10
+DEPOSED_MIN = 4
+"""In how many of `TRIALS` runs a fault must depose the leader, to count as doing so often."""
 _CLUSTER = ("protocol", "names", "network", "clocks", "disk", "nodes")
 """The keys of a scenario that a trial keeps."""
 
@@ -32,6 +36,14 @@ def leaders_deposed(scenario: Scenario, fault: Mapping[str, Any], length_ns: int
     sized = {**fault, "for": written_duration(length_ns)}
     trials = _trials(scenario, sized, length_ns + 2 * timeout_ns(scenario), runs)
     return sum(bool(metrics["leadership_lost"]) for metrics in trials)
+
+
+def deposing_ns(scenario: Scenario, fault: Mapping[str, Any]) -> int | None:
+    """Return about the shortest length of a fault that often costs the leader its role, if there is one."""
+    steps_ns = (timeout_ns(scenario) * 1.1**power for power in range(-30, 16))
+    lengths_ns = sorted({round(float(f"{step_ns:.2g}")) for step_ns in steps_ns})
+    index = bisect_left(lengths_ns, DEPOSED_MIN, key=lambda ns: leaders_deposed(scenario, fault, ns, TRIALS))
+    return lengths_ns[index] if index < len(lengths_ns) else None
 
 
 def median_failover_s(scenario: Scenario) -> float | None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from statistics import fmean
@@ -15,7 +14,7 @@ from analysis.summary.summary import Candidate, Summary
 from leadersim import _replay_command as replay
 from leadersim._arguments import Source, labelled
 from leadersim._loading import load
-from leadersim._runner.trials import leaders_deposed, timeout_ns
+from leadersim._runner.trials import DEPOSED_MIN, TRIALS, deposing_ns, leaders_deposed, timeout_ns
 from leadersim._sweeps.grid import Configuration, settings
 from protocols.api import SECOND, fields_of_kind, timeout_fields
 from protocols.validation import rounded_up
@@ -25,10 +24,6 @@ from sim.scenario import Scenario
 from sim.schema.quantities import written_duration
 from sim.schema.times import time_in
 from sim.schema.trust import Trusted
-
-_TRIALS = 10
-_DEPOSED_MIN = 4
-"""A fault tells two timeouts apart if the shorter one loses this many more leaders in `_TRIALS` runs."""
 
 
 def as_candidate(
@@ -78,19 +73,17 @@ def fault_to_add(
         return
     short, long = (configurations[each].scenario for each in (untested.short, untested.long))
     words, fault = _fault_for(short, untested.parameter)
-    lengths_ns = sorted({_two_digits(timeout_ns(short) * 1.1**power) for power in range(-30, 16)})
-    index = bisect_left(lengths_ns, _DEPOSED_MIN, key=lambda ns: leaders_deposed(short, fault, ns, _TRIALS))
-    if index == len(lengths_ns):
+    length_ns = deposing_ns(short, fault)
+    if length_ns is None:
         return
-    length_ns = lengths_ns[index]
-    deposed = [leaders_deposed(each, fault, length_ns, _TRIALS) for each in (short, long)]
-    if deposed[0] - deposed[1] < _DEPOSED_MIN:
+    deposed = [leaders_deposed(each, fault, length_ns, TRIALS) for each in (short, long)]
+    if deposed[0] - deposed[1] < DEPOSED_MIN:
         return
     startups_s = [s for each in tuning.ranked for s in each.values("startup_time").values()]
     added = _adding(short, fault, length_ns, round(max(startups_s, default=0) * SECOND))
     # Least downtime alone would still favour the short timeout, which also replaces a paused leader soonest.
     lost = {*untested.long.values("leadership_lost").values()}
-    if len(lost) == 1 and not leaders_deposed(long, fault, length_ns * 6 // 5, 2 * _TRIALS):
+    if len(lost) == 1 and not leaders_deposed(long, fault, length_ns, 10 * TRIALS):
         added.append(f"expect.leadership_lost=<= {lost.pop():g}")
     try:
         load(short, added)
@@ -115,10 +108,6 @@ def _fault_for(scenario: Scenario, parameter: str) -> tuple[str, dict[str, str]]
     if any(role.name == "server" for role in protocol.spec.roles):
         return "a pause of the servers", {"pause": "servers"}
     return "an isolation of the leader", {"isolate": "leader"}
-
-
-def _two_digits(duration_ns: float) -> int:
-    return round(float(f"{duration_ns:.2g}"))
 
 
 def _adding(scenario: Scenario, fault: Mapping[str, str], length_ns: int, startup_ns: int) -> list[str]:

@@ -6,12 +6,17 @@ line in `protocols/registry.py` gives it a name.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import replace
 from typing import Any, ClassVar
 
 from protocols.api import (
+    MS,
+    SECOND,
     Assumptions,
+    BrokenRule,
     EmptyStorage,
+    Environment,
     Group,
     Handler,
     Host,
@@ -24,7 +29,7 @@ from protocols.api import (
 )
 from protocols.image import Image
 from protocols.script import Call, Script, ScriptRunner, Sleep
-from protocols.validation import seconds
+from protocols.validation import rounded_up, seconds
 
 PPM = 1_000_000
 NEVER = 1 << 63
@@ -516,3 +521,19 @@ def unsafe_parameter() -> Any:
         "flag",
         "Accept settings that break the safety rules, in order to study the resulting failures.",
     )
+
+
+def reply_rules(
+    name: str, check: Callable[[Any], Iterable[str]], parameters: Any, environment: Environment
+) -> Iterator[BrokenRule]:
+    """Yield a rule if the parameter `name`, the wait for a reply, ends before any reply can arrive.
+
+    The fix allows for a new connection and the request, and one more round trip. `check` must accept it.
+    """
+    timeout_ns, rtt_ns = getattr(parameters, name), environment.contender_round_trip_ns
+    if timeout_ns <= rtt_ns:
+        fix = {name: rounded_up(3 * rtt_ns, 10 * MS)}
+        if any(check(replace(parameters, **fix))):
+            fix = {}
+        fields = {"name": name, "timeout": timeout_ns / SECOND, "rtt": rtt_ns / SECOND}
+        yield BrokenRule("timeout-below-round-trip", (name,), fix, "the scenario's latency", fields)

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 from protocols.api import (
@@ -37,6 +38,7 @@ from protocols.lease.base import (
     rate_bound_parameter,
     release_on_stop_parameter,
     renewed_in_time,
+    reply_rules,
     server_role,
     shortened,
     unsafe_parameter,
@@ -702,6 +704,7 @@ SPEC = ProtocolSpec(
     parameters=DatabaseRowParameters,
     roles=(contender_role(RowContender), server_role(Database, lambda parameters: 1 + parameters.replicas)),
     check=check,
+    rules=partial(reply_rules, "request_timeout", check),
     assume=assume,
     exclusive_leadership=True,
     releases_lock=True,

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 from protocols.api import (
@@ -36,6 +37,7 @@ from protocols.lease.base import (
     rate_bound_parameter,
     release_on_stop_parameter,
     renewed_in_time,
+    reply_rules,
     server_role,
     shortened,
     unsafe_parameter,
@@ -528,6 +530,7 @@ SPEC = ProtocolSpec(
     parameters=LockServerParameters,
     roles=(contender_role(LockContender), server_role(LockServer)),
     check=check,
+    rules=partial(reply_rules, "request_timeout", check),
     term_name="token",
     assume=assume,
     exclusive_leadership=True,

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from protocols.api import (
@@ -36,6 +37,7 @@ from protocols.lease.base import (
     contender_role,
     hold_for_parameter,
     release_on_stop_parameter,
+    reply_rules,
     server_role,
     unsafe_parameter,
 )
@@ -467,6 +469,7 @@ SPEC = ProtocolSpec(
     parameters=RedlockParameters,
     roles=(contender_role(RedlockContender), server_role(RedisNode, lambda parameters: parameters.servers)),
     check=check,
+    rules=partial(reply_rules, "node_timeout", check),
     term_name="value",
     assume=assume,
     exclusive_leadership=True,

@@ -33,7 +33,13 @@ from protocols.api import (
     record,
 )
 from protocols.image import Image
-from protocols.lease.base import RequestId, contender_role, release_on_stop_parameter, server_role
+from protocols.lease.base import (
+    RequestId,
+    contender_role,
+    release_on_stop_parameter,
+    reply_rules,
+    server_role,
+)
 from protocols.lease.connections import TcpContender, TcpServer
 from protocols.script import Script, Sleep
 from protocols.validation import check_choices, seconds
@@ -112,6 +118,7 @@ def check(parameters: ShedLockParameters) -> Iterator[str]:
 
 def rules(parameters: ShedLockParameters, environment: Environment) -> Iterator[BrokenRule]:
     """Yield a rule if the job outlasts its lock. ShedLock's README asks for a much longer lock."""
+    yield from reply_rules("request_timeout", check, parameters, environment)
     if parameters.job_duration > parameters.lock_at_most_for:
         yield BrokenRule.unsafe(
             f"the lock expires after {seconds(parameters.lock_at_most_for)} and is never renewed, but the "

@@ -242,7 +242,7 @@ def _background(topology: Topology) -> tuple[_Disturbance, ...]:
     scenario, group = topology.scenario, topology.group
     pairs = permutations((*topology.roles, *group.clients, *group.resources), 2)
     servers = frozenset(group.servers)
-    links = {(_kinds_of(topology.link(a, b)), _ends(servers, [a], [b])) for a, b in pairs}
+    links = dict.fromkeys((_kinds_of(topology.link(a, b)), _ends(servers, [a], [b])) for a, b in pairs)
     found = [_Disturbance(kinds, targets) for kinds, targets in links if kinds]
     machines = frozenset[Target]({"contender", "server"})
     if scenario.disk.stalls is not None:

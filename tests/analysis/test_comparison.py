@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 from matplotlib.axes import Axes
 
+import leadersim
 from analysis import plots
 from analysis.answers import Finding, terminal
 from analysis.summary.dimensions import described, differing
@@ -119,3 +120,33 @@ def test_the_plot_says_which_figure_a_limit_of_the_model_affects(others: list[Re
     figure = plots.comparison(Sweep([limited, at("raft", 1, failover(S))])).figure
 
     assert any("etcd: Elections are too rare." in text.get_text() for text in figure.texts)
+
+
+def test_a_configuration_that_is_ruled_out_is_marked_in_every_panel() -> None:
+    """A leader that is lost for good is not unsafe."""
+    figure = plots.comparison(
+        Sweep([at("A", 10, failover(S)), at("A", 20, failover(None))], "compare")
+    ).figure
+
+    assert [len(drawn(ax, "ruled out")) for ax in figure.axes[1:]] == [1, 1]
+
+
+def test_a_comparison_names_the_timeout_of_clients_that_costs_downtime() -> None:
+    base = {"duration": "8s", "protocol": {"name": "raft", "nodes": 3}, "client_timeout": "30ms"}
+    base |= {"workload": {"name": "database-primary", "rate": "10/s"}}
+    fast, slow = (
+        leadersim.sweep(base, seeds=1, jobs=1, vary={LATENCY: ["1ms", latency]})
+        for latency in ("2ms", "20ms")
+    )
+
+    assert ["client_timeout" in str(each) for each in (fast, slow)] == [False, True]
+
+
+def test_a_rare_cause_does_not_decide_the_typical_election_time() -> None:
+    rare = failover(4 * S, number=1)
+    summary = summary_of([failover(S), failover(S), failover(S), rare].__getitem__, 4, faults=("a", "b"))
+
+    assert (summary.typical("election_time"), summary.percentile("election_time", "p50")) == (
+        (1, False),
+        (4, False),
+    )

@@ -203,3 +203,32 @@ def test_saved_advice_is_refused_without_its_settings_or_command(code: str, dama
 
     with pytest.raises((LookupError, TypeError)):
         Finding.from_dict(saved | {"fields": fields | damage})
+
+
+@pytest.mark.parametrize(
+    ("protocol", "name"),
+    [
+        ({"name": "redlock"}, "node_timeout"),
+        ({"name": "lock-server", "request_timeout": "300ms"}, "request_timeout"),
+        ({"name": "database-row", "request_timeout": "300ms"}, "request_timeout"),
+        ({"name": "shedlock", "request_timeout": "300ms"}, "request_timeout"),
+    ],
+)
+def test_a_wait_for_a_reply_must_outlast_the_round_trip(protocol: dict[str, str], name: str) -> None:
+    scenario = far_apart(protocol)
+    (rule,) = broken(scenario)
+    mended = load(scenario, rule.fields["set"])
+
+    assert (rule.code, rule.fields["parameters"]) == ("timeout-below-round-trip", [name])
+    assert broken(mended) == []
+    assert [bool(leadersim.run(each).leaderships.size) for each in (scenario, mended)] == [False, True]
+
+
+def test_the_fix_of_a_rule_is_not_offered_as_the_fix_of_a_failure() -> None:
+    protocol = {"name": "etcd-cluster"}
+    passed, failed = (
+        leadersim.run(far_apart(protocol, duration="5s", **more))
+        for more in ({}, {"expect": {"leader_changes": 7}})
+    )
+
+    assert ["election_timeout=3s" in str(each._answer().steps) for each in (passed, failed)] == [True, False]

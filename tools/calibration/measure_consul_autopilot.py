@@ -179,13 +179,13 @@ def stop_leader(servers: Servers) -> Events:
     """The leader gets SIGTERM. Each event is timed from that moment."""
     leader, witness = servers.first_leader, servers.followers[0]
     servers.signal(leader, signal.SIGTERM)
-    began = time.monotonic()
-    for event, condition in (
-        ("elected", lambda: servers.leader() not in (None, leader)),
-        ("removed", lambda: servers.has_lost_vote(leader, witness)),
-        ("exited", lambda: servers.processes[leader].poll() is not None),
-    ):
-        yield event, None if servers.seconds_until(condition) is None else time.monotonic() - began
+    conditions = {
+        "elected": lambda: servers.leader() not in (None, leader),
+        "removed": lambda: servers.has_lost_vote(leader, witness),
+        "exited": lambda: servers.processes[leader].poll() is not None,
+    }
+    with ThreadPoolExecutor() as pool:
+        yield from zip(conditions, pool.map(servers.seconds_until, conditions.values()), strict=True)
 
 
 EXPERIMENTS = {

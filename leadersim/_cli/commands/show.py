@@ -192,7 +192,10 @@ def _explain_files(names: Sequence[str], as_json: bool) -> None:
         ]
         heading = "Known messages" if name == "-" else f"Known messages in {name}"
         places.append(Section(heading, [Table(columns, rows)]))
-    distinct = {item["name"]: item for item in found}.values()
+    distinct = [*{item["name"]: item for item in found}.values()]
+    for index, item in enumerate(distinct):  # related symptoms share a remedy, which is given with the last
+        if any(item["remedy"] == later["remedy"] != "" for later in distinct[index + 1 :]):
+            distinct[index] = item | {"remedy": "", "table": (), "check": ""}
     answers = [Answer(blocks=places), *(_symptom_details(item, verbose=False) for item in distinct)]
     sys.stdout.write("\n".join(map(rendered, answers)))
 

@@ -79,3 +79,14 @@ def test_a_broken_rule_excludes_a_setting_from_tune_but_not_from_compare() -> No
 
     assert tuned(short, long).best == [long]
     assert Comparison([short, long], "compare").is_ranked(short)
+
+
+def test_a_recommendation_says_if_it_costs_many_more_messages() -> None:
+    def advice(messages: int) -> str:
+        short, long = lease(1, 1000, is_unstable=True), lease(2, 2000)
+        for summary, rate in ((short, messages), (long, 10)):
+            for row in summary.rows("runs"):
+                row["messages_per_second"] = rate
+        return str(tuned(short, long))
+
+    assert ["times as many messages" in " ".join(advice(rate).split()) for rate in (11, 100)] == [False, True]

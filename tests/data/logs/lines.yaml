@@ -99,6 +99,10 @@ raft-no-leader:
   - '[WARN]  core: leadership lost, stopping active operation'
 zookeeper-silence:
   - '[Worker #1] Client session timed out, have not heard from server in 4000ms'
+zookeeper-session-lost:
+  - 'INFO ConnectionStateManager: State change: LOST'
+  - 'WARN ConnectionState: Session expired event received'
+  - 'Session timeout has elapsed while SUSPENDED. Injecting a session expiration. Elapsed ms: 15001.'
 zookeeper-slow-fsync:
   - fsync-ing the write ahead log in SyncThread:1 took 2600ms
 zookeeper-votes-missing:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 import pytest
 
-from leadersim._diagnosis.mitigations import Mitigation, mitigations
+from leadersim._diagnosis.mitigations import Mitigation, mitigations, priced
 from leadersim._loading import from_dict
 from protocols import registry
 from protocols.api import SECOND, parameter
@@ -31,7 +32,13 @@ class OwnParameters:
 
 
 OWN = replace(
-    LOCK_SERVER, name="own", parameters=OwnParameters, check=lambda parameters: (), assume=None, presets=()
+    LOCK_SERVER,
+    name="own",
+    parameters=OwnParameters,
+    check=lambda parameters: (),
+    assume=None,
+    presets=(),
+    rules=lambda parameters, environment: (),
 )
 
 
@@ -132,16 +139,17 @@ class SessionParameters:
 def test_a_new_protocol_gets_the_mitigations_of_its_kinds(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(BUILT_IN, "sessions", "")
     monkeypatch.setitem(registry._registered, "sessions", replace(OWN, parameters=SessionParameters))
-    assert mitigations(scenario(workload=False, name="sessions")) == [
-        Mitigation(("protocol.ping=1s",), "more messages"),
-        Mitigation(("protocol.recheck=true",), "a read"),
-        Mitigation(("protocol.session=4s",), "a shorter loss of contact makes a healthy leader give up"),
-        Mitigation(
-            ("protocol.session=16s",),
-            "a dead or paused leader is replaced later, and longer faults can still cause this",
-            delays_failover=True,
-        ),
+    found = mitigations(scenario(workload=False, name="sessions"))
+
+    assert [(each.settings, each.hastens_failover, each.delays_failover) for each in found] == [
+        (("protocol.ping=1s",), False, False),
+        (("protocol.recheck=true",), False, False),
+        (("protocol.session=4s",), True, False),
+        (("protocol.session=16s",), False, True),
+        (("protocol.ping=1s", "protocol.session=4s"), True, False),
+        (("protocol.ping=500ms", "protocol.session=2s"), True, False),
     ]
+    assert [each.cost for each in found[:2]] == ["more messages", "a read"]
 
 
 def test_a_kind_that_would_have_no_effect_is_refused() -> None:
@@ -149,3 +157,30 @@ def test_a_kind_that_would_have_no_effect_is_refused() -> None:
         parameter(1, "duration", "", kind="leas")  # type: ignore[arg-type]
     with pytest.raises(ValueError, match="`mitigation` is required"):
         parameter(False, "flag", "", kind="safeguard")
+
+
+def test_timers_that_add_up_are_shortened_together_as_far_as_the_product_allows() -> None:
+    """Consul refuses a TTL below 10 s, and its servers' own election has no part in the failover."""
+    offered = [each.settings for each in mitigations(scenario(name="consul-lock"))]
+
+    assert ("protocol.session_ttl=10500ms", "protocol.lock_delay=7500ms") in offered
+
+
+@pytest.mark.slow
+def test_a_shorter_timeout_is_priced_by_the_pause_that_deposes_a_leader() -> None:
+    """A lease that is renewed after a third of its time survives at least the other two thirds."""
+    present = scenario(name="lock-server", ttl="12s", overrides=("duration=2min",))
+    halved = next(each for each in mitigations(present) if each.settings == ("protocol.ttl=6s",))
+    after_s, before_s = map(float, re.findall(r"([\d.]+) s", priced(halved, present).cost))
+
+    assert (4 <= after_s <= 6, 8 <= before_s <= 12) == (True, True)
+
+
+@pytest.mark.slow
+def test_the_harm_that_a_mitigation_leaves_is_observed() -> None:
+    """The pause of 12 s outlasts a lease of 6 s, so that the leader writes late, but not one of 1 min."""
+    work = ("duration=2min", "workload.rate=1/s", "workload.work=990ms")
+    present = scenario(name="lock-server", ttl="5s", overrides=work)
+    short, long = (priced(Mitigation((f"protocol.ttl={ttl}",), ""), present) for ttl in ("6s", "1min"))
+
+    assert (short.remaining, long.remaining) == (("stale writes",), ())
