@@ -40,9 +40,10 @@ def test_markdown_has_the_verdict(command: str, label: str, folder: Path) -> Non
 def test_a_page_has_the_verdict_and_shows_a_run(command: str, label: str, folder: Path) -> None:
     """A sweep keeps no traces, so its worst run is repeated."""
     leadersim(*command.split(), "--jobs=1", "-o", "x.html", folder=folder)
-    text = visible((folder / "x.html").read_text("utf-8"))
+    page = (folder / "x.html").read_text("utf-8")
+    text = visible(page)
 
-    assert (label.lower() in text, "it dies." in text, "who led when" in text) == (True, True, True)
+    assert (label.lower() in text, "it dies." in text, "<leader-lanes" in page) == (True, True, True)
 
 
 @pytest.mark.parametrize("command", COMMANDS)

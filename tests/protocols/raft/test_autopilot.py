@@ -107,9 +107,9 @@ def test_the_model_agrees_with_real_consul(experiment: Experiment) -> None:
         # The tool kills each further server just after autopilot has acted, and so not at a random phase.
         if real[0] is not None and event not in ("removed 2", "removed 3"):
             expected = median(each for each in real if each is not None)
-            assert median(each for each in model if each is not None) == pytest.approx(expected, abs=min(5, 0.5 + expected / 2)), (
-                event
-            )
+            assert median(each for each in model if each is not None) == pytest.approx(
+                expected, abs=min(5, 0.5 + expected / 2)
+            ), event
 
 
 # The rules of the source ----------------------------------------------------------------------------
