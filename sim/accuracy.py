@@ -22,7 +22,17 @@ Target = Literal["leader", "follower", "contender", "server", "store"]
 """What a node was when it was hit. Without a coordination service, the contenders are the servers too."""
 Election = Literal["during", "after"]
 """Whether the next leader was elected while a disturbance lasted, or only after its end."""
-Trait = Literal["clients", "reads", "fenced", "hosted", "datagrams", "no quorum", "two leaders", "no leader"]
+Trait = Literal[
+    "clients",
+    "reads",
+    "fenced",
+    "hosted",
+    "datagrams",
+    "no quorum",
+    "two leaders",
+    "no leader",
+    "stepped down",
+]
 """What a run had. "clients" write to the cluster itself, and "no leader" is about the end of the run."""
 
 

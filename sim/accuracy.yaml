@@ -232,7 +232,8 @@ protocols:
           gossip waits longer if few agents can confirm a suspicion, so the third of five servers to fail was removed
           10 s later than in the model. A removed server that was away for less than 30 s is added again up to 30 s
           too late.
-        no_warning: Only the moment of a change of members is off, by less than the 30 s in which it varies anyway.
+        no_warning: The late removal, from three voters to two, leaves the quorum as it is. The time to return varies by
+          30 s anyway.
       - text: The work of a new leader before it serves is not modelled.
         no_warning: The failover time ends when Raft serves, as it did in the measurements.
 
@@ -263,7 +264,8 @@ protocols:
           servers that are dead. When the servers lose their quorum, a holder therefore uses up its retries a quarter
           sooner than a real one.
         name: monitor-retries
-        when: {fault: [crash, power_off, stop, pause, freeze, partition], of: server, election: [during, after]}
+        when: {fault: [crash, power_off, stop, pause, freeze, partition], of: server, election: [during, after],
+          run: [stepped down]}
         warning: The holder may have lost its lock too easily. When the servers fail, a real one keeps trying for
           about a third longer, and with agents after Consul 1.7 for longer still.
       - text: The holder stops at once when it learns of its loss. `consul lock` gives its child 5 s, and Vault first

@@ -54,7 +54,7 @@ def remarks_on(outage: Outage) -> Iterator[str]:
         yield part_of(outage.downtime_ns, outage.reason_downtime_ns, reason)
     length = format_duration(outage.duration_ns)
     if not outage.recovered:
-        yield "still going on when the run ended"
+        yield f"it had not ended after {length}, when the simulation stopped"
     elif outage.is_partial:
         yield f"some clients were not served for {length}"
     elif outage.duration_ns > NOTABLE * outage.downtime_ns:

@@ -31,6 +31,7 @@ from analysis.plots.style import (
     styled,
     truncated,
 )
+from analysis.summary.comparison import Comparison
 from analysis.summary.dimensions import Dimension, described, differing, dimensions, joined
 from analysis.summary.figures import availability_title
 from analysis.summary.layout import on_slow_requests
@@ -124,6 +125,9 @@ def comparison(source: Source, x: str | None = None) -> Axes:
         rows = dict([*rows.items()][:MAX_ROWS])
     axis = _Axis.of(across)
     notes += _notes(summaries, panels, axis)
+    for ranking in (sweep.summary for sweep in loaded if sweep.purpose == "tune"):
+        if isinstance(ranking, Comparison) and ranking.best:
+            notes.insert(0, f"Recommended: {ranking.name(ranking.best[0])}.")
 
     figure = _figure(_title(summaries), _legend(summaries, lines, axis), notes, len(rows) * axis.row_inches)
     grid = figure.subplots(len(rows), len(panels), sharey="col", squeeze=False)
@@ -359,6 +363,8 @@ def _notes(summaries: Sequence[Summary], panels: Sequence[_Panel], axis: _Axis) 
     def where(some: Sequence[Summary]) -> str:
         return described(some, summaries, by) or "every configuration"
 
+    if len({summary.scenario for summary in summaries}) == 1:
+        yield from _on_the_scenario(summaries)
     seeds = listed(list(dict.fromkeys(summary.seeds for summary in summaries)), "or")
     reading = f"Each point summarises the runs with {seeds}, simulated by leadersim."
     if periods := [period for summary in summaries for period in summary.values("period_s").values()]:
@@ -383,9 +389,20 @@ def _notes(summaries: Sequence[Summary], panels: Sequence[_Panel], axis: _Axis) 
     for label, own in group_by(summaries, lambda each: each.protocol).items():
         system = own[0].system
         if any(summary.system != system for summary in own):
-            yield f"{where(own[:1])}: {system}"
+            yield f"For example, {where(own[:1])}: {system}"
         else:
             yield system if system.startswith(f"{label},") else f"{label}: {system}"
+
+
+def _on_the_scenario(summaries: Sequence[Summary]) -> Iterator[str]:
+    """Yield what happens in the only scenario, for a reader who has nothing but the figure."""
+    faults = dict.fromkeys(row["name"] for row in summaries[0].rows("faults") if row["hits"])
+    if summaries[0].description:
+        yield " ".join(summaries[0].description.split())
+    elif faults:
+        yield f"Faults: {listed(list(faults))}."
+    if all(summary.setting("fencing") == "fenced" for summary in summaries):
+        yield "The store checks fencing tokens."
 
 
 def _caveats(summaries: Sequence[Summary], where: Callable[[Sequence[Summary]], str]) -> Iterator[str]:

@@ -403,11 +403,20 @@ class Comparison(Displayed):
             else:
                 yield f"{opening}{labels[0]} has the lowest {self._goal.label} {where}."
             opening = ""
+        if equals := [each for group in self._groups for each in self._equal_but_warned(group)]:
+            titles = dict.fromkeys(title for summary in equals for title in warnings_of(summary).values())
+            yield f"{self._described(equals)}: as good, but with a warning of {listed(list(titles))}."
         if unranked and winners:
             yield f"No protocol can be ranked {self._where(unranked, self.summaries)}."
         if warned := [summary for summary in self.best if warnings_of(summary)]:
             titles = dict.fromkeys(title for summary in warned for title in warnings_of(summary).values())
             yield f"Mind the warnings for {self._described(warned)}: {listed(list(titles))}."
+
+    def _equal_but_warned(self, group: Sequence[Summary]) -> list[Summary]:
+        """Return the configurations that only a further warning keeps out of a tie for the first place."""
+        best = self._best_of(group)
+        others = (each for each in group if each not in best and self.is_ranked(each) and warnings_of(each))
+        return [each for each in others if not self._goal.is_worse(each, best[0])]
 
     def _ranking(self, group: Sequence[Summary]) -> str:
         """Return whole sentences on which configurations of a group are the best."""
@@ -438,6 +447,8 @@ class Comparison(Displayed):
             sentences = [f"{name} ties for the lowest {goal.label} ({value}), and recovers soonest."]
         else:
             sentences = [f"{name} has the lowest {goal.label}: {value}."]
+        if len(best) > 1 and avoided:
+            sentences.append(f"{self._listed(equals)}: as good, but with a warning of {avoided[0]}.")
         if len(best) == 1 and (warnings := warnings_of(best[0])):
             sentences.append(f"Mind the warnings for {name}: {listed([*warnings.values()])}.")
         if excluded:

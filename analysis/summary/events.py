@@ -5,6 +5,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from itertools import pairwise
 from math import inf, isclose
 from operator import attrgetter
 
@@ -26,7 +27,7 @@ from analysis.measures.outages import Outage
 from analysis.measures.state_history import FaultSpan
 from analysis.measures.timeline import Interruption
 from protocols.api import SECOND
-from sim.trace.records import AnomalyDetected, Exited, Led, Logged, Violated
+from sim.trace.records import AnomalyDetected, Exited, Led, Logged, MembersChanged, Violated
 
 _NEGLIGIBLE = 0.2
 """Times that differ by less than this fraction are not both shown."""
@@ -105,7 +106,7 @@ def events(facts: Facts, brief: bool = False) -> list[Event]:
     found += map(_interruption, interruptions.values())
     if not brief:
         found += _programs(facts)
-    return sorted([*faults, *found, *_harms(facts)], key=lambda event: event.at_ns)
+    return sorted([*faults, *found, *_voters(facts), *_harms(facts)], key=lambda event: event.at_ns)
 
 
 def _outages_during(change: LeaderChange, facts: Facts) -> list[Outage]:
@@ -134,6 +135,8 @@ def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
     if fault.description:
         what = f"{fault.description}: {what}"
     effects = tuple(effect for event in caused for effect in event.effects)
+    if not effects and any(each.from_ns < fault.at_ns < each.to_ns for each in facts.outages):
+        effects = ("during an outage",)
     # The user's own account of an incident is kept whole, however little a part of it mattered.
     least: float = SECOND if fault.description else 0
     if any(incident.fault is fault for incident in facts.split_brain[:_ALIKE_MAX]):
@@ -195,6 +198,17 @@ def _outage(outage: Outage, brief: bool) -> Event:
     effects = (downtime,) if brief else (downtime, *remarks_on(outage))
     weight = outage.duration_ns if outage.recovered else inf
     return Event(outage.from_ns, "an outage began", effects, weight)
+
+
+def _voters(facts: Facts) -> Iterator[Event]:
+    """Yield the changes of the voters, without which it would seem that a quorum was lost for no reason."""
+    settled = (change for change in facts.of(MembersChanged) if not change.outgoing)
+    for before, after in pairwise(settled):
+        effect = f"{counted(len(after.voters), 'voter')} now"
+        if lost := [node for node in before.voters if node not in after.voters]:
+            yield Event(after.at_ns, f"{listed(lost)} lost the right to vote", (effect,), SECOND)
+        if gained := [node for node in after.voters if node not in before.voters]:
+            yield Event(after.at_ns, f"{listed(gained)} got the right to vote", (effect,), 1)
 
 
 def _programs(facts: Facts) -> Iterator[Event]:

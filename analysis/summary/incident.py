@@ -180,6 +180,8 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
         yield Paragraph(f"There was no downtime {period}.")
         return
     total = f"The downtime was {format_duration(facts.downtime_ns)}"
+    if outages and not outages[-1].recovered:
+        total = f"The downtime was at least {format_duration(facts.downtime_ns)}"
     if outages:
         total += f", in {counted(len(outages), 'outage')}"
     share = format_percent(metrics["availability"])
@@ -192,7 +194,7 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
     for outage in sorted(longest, key=attrgetter("from_ns")):
         cause = "; ".join([_cause(outage), *remarks_on(outage)])
         rows.append([_time(outage.from_ns, facts), downtime_of(outage), cause])
-    yield Table([Column("from", "number"), Column("downtime", "number"), Column("cause")], rows)
+    yield Table([Column("from", "number"), Column("downtime", "number"), Column("began with")], rows)
     if len(rows) < len(outages):
         yield Paragraph(f"These are the {len(rows)} outages with the most downtime.", minor=True)
     if any(outage.is_partial for outage in longest):

@@ -125,7 +125,8 @@ def _comparison_legend(summaries: Sequence[Runs]) -> Iterator[str]:
 def on_slow_requests(summaries: Sequence[Runs]) -> Iterator[str]:
     """Yield a sentence if some downtime depends on the scenario's `client_timeout`."""
     slow = (OutageReason.STALLED.value, OutageReason.FAILING.value)
-    affected = [runs for runs in summaries if any(row["reason"] in slow for row in runs.rows("outages"))]
+    with_clients = (runs for runs in summaries if runs.setting("has_workload"))
+    affected = [runs for runs in with_clients if any(row["reason"] in slow for row in runs.rows("outages"))]
     if timeouts := sorted({runs.setting("timeout_s") for runs in affected}):
         limits = listed([*map(format_seconds, timeouts)], "or")
         yield f"Some downtime is due to requests that failed or took longer than client_timeout ({limits})."

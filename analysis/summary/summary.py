@@ -330,7 +330,7 @@ class Summary(Runs, Displayed):
         # A page leads with the verdict, and a long outage must not hide behind it.
         longest = max(self.values("longest_outage").values(), default=0)
         if self.runs == 1 and longest > self.setting("timeout_s"):
-            sentences.append(f"The downtime was {format_seconds(sum(self.values('downtime').values()))}.")
+            sentences.insert(0, f"The downtime was {format_seconds(sum(self.values('downtime').values()))}.")
         # A condition that allows anything, as those of --safety do, has checked nothing.
         has_expectations = self._expect or any(
             row["section"] == "expect" and row["expected"] not in self._allowances

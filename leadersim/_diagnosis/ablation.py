@@ -78,7 +78,7 @@ class Diagnosis:
         other_classes: The names of the fault classes whose removal did not prevent the failure.
         untested_classes: Those left untested, for lack of time or of failures, or after two were found.
         mitigations: Up to two settings with which no run failed, the best first, with the number of runs.
-        tried: How many candidate mitigations were tried.
+        tried: The candidate mitigations that were tried.
         untried: Those that were not, for lack of time or after two were found.
         shift_ns: By how much, at most, the faults were delayed with other seeds.
     """
@@ -92,7 +92,7 @@ class Diagnosis:
     other_classes: tuple[str, ...]
     untested_classes: tuple[str, ...]
     mitigations: Mapping[Mitigation, int]
-    tried: int
+    tried: tuple[Mitigation, ...]
     untried: tuple[Mitigation, ...]
     shift_ns: int = 0
 
@@ -119,7 +119,7 @@ def diagnose(
 
     `budget_s` is the approximate effort, in the seconds of `sim.engine.run_limits.work_s`. The seeds of each
     variant run in `pool`, which does not affect the result. `tolerated` has the codes of the findings that a
-    mitigation may leave, and `likely` the mitigations that are tried first, whatever the budget.
+    mitigation may leave, and `likely` the mitigations that are tried first, beyond the budget.
 
     Raises:
         UserError: The scenario cannot be run.
@@ -330,14 +330,14 @@ def _fault_classes(
 
 def _mitigations(
     reruns: _Reruns, case: Case, tolerated: Collection[str], candidates: Sequence[Mitigation], budget_s: float
-) -> tuple[dict[Mitigation, int], int, tuple[Mitigation, ...]]:
-    """Return the first two candidates with which no run fails, how many were tried, and those left."""
+) -> tuple[dict[Mitigation, int], tuple[Mitigation, ...], tuple[Mitigation, ...]]:
+    """Return the first two candidates with which no run fails, those tried, and those left."""
     end_s, scenario = work_s() + budget_s, from_dict(case)
     fences = [each.settings for each in fence(scenario)]
     if reruns.signature.period_ns:  # fencing shortens no outage
         candidates = [each for each in candidates if each.settings not in fences]
     effective: dict[Mitigation, int] = {}
-    tried: set[tuple[str, ...]] = set()
+    tried: dict[tuple[str, ...], Mitigation] = {}
     untried = []
     for mitigation in candidates:
         # A change that goes further than one that is enough only costs more.
@@ -349,7 +349,9 @@ def _mitigations(
         # Fencing cannot make a fault miss its target, so a missed fault does not count against it.
         allowed = {*tolerated, "fault-missed"} if mitigation.settings in fences else tolerated
         is_advisable = partial(_is_advisable, reruns.signature, allowed)
-        own_end_s = inf if mitigation.is_likely else end_s
+        own_end_s = end_s
+        if mitigation.is_likely:  # a failure that is too rare to be significant takes hundreds of runs
+            own_end_s = inf if reruns.significant else work_s() + budget_s
         try:
             runs = reruns.runs_without_failure(changed(case, *mitigation.settings), is_advisable, own_end_s)
         except Exception:  # the setting is refused, or the protocol raises with it
@@ -357,10 +359,10 @@ def _mitigations(
         if runs is None:
             untried.append(mitigation)
             continue
-        tried.add(mitigation.settings)
+        tried[mitigation.settings] = mitigation
         if runs:
             effective[priced(mitigation, scenario)] = runs
-    return effective, len(tried), tuple(untried)
+    return effective, tuple(tried.values()), tuple(untried)
 
 
 def changed(case: Case, *settings: str) -> Case:

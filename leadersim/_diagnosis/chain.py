@@ -127,7 +127,7 @@ def _outage(facts: Facts, outage: Outage) -> _Incident:
     if not outage.recovered:
         key, sentence = (
             "chain-outage-lasted",
-            "the run ended, and the outage had lasted for {duration:seconds}",
+            "the simulation, extended to wait for a leader, stopped after {duration:seconds} of outage",
         )
     harm = [
         chain_step(outage.from_ns, "chain-outage-began", "the outage began"),

@@ -11,6 +11,7 @@ from dataclasses import Field, dataclass, fields, replace
 from typing import Any
 
 from analysis.answers import Severity
+from analysis.answers.downtime import NOTABLE
 from analysis.formatting import format_duration, format_seconds, listed
 from analysis.measures.timeline import OutageReason
 from analysis.result import Result
@@ -20,6 +21,7 @@ from leadersim._rules import as_settings, rules_broken_by
 from leadersim._runner.single import run
 from leadersim._runner.trials import deposing_ns, median_failover_s, timeout_ns
 from protocols.api import (
+    SECOND,
     Assumptions,
     ParameterKind,
     ProtocolSpec,
@@ -27,12 +29,14 @@ from protocols.api import (
     fields_of_kind,
     timeout_fields,
 )
+from protocols.validation import rounded_up
 from sim.cluster.topology import Topology
 from sim.faults.process import Pause
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import quantiles
 from sim.scenario import Scenario
 from sim.scenario.components import Component
+from sim.trace.records import MembersChanged
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +49,7 @@ class Mitigation:
         delays_failover: Whether it lengthens a timeout.
         hastens_failover: Whether it shortens a timeout.
         remaining: The titles of the harms that the user's run still has with it. `priced` finds them.
-        outage_s: The longest outage of that run, in seconds, or None if it did not end.
+        outage_s: The longest outage of that run, in seconds, among those that ended.
         is_likely: Whether it suits what happened so well that it is tried even if time is short.
         failover_s: The median failover time after a failure of the leader's machine, in seconds, without and
             with the change. It is None until `priced` has measured it.
@@ -56,7 +60,7 @@ class Mitigation:
     delays_failover: bool = False
     hastens_failover: bool = False
     remaining: tuple[str, ...] = ()
-    outage_s: float | None = None
+    outage_s: float = 0
     is_likely: bool = False
     failover_s: tuple[float, float] | None = None
 
@@ -86,6 +90,7 @@ STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
     ("renew_deadline", HALF, _GIVES_UP_SOONER),
     ("election_timeout", HALF, "a leader that is merely slow is replaced sooner"),
     ("lease", HALF, _GIVES_UP_SOONER),
+    ("timeout", HALF, _GIVES_UP_SOONER),
 )
 
 
@@ -111,11 +116,21 @@ def mitigations(scenario: Scenario, needed: Collection[int] = ()) -> list[Mitiga
 
 
 def priced(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
-    """Return a mitigation with the harm that it leaves, and the measured cost of a changed timeout."""
+    """Return a mitigation with the harm that it leaves in the scenario's run, and with its measured costs."""
     changed = load(scenario, mitigation.settings)
-    again = run(changed, seed=scenario.seed)
-    remaining = tuple(finding.title for finding in again.summary.findings if finding.verdict == "fail")
-    mitigation = replace(mitigation, remaining=remaining, outage_s=again.metrics["longest_outage"])
+    before, after = (run(each, seed=scenario.seed) for each in (scenario, changed))
+    remaining = tuple(finding.title for finding in after.summary.findings if finding.verdict == "fail")
+    mitigation = _with_cost_of_timeouts(mitigation, scenario, changed)
+    cost = mitigation.cost
+    before_s, after_s = (each.metrics["downtime"] or 0 for each in (before, after))
+    if after_s > NOTABLE * before_s + 1:
+        times = f"{format_seconds(after_s)} instead of {format_seconds(before_s)}"
+        cost = f"the downtime of this run is {times}; {cost}"
+    return replace(mitigation, cost=cost, remaining=remaining, outage_s=after.metrics["longest_outage"] or 0)
+
+
+def _with_cost_of_timeouts(mitigation: Mitigation, scenario: Scenario, changed: Scenario) -> Mitigation:
+    """Return a mitigation with what trials show its longer or shorter timeouts to cost."""
     if mitigation.delays_failover:
         before_s, after_s = median_failover_s(scenario), median_failover_s(changed)
         if before_s is not None and after_s is not None:
@@ -164,7 +179,7 @@ def _changes(scenario: Scenario) -> Iterator[Mitigation]:
     parameters = scenario.protocol.parameters
     for field, new, cost in _candidates(parameters):
         if new != getattr(parameters, field.name) and _is_allowed(scenario, {field.name: new}):
-            is_timeout = field.metadata["kind"] in ("election_timeout", "lease")
+            is_timeout = field.metadata["kind"] in ("election_timeout", "lease", "timeout")
             yield Mitigation(as_settings(parameters, {field.name: new}), cost, hastens_failover=is_timeout)
 
 
@@ -209,7 +224,7 @@ def _shorter_timeouts(scenario: Scenario) -> Iterator[Mitigation]:
     """Yield all timers shortened together, each as far as is allowed, since one may limit another."""
     parameters = scenario.protocol.parameters
     # The timers of a coordination service's own election have no part in the failover of a lease.
-    kinds: tuple[ParameterKind, ...] = ("heartbeat", "election_timeout")
+    kinds: tuple[ParameterKind, ...] = ("heartbeat", "election_timeout", "timeout")
     if fields_of_kind(parameters, "lease"):
         kinds = ("renewal", "poll", "renew_deadline", "lease")
     effective = [field for field in effective_fields(parameters) if not field.metadata["mitigation"]]
@@ -227,7 +242,12 @@ def _scaled(parameters: Any, field: Field[Any], factor: float) -> Any:
     value = getattr(parameters, field.name)
     if field.metadata["unit"] == "duration_range":
         return tuple(int(end * factor) for end in value)
-    return round(value * factor, 9) if field.metadata["unit"] == "ratio" else int(value * factor)
+    if field.metadata["unit"] == "ratio":
+        return round(value * factor, 9)
+    scaled = int(value * factor)
+    if field.metadata["unit"] == "duration" and value % SECOND == 0 and scaled > 2 * SECOND:
+        return rounded_up(scaled, SECOND)  # some products accept only whole seconds
+    return scaled
 
 
 def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:
@@ -278,6 +298,10 @@ def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigat
         yield from fence(scenario)
     if any(outage.main_reason is OutageReason.NO_QUORUM for outage in incident.metrics.facts.outages):
         parameters = scenario.protocol.parameters
+        if len({len(change.voters) for change in incident.metrics.facts.of(MembersChanged)}) > 1:
+            # The quorum may have been lost because a server had lost its vote.
+            safeguards = {f"protocol.{field.name}" for field in fields_of_kind(parameters, "safeguard")}
+            yield from (each for each in _changes(scenario) if safeguards.issuperset(each.paths))
         name = "servers" if hasattr(parameters, "servers") else "nodes"
         yield Mitigation((f"protocol.{name}={getattr(parameters, name) + 2}",), "two more machines")
 

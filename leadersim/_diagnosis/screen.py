@@ -312,12 +312,17 @@ def _conditions(diagnosis: Diagnosis) -> Iterator[Section]:
         yield Section("What else is needed", blocks)
 
 
+def _short(mitigation: Mitigation) -> str:
+    """Return the settings of a mitigation as the product names them."""
+    return listed([setting.removeprefix("protocol.") for setting in mitigation.settings])
+
+
 def _prevention(explained: Explained) -> Iterator[Section]:
     diagnosis, is_bug = explained.diagnosis, explained.blame is Blame.BUG
     blocks: list[Block] = []
     is_outage = explained.finding.metric == "longest_outage"
     if diagnosis.mitigations and is_outage:
-        rows = [[str(each), format_seconds(each.outage_s), each.cost] for each in diagnosis.mitigations]
+        rows = [[_short(each), format_seconds(each.outage_s), each.cost] for each in diagnosis.mitigations]
         blocks.append(Table([Column("setting"), Column("longest\noutage", "number"), Column("cost")], rows))
         threshold = format_seconds(explained.finding.fields["threshold"])
         runs = counted(min(diagnosis.mitigations.values()), "run")
@@ -325,15 +330,15 @@ def _prevention(explained: Explained) -> Iterator[Section]:
         blocks.append(Paragraph(text, minor=True))
     elif diagnosis.mitigations:
         rows = [
-            [str(mitigation), _of_runs(0, runs), mitigation.cost]
+            [_short(mitigation), _of_runs(0, runs), mitigation.cost]
             for mitigation, runs in diagnosis.mitigations.items()
         ]
         blocks.append(Table([Column("setting"), Column("happens in", "number"), Column("cost")], rows))
     elif is_bug:
         return
     elif diagnosis.tried:
-        tried = counted(diagnosis.tried, "change was", "changes were")
-        blocks.append(Paragraph(f"No change of the settings helped without other harm ({tried} tried)."))
+        tried = "; ".join(map(_short, diagnosis.tried))
+        blocks.append(Paragraph(f"None of these changes helped in every run without other harm: {tried}."))
     else:
         blocks.append(Paragraph("No change of a setting was tested."))
     if diagnosis.untried:

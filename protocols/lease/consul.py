@@ -419,8 +419,8 @@ class Endpoints(Service):
                 self._read(asked, respond)
         elif asked.operation == "acquire" and self.host.now() < self._delayed_until:
             self.host.narrate(
-                "refused the lock, because the lock-delay had {left_ns} left",
-                left_ns=self._delayed_until - self.host.now(),
+                "refused the lock, because the lock-delay had {lasts_ns} left",
+                lasts_ns=self._delayed_until - self.host.now(),
             )
             respond(Done(asked.request, False))
         else:
@@ -450,6 +450,7 @@ class Endpoints(Service):
                         "invalidated the session of {client} after {silence_ns} without a renewal",
                         client=session.node,
                         silence_ns=self.host.now() - now,
+                        lasts_ns=self.parameters.lock_delay,
                     )
                 self._invalidate(session)
 

@@ -144,7 +144,10 @@ def _cleanup_dead_servers() -> Any:
 
 def _min_quorum() -> Any:
     doc = "autopilot.min_quorum: no failed server is removed if fewer voters than this would remain."
-    return parameter(0, "count", doc, minimum=0, requires="cleanup_dead_servers")
+    cost = "the last three voters stay, even if one is gone for good, until an operator removes it"
+    return parameter(
+        0, "count", doc, minimum=0, requires="cleanup_dead_servers", kind="safeguard", mitigation=(3, cost)
+    )
 
 
 def _scaled(nodes: int, multiplier: int, **settings: Any) -> RaftParameters:
@@ -194,6 +197,8 @@ class ConsulParameters(_Product):
         "flag",
         "leave_on_terminate: on SIGTERM a server hands over the leadership and gives up its vote, even below "
         "min_quorum. Otherwise it exits at once.",
+        kind="safeguard",
+        mitigation=(False, "a leader that is stopped hands nothing over, which costs an election"),
     )
 
     @property

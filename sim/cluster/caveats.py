@@ -99,6 +99,8 @@ class _History:
         for record in records:
             self._apply(record)
         del self._elections_ns[:1]  # the first election replaces no leader
+        if any(type(record) is Followed and record.reason != "crashed" for record in records):
+            self._traits.add("stepped down")
         if not self._leaders:
             self._traits.add("no leader")
 

@@ -189,7 +189,8 @@ class Stop(ProcessFault):
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 was stopped"."""
         stopped = self._done_to(on, "stopped")
-        return stopped if self._is_orderly(on) else f"{stopped} and did not hand over"
+        was_leading = any(node.leading_term is not None for node in on.nodes)
+        return f"{stopped} and did not hand over" if was_leading and not self._is_orderly(on) else stopped
 
     @staticmethod
     def _is_orderly(on: ActiveFault) -> bool:

@@ -24,6 +24,7 @@ from tests.support.handmade_runs import elected
 from tests.support.handmade_summaries import failover, summary_of
 
 LATENCY = "network.latency"
+RULE = {"name": "request_timeout", "timeout": 1, "rtt": 2, "remedy": "", "set": []}
 
 
 def at(label: str, latency_ms: int, *runs: Iterable[Record]) -> Summary:
@@ -150,3 +151,14 @@ def test_a_rare_cause_does_not_decide_the_typical_election_time() -> None:
         (1, False),
         (4, False),
     )
+
+
+@pytest.mark.parametrize("latencies", [[10], [10, 20]])
+def test_the_conclusion_names_a_protocol_that_only_a_warning_keeps_out_of_a_tie(latencies: list[int]) -> None:
+    summaries = [at(label, ms, *[failover(S)] * 3) for label in ("A", "B", "Warned") for ms in latencies]
+    for summary in summaries[-len(latencies) :]:
+        summary._notices = [Finding("timeout-below-round-trip", RULE)]
+    conclusion = Sweep(summaries, "compare")._answer().conclusion
+
+    assert conclusion is not None
+    assert "Warned" in conclusion.text

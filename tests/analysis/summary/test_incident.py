@@ -170,3 +170,10 @@ def test_a_warning_about_what_did_not_happen_is_folded_away() -> None:
 
     assert [finding.code for finding in run._answer().listed if finding.is_serious] == ["session-too-short"]
     assert not page_of(run).findings
+
+
+def test_a_stopped_follower_is_not_said_to_have_missed_a_handover() -> None:
+    faults = [{"at": "2s", "stop": "a follower"}, {"at": "3s", "stop": "leader"}]
+    run = leadersim.run({"duration": "5s", "protocol": "raft", "faults": faults})
+
+    assert ["hand over" in event.what for event in events(run.metrics.facts)] == [False, True]

@@ -163,7 +163,7 @@ def test_timers_that_add_up_are_shortened_together_as_far_as_the_product_allows(
     """Consul refuses a TTL below 10 s, and its servers' own election has no part in the failover."""
     offered = [each.settings for each in mitigations(scenario(name="consul-lock"))]
 
-    assert ("protocol.session_ttl=10500ms", "protocol.lock_delay=7500ms") in offered
+    assert ("protocol.session_ttl=11s", "protocol.lock_delay=8s") in offered
 
 
 @pytest.mark.slow
@@ -184,3 +184,30 @@ def test_the_harm_that_a_mitigation_leaves_is_observed() -> None:
     short, long = (priced(Mitigation((f"protocol.ttl={ttl}",), ""), present) for ttl in ("6s", "1min"))
 
     assert (short.remaining, long.remaining) == (("stale writes",), ())
+
+
+@pytest.mark.parametrize(
+    ("protocol", "shorter"),
+    [
+        ({"name": "etcd-election", "ttl": "15s"}, "protocol.ttl=8s"),  # etcd accepts only whole seconds
+        ({"name": "zookeeper-ensemble"}, "protocol.sync_limit=2"),
+    ],
+)
+def test_each_kind_of_timeout_is_halved(protocol: dict[str, Any], shorter: str) -> None:
+    assert shorter in settings(mitigations(scenario(workload=False, **protocol)))
+
+
+@pytest.mark.slow
+def test_the_cost_has_the_downtime_that_a_mitigation_adds() -> None:
+    """A master that waits for its only replica confirms nothing during the 10 s for which that is down."""
+    values = {"duration": "25s", "protocol": {"name": "redis-sentinel", "replicas": 1}}
+    values |= {
+        "workload": "database-primary",
+        "faults": [{"at": "5s", "crash": "n2", "restart_after": "10s"}],
+    }
+    waiting, harmless = (
+        priced(Mitigation((setting,), "?"), from_dict(values))
+        for setting in ("protocol.wait_replicas=1", "protocol.parallel_syncs=2")
+    )
+
+    assert (float(re.findall(r"[\d.]+", waiting.cost)[0]), harmless.cost) == (pytest.approx(10, abs=2), "?")

@@ -12,6 +12,9 @@ from typing import Any, NamedTuple
 import pytest
 import yaml
 
+import leadersim
+from analysis.summary.events import events
+from leadersim._diagnosis.mitigations import likely_mitigations
 from leadersim._loading import from_dict
 from sim.run import simulate
 from sim.trace.records import Crashed, Led, MembersChanged, Record
@@ -171,3 +174,14 @@ def test_nomad_suspects_a_server_for_30_seconds() -> None:
 
 def test_the_servers_of_a_lock_have_autopilot_too() -> None:
     assert voter_counts(records_of(at(FAULT_S, crash="s3"), seconds=60, name="consul-lock")) == [2]
+
+
+@pytest.mark.slow
+def test_the_run_tells_of_the_lost_vote_and_explain_tries_to_keep_it() -> None:
+    faults = [at(FAULT_S, stop="a follower", restart_after="40s"), at(FAULT_S + 30, stop="leader")]
+    scenario = from_dict({"duration": "90s", "protocol": "consul-cluster", "faults": faults})
+    incident = leadersim.run(scenario)
+    removed_ns = incident.metrics.facts.of(MembersChanged)[1].at_ns
+
+    assert removed_ns in [event.at_ns for event in events(incident.metrics.facts)]
+    assert ("protocol.min_quorum=3",) in [each.settings for each in likely_mitigations(incident, scenario)]

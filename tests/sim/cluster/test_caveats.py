@@ -49,6 +49,8 @@ ZOOKEEPER = "{name: zookeeper-election, session_timeout: 4s, recipe: %s}"
         (ETCD, fault("crash: leader") + ", network: {loss: 1%}", []),
         # A single lost heartbeat outlasts this timeout.
         ("{name: raft, election_timeout: [60ms, 90ms]}", "network: {loss: 4%}", ["packet-loss"]),
+        ("consul-lock", fault("crash: servers, restart_after: 6s", "60s"), ["monitor-retries"]),
+        ("consul-lock", "faults: [{at: 3s, crash: leader}, {at: 5s, crash: s3}], duration: 60s", []),
         (ETCD, fault("stop: leader"), ["instant-stop"]),
         (ETCD, fault("stop: followers"), []),
         (ETCD, fault("crash: all, restart_after: 1s"), ["late-first-election"]),
