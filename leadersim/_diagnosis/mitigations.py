@@ -118,9 +118,12 @@ def mitigations(scenario: Scenario, needed: Collection[int] = ()) -> list[Mitiga
 def priced(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
     """Return a mitigation with the harm that it leaves in the scenario's run, and with its measured costs."""
     changed = load(scenario, mitigation.settings)
-    before, after = (run(each, seed=scenario.seed) for each in (scenario, changed))
-    remaining = tuple(finding.title for finding in after.summary.findings if finding.verdict == "fail")
     mitigation = _with_cost_of_timeouts(mitigation, scenario, changed)
+    try:
+        before, after = (run(each, seed=scenario.seed) for each in (scenario, changed))
+    except Exception:  # the protocol raises, so there is no whole run to compare with
+        return mitigation
+    remaining = tuple(finding.title for finding in after.summary.findings if finding.verdict == "fail")
     cost = mitigation.cost
     before_s, after_s = (each.metrics["downtime"] or 0 for each in (before, after))
     if after_s > NOTABLE * before_s + 1:

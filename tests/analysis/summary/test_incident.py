@@ -130,7 +130,7 @@ def test_the_fix_of_a_broken_rule_is_not_offered_as_what_would_have_prevented_an
     page = of_only_run(gather([run]))
 
     assert page is not None
-    assert rule in page.listed
+    assert str(rule) in markdown.render(page)
     assert rule.fields["set"][0] not in markdown.render(Answer(blocks=[page.blocks[3]]))
 
 
