@@ -31,6 +31,8 @@ FAILURES_WANTED = 12
 """The search for failing seeds stops when it has found this many."""
 SEEDS_MIN, SEEDS_MAX = 4, 240
 """The range of the number of seeds. Fewer are tried only if the runs far exceed the budget."""
+UNBUDGETED_RUNS_MAX = 100
+"""A likely mitigation is tried whatever the budget, unless the failure is so rare that it takes more runs."""
 RESIDUAL_RATIO = 5
 """A fault still counts as necessary if, without it, up to one in this many failures remains."""
 _GOLDEN = (5**0.5 - 1) / 2
@@ -213,15 +215,20 @@ class _Reruns:
         """The smallest number of failures for which `are_gone` is certainly false."""
         return len(self.failing) // RESIDUAL_RATIO + 1
 
+    @property
+    def needed(self) -> int:
+        """How many runs of a variant must lack the failure to rule out chance."""
+        runs, failures = len(self.seeds), max(1, len(self.failing))
+        # Fisher's exact test: how likely it is that all failures fall among the unchanged runs.
+        return next(n for n in count(failures) if comb(runs, failures) <= CHANCE * comb(runs + n, failures))
+
     def runs_without_failure(self, case: Case, passes: Callable[[Case], bool], end_s: float) -> int | None:
         """Return how often a variant was run without the failure, or 0 as soon as a run has it.
 
         The first runs, which are enough to rule out chance, are judged by `passes`. The result is None if
         these do not finish by `end_s`. There are never fewer runs than of the unchanged scenario.
         """
-        runs, failures = len(self.seeds), max(1, len(self.failing))
-        # Fisher's exact test: how likely it is that all failures fall among the unchanged runs.
-        needed = next(n for n in count(failures) if comb(runs, failures) <= CHANCE * comb(runs + n, failures))
+        runs, failures, needed = len(self.seeds), max(1, len(self.failing)), self.needed
         seeds = chain(self.failing, (seed for seed in count(1) if seed not in self.failing))
         wanted = max(needed, CONFIRMING_FAILURES * runs // failures)
         cases = [self._with_seed(case, seed) for seed in islice(seeds, wanted)]
@@ -350,8 +357,8 @@ def _mitigations(
         allowed = {*tolerated, "fault-missed"} if mitigation.settings in fences else tolerated
         is_advisable = partial(_is_advisable, reruns.signature, allowed)
         own_end_s = end_s
-        if mitigation.is_likely:  # a failure that is too rare to be significant takes hundreds of runs
-            own_end_s = inf if reruns.significant else work_s() + budget_s
+        if mitigation.is_likely:
+            own_end_s = inf if reruns.needed <= UNBUDGETED_RUNS_MAX else work_s() + budget_s
         try:
             runs = reruns.runs_without_failure(changed(case, *mitigation.settings), is_advisable, own_end_s)
         except Exception:  # the setting is refused, or the protocol raises with it

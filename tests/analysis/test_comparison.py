@@ -157,7 +157,7 @@ def test_a_rare_cause_does_not_decide_the_typical_election_time() -> None:
 def test_the_conclusion_names_a_protocol_that_only_a_warning_keeps_out_of_a_tie(latencies: list[int]) -> None:
     summaries = [at(label, ms, *[failover(S)] * 3) for label in ("A", "B", "Warned") for ms in latencies]
     for summary in summaries[-len(latencies) :]:
-        summary._notices = [Finding("timeout-below-round-trip", RULE)]
+        summary._notices = (Finding("timeout-below-round-trip", RULE),)
     conclusion = Sweep(summaries, "compare")._answer().conclusion
 
     assert conclusion is not None

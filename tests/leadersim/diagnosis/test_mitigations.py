@@ -200,7 +200,7 @@ def test_each_kind_of_timeout_is_halved(protocol: dict[str, Any], shorter: str) 
 @pytest.mark.slow
 def test_the_cost_has_the_downtime_that_a_mitigation_adds() -> None:
     """A master that waits for its only replica confirms nothing during the 10 s for which that is down."""
-    values = {"duration": "25s", "protocol": {"name": "redis-sentinel", "replicas": 1}}
+    values: dict[str, Any] = {"duration": "25s", "protocol": {"name": "redis-sentinel", "replicas": 1}}
     values |= {
         "workload": "database-primary",
         "faults": [{"at": "5s", "crash": "n2", "restart_after": "10s"}],
@@ -210,4 +210,5 @@ def test_the_cost_has_the_downtime_that_a_mitigation_adds() -> None:
         for setting in ("protocol.wait_replicas=1", "protocol.parallel_syncs=2")
     )
 
-    assert (float(re.findall(r"[\d.]+", waiting.cost)[0]), harmless.cost) == (pytest.approx(10, abs=2), "?")
+    assert float(re.findall(r"[\d.]+", waiting.cost)[0]) == pytest.approx(10, abs=2)
+    assert harmless.cost == "?"

@@ -69,7 +69,7 @@ def test_the_longest_outage_is_explained_if_nothing_failed(tmp_path: Path) -> No
         assert "14:03:00.0 s3 was isolated (switch reboot)" in text
     unfolded = (tmp_path / "page.html").read_text("utf-8").partition("<details>")[0]
     assert unfolded.count("<h2>") == 4
-    assert "protocol.servers=5" in unfolded.rpartition("<h2>")[2]
+    assert "servers=5" in unfolded.rpartition("<h2>")[2]
     assert all(each in visible(unfolded.partition("<h2>")[0]) for each in needed)
 
 

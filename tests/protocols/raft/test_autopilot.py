@@ -55,8 +55,8 @@ class Experiment(NamedTuple):
 MEASURED: dict[Experiment, dict[str, list[float | None]]] = {}
 with (ROOT / "tools/calibration/consul_autopilot.csv").open(encoding="utf-8") as file:
     for row in csv.DictReader(file):
-        events = MEASURED.setdefault(Experiment(row["experiment"], int(row["servers"]), row["setting"]), {})
-        events.setdefault(row["event"], []).append(float(row["seconds"]) if row["seconds"] else None)
+        by_event = MEASURED.setdefault(Experiment(row["experiment"], int(row["servers"]), row["setting"]), {})
+        by_event.setdefault(row["event"], []).append(float(row["seconds"]) if row["seconds"] else None)
 
 
 def simulated(experiment: Experiment, seed: int) -> dict[str, float | None]:
