@@ -10,8 +10,8 @@ from analysis.answers import Finding
 from analysis.answers.catalogue import catalogue
 from analysis.formatting import listed
 from protocols.api import SECOND, BrokenRule
-from sim.cluster.topology import Topology
 from sim.errors import UserError
+from sim.run import topology_of
 from sim.scenario import Scenario
 from sim.schema.quantities import flow_text, written_parameter
 
@@ -19,7 +19,7 @@ from sim.schema.quantities import flow_text, written_parameter
 def rules_broken_by(scenario: Scenario) -> list[BrokenRule]:
     """Return the rules that the protocol's settings break on the scenario's network and disks."""
     protocol, stated = scenario.protocol, scenario.written["protocol"]
-    broken = protocol.spec.rules(protocol.parameters, Topology(scenario).environment)
+    broken = protocol.spec.rules(protocol.parameters, topology_of(scenario).environment)
     return [rule for rule in broken if not rule.only_if_stated or rule.parameters[0] in stated]
 
 
