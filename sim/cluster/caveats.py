@@ -74,7 +74,8 @@ def with_caveats(topology: Topology, records: list[Record]) -> list[Record]:
     for deviation in (*(own.deviations if own else ()), *accuracy.general()):
         if deviation.when is not None and run.meets(deviation.when):
             met.setdefault(deviation.name, deviation.warning)
-    has_stale_writes = any(type(record) is WriteJudged and record.is_stale for record in records)
+    judged = records if topology.group.resources else ()  # only a store judges writes
+    has_stale_writes = any(type(record) is WriteJudged and record.is_stale for record in judged)
     notes = (
         note
         for each in run.disturbances
@@ -93,13 +94,14 @@ class _History:
         self._topology, self._end_ns = topology, records[-1].at_ns
         self._traits = set(_traits(topology))
         self._leaders: set[str] = set()
+        self._reasons_to_follow: set[str] = set()
         self._elections_ns: list[int] = []
         self._faults_ns: list[int] = []
         self._open: dict[object, list[_Disturbance]] = {}
         for record in records:
             self._apply(record)
         del self._elections_ns[:1]  # the first election replaces no leader
-        if any(type(record) is Followed and record.reason != "crashed" for record in records):
+        if self._reasons_to_follow - {"crashed"}:
             self._traits.add("stepped down")
         if not self._leaders:
             self._traits.add("no leader")
@@ -119,6 +121,7 @@ class _History:
                 self._elections_ns.append(record.at_ns)
             case Followed():
                 self._leaders.discard(record.node)
+                self._reasons_to_follow.add(record.reason)
             case FaultStarted(missed=False):
                 self._strike(record)
             case FaultEnded():
