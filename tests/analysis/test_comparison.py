@@ -161,4 +161,4 @@ def test_the_conclusion_names_a_protocol_that_only_a_warning_keeps_out_of_a_tie(
     conclusion = Sweep(summaries, "compare")._answer().conclusion
 
     assert conclusion is not None
-    assert "Warned" in conclusion.text
+    assert Finding("timeout-below-round-trip", RULE).title in conclusion.text

@@ -21,6 +21,7 @@ import urllib.request
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -169,7 +170,7 @@ def one_by_one(servers: Servers) -> Events:
     leader = servers.first_leader
     for count, follower in enumerate(servers.followers, 1):
         servers.signal(follower, signal.SIGKILL)
-        seconds = servers.seconds_until(lambda: servers.has_lost_vote(follower, leader))  # noqa: B023
+        seconds = servers.seconds_until(partial(servers.has_lost_vote, follower, leader))
         yield f"removed {count}", seconds
         if seconds is None:
             return
