@@ -109,6 +109,9 @@ class System(ABC):
         members: The number of voters, or of candidates if the product does not vote.
         rtt_ns: The round-trip time between any two nodes.
         fsync: The 99th percentile of the duration of an fsync in nanoseconds, or measured durations.
+        servers: The number of servers of the coordinator, if the members use one.
+        shared_machines: The number of machines that run both a candidate and a server of the coordinator.
+            For Sentinel, they run a Redis server and a sentinel.
     """
 
     settings: tuple[tuple[str, int], ...]
@@ -116,6 +119,8 @@ class System(ABC):
     members: int
     rtt_ns: int = MS
     fsync: int | Histogram = 8 * MS
+    servers: int = 3
+    shared_machines: int = 0
 
     title: ClassVar[str]
     protocol: ClassVar[str]
