@@ -342,6 +342,7 @@ CHECKS: dict[str, Callable[[Any], Any]] = {
     "max_incidents": _count,
     "files": _files,
     "before": _files,
+    "inventory": partial(_path, "the path of an inventory"),
     "project": partial(_path, "the path of a project file"),
     "detail": partial(_choice, ("findings", "summary", "full")),
     "require": lambda value: [value] if isinstance(value, str) else _names("a list of requirements", value),

@@ -24,6 +24,7 @@ class FileKind(Enum):
     PART_OF_RESULT = "one part of a saved result"
     YEAR = "what `leadersim year` has saved"
     BASELINE = "a baseline"
+    INVENTORY = "an inventory"
     LOG = "a log"  # only ever expected: `kind_of` cannot tell a log from other text
     PYTHON = "a Python file"
     PAGE = "an HTML page"
@@ -40,6 +41,7 @@ _ADVICE = {
     FileKind.PART_OF_RESULT: "use: leadersim report {folder}",
     FileKind.YEAR: "use: leadersim year SCENARIO -o DIRECTORY --resume",
     FileKind.BASELINE: "use: leadersim run --baseline {path}",
+    FileKind.INVENTORY: "use: leadersim check DIRECTORY --inventory {path}",
     FileKind.PYTHON: "if it defines a protocol SPEC, use: leadersim run SCENARIO --protocol {module}:SPEC",
     FileKind.PAGE: "open it in a browser",
     FileKind.MARKDOWN: "open it in an editor",
@@ -53,7 +55,7 @@ _ADVICE_OF_FUZZ = {
 _SIZE_MAX = 1 << 20
 _TRACES = ("trace.jsonl", "trace.parquet")
 _PARTS = ("result.json", "sweep.json", "close-up.json")
-_OWN_FORMAT = re.compile(r'\s*\{\s*"format":\s*"leadersim-(\w+)"')
+OWN_FORMAT = re.compile(r'\s*\{\s*"format":\s*"leadersim-(\w+)"')
 _SCENARIO_KEY = re.compile(r"""^["']?(schema|duration|protocol|faults|workload|expect)["']?:""", re.MULTILINE)
 _STEPS = re.compile(r"""(^|[{,]) *["']?steps["']?:""", re.MULTILINE)
 _PROTOCOL = re.compile(r"""^["']?protocol["']?:|\A\s*\{.*\bprotocol["']?:""", re.MULTILINE | re.DOTALL)
@@ -125,8 +127,13 @@ def run_folders(folder: Path) -> list[Path]:
 
 def _of_output(path: Path, text: str) -> FileKind | None:
     """Return the kind of a file that leadersim may have written."""
-    if own := _OWN_FORMAT.match(text):
-        kinds = {"baseline": FileKind.BASELINE, "trace": FileKind.RESULT, "sweep": FileKind.PART_OF_RESULT}
+    if own := OWN_FORMAT.match(text):
+        kinds = {
+            "baseline": FileKind.BASELINE,
+            "inventory": FileKind.INVENTORY,
+            "trace": FileKind.RESULT,
+            "sweep": FileKind.PART_OF_RESULT,
+        }
         return kinds.get(own[1])
     if path.name in _TRACES:
         return FileKind.RESULT

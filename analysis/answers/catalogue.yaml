@@ -679,8 +679,64 @@ unreadable-file:
   title: unreadable files
   one: "{reason:sentence}"
   about: >-
-    A file that was named has no election, or a file that mentions one cannot be parsed. To leave out a file
-    of a directory, list it under `exclude` in the project file.
+    A file that was named cannot be parsed, or has no election although something is required. In a directory,
+    such a file is skipped if it mentions an election.
+file-without-election:
+  severity: note
+  title: files without an election
+  one: "{reason:sentence}"
+  about: A file that was named has no election, and completes none of the other files.
+election-disappeared:
+  severity: error
+  title: elections that have disappeared
+  one: The election {name} ({system}) is no longer found in {file}.
+  about: >-
+    The inventory lists an election that the files no longer have. It was deleted or excluded, or the setting that
+    showed it is gone. If that is intended, run the check with --write-inventory.
+election-no-longer-checked:
+  severity: error
+  title: elections that are no longer checked
+  one: This election of the inventory is switched off, or can no longer be read from {file}. {reason}
+  about: >-
+    A controller without its flag for leader election runs without one, and a value that has become a template
+    hides any mistake. If the change is intended, run the check with --write-inventory.
+election-shrank:
+  severity: error
+  title: elections that have shrunk
+  one: The number of {key} in {file} has fallen from {before} to {now}.
+  about: >-
+    Fewer members, replicas or servers of the coordinator than in the inventory may tolerate fewer failures. If
+    that is intended, run the check with --write-inventory.
+size-no-longer-known:
+  severity: error
+  title: sizes that the files no longer give
+  one: The inventory has {before} {key} for {file}, but the files no longer give their number.
+  about: >-
+    The election may have shrunk, as when only one of its Compose services is left. Otherwise state the number
+    in the project file, or run the check with --write-inventory.
+findings-gained:
+  severity: error
+  title: findings that the inventory does not list
+  one: "These findings are new: {codes:and}."
+  about: >-
+    With an inventory, each new warning fails the check. Findings are counted by their code for each election.
+    Fix them, or accept them by running the check with --write-inventory.
+inventory-outdated:
+  severity: note
+  title: an outdated inventory
+  one: >-
+    The files differ from the inventory in {count:entry|entries}, beginning with {first}, but nothing was lost.
+    To record that, add --write-inventory.
+  about: >-
+    An election was added, moved, enlarged or given other timers, or a finding was fixed. Until the inventory is
+    written again, a return to the old state does not fail.
+inventory-not-compared:
+  severity: warning
+  title: an inventory of other paths
+  one: This inventory is for {paths:and}, so it was not compared with the paths of this check.
+  about: >-
+    Files are completed by those beside them, so a part of a project may be read differently from the whole.
+    Check the paths of the inventory, or keep one for these paths with --inventory FILE.
 would-not-start:
   severity: error
   title: settings that the program rejects
@@ -749,14 +805,14 @@ guess-stated:
     remove the comments.
   about: The lines that `check` prints for the project file have usual values, which may not be yours.
 not-supported:
-  severity: warning
+  severity: note
   title: configurations that cannot be simulated
   one: "This is not checked: {reason}."
   about: >-
     No model describes this system or setting. To accept that, write `skip: true` for the election in the
     project file.
 workload-skipped:
-  severity: warning
+  severity: note
   title: skipped workloads
   one: "This is not checked: {reason}."
   about: >-
@@ -784,7 +840,7 @@ members-differ:
   about: >-
     The time of a failover then depends on which member leads. The value of most members is simulated.
 wal-archiving:
-  severity: warning
+  severity: note
   title: WAL archiving with a small lag limit
   one: >-
     WAL archiving is not simulated. After a shutdown it can leave the standbys a segment (16 MiB) behind, so
@@ -794,7 +850,7 @@ wal-archiving:
     switch seems to lag by up to a segment (patroni/patroni#1849). A higher limit also allows a failover to
     lose more writes.
 leaves-on-terminate:
-  severity: warning
+  severity: note
   title: servers that leave when they stop
   one: >-
     With leave_on_terminate, a server of Nomad that stops leaves the cluster, which is not simulated. Remove it
@@ -814,7 +870,7 @@ entry-overridden:
   about: >-
     What a configuration writes wins over the project file, so that an old entry cannot hide a change.
 no-election:
-  severity: note
+  severity: detail
   title: no election
   one: "{reason:sentence}."
   about: The program takes part in no election as it is configured, so there is nothing to simulate.
@@ -981,8 +1037,8 @@ requirement-rests-on-guess:
   severity: inconclusive
   title: requirements that rest on a guess
   one: >-
-    The requirement {requirement} depends on {keys:and}, which the files do not give. State the real values
-    in the project file.
+    The requirement {requirement} depends on {keys:and}, which the files do not give. With the guessed values
+    it is {answer}: the figure is {value}. State the real ones in the project file.
   about: >-
     A program may set other values in its code than the usual ones, so a verdict could be wrong either way.
     `check` prints the lines to add to `.leadersim.yaml`.
@@ -1001,7 +1057,7 @@ requirement-not-checked:
     Another finding about the same election gives the reason. Answer that, or skip the election in the
     project file.
 guessed-timers:
-  severity: warning
+  severity: detail
   title: guessed timers
   one: >-
     The files do not give {keys:and}, so the usual values are guessed. State the real ones in the project
@@ -1026,8 +1082,7 @@ stale-leader-after-partition:
     {waiting:seconds}. {remedy} A shorter renew deadline also helps.
   about: >-
     This needs no pause and no clock drift. A leader of client-go acts for its retry period and its renew
-    deadline. With ReleaseOnCancel, it then goes on until its attempt to release the Lease has timed out. A
-    rolling update runs a second replica even of a Deployment that has one.
+    deadline. With ReleaseOnCancel, it then goes on until its attempt to release the Lease has timed out.
 no-safety-margin:
   severity: warning
   rule: true
@@ -1039,17 +1094,17 @@ no-safety-margin:
     Any delay or clock drift can then let two replicas lead for a moment. That is rare, because a standby
     usually notices the expiry late.
 stale-leader-with-standby:
-  severity: note
+  severity: detail
   rule: true
-  title: default timers that are unsafe once there is a standby
+  title: timers that are unsafe once there is a standby
   one: >-
     With a second replica, a partition can leave a stale leader: it acts for up to {acting:seconds}, and is
     replaced after {waiting:seconds}. {remedy}
   about: >-
-    This is `stale-leader-after-partition` for a program with its default timers, of which the files show no
+    This is `stale-leader-after-partition` for a program of which the files show no
     second replica. One also runs during a rolling update.
 unsafe-timers-in-code:
-  severity: note
+  severity: detail
   rule: true
   title: timers without a safety margin that are fixed in the program
   one: >-
@@ -1059,7 +1114,7 @@ unsafe-timers-in-code:
     This is `stale-leader-after-partition` or `no-safety-margin` in a program whose authors alone can change
     it. They would lengthen LeaseDuration or shorten RenewDeadline.
 release-of-successor:
-  severity: note
+  severity: detail
   title: a release of the successor's Lease
   one: >-
     With ReleaseOnCancel, client-go v0.34 to v0.37 can release a successor's Lease after a pause or partition, so
@@ -1135,7 +1190,7 @@ min-replicas-too-high:
     The replica that is promoted no longer counts, so writes stay refused until the old master has returned
     as a replica.
 not-simulated:
-  severity: warning
+  severity: note
   title: elections without figures
   one: "There are no figures: {reason}."
   about: >-

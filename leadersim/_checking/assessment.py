@@ -43,6 +43,7 @@ class Assessment:
         deployment: The election completed with usual values, or None if its status is not `ok`.
         verdicts: Whether it meets each requirement that applies to it, or None if that is unknown.
         pending: The requirements that the simulation is to decide.
+        on_guesses: The requirements that are simulated, but rest on a guess and so have no verdict.
         detail: What was measured beyond the requirements.
         measured: Its figures.
         proposal: If a requirement is not met, the figures of the best configuration that was found.
@@ -54,6 +55,7 @@ class Assessment:
     deployment: Deployment | None
     verdicts: dict[Requirement, bool | None] = field(default_factory=dict)
     pending: list[Requirement] = field(default_factory=list)
+    on_guesses: list[Requirement] = field(default_factory=list)
     detail: Detail = "findings"
     measured: Measurement | None = None
     proposal: Measurement | None = None
@@ -143,6 +145,8 @@ def _apply_rules(found: Assessment, deployment: Deployment, requirements: Sequen
         found.verdicts[requirement] = None if system.can_fail_over else False
         if reason := _why_not_simulated(deployment, requirement):
             election.findings.append(reason)
+        elif deployment.guesses_behind(requirement.figure):
+            found.on_guesses.append(requirement)
         else:
             found.pending.append(requirement)
     is_timed = any(each.figure.group in TIMES for each in found.pending)
@@ -164,10 +168,6 @@ def _why_not_simulated(deployment: Deployment, requirement: Requirement) -> File
         reason = f"This system has too few runs for that percentile; require {requirement.figure.group}.max."
     if reason:
         return deployment.finding("requirement-undecided", requirement=text, reason=reason)
-    if keys := deployment.guesses_behind(requirement.figure):
-        return deployment.finding(
-            "requirement-rests-on-guess", requirement=text, keys=list(keys), missing=keys
-        )
     return None
 
 
@@ -212,7 +212,8 @@ def _verdicts(requirements: Iterable[Requirement], measured: Measurement) -> dic
 def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment, has_screen: bool) -> None:
     system, required = deployment.system, figures_of(found.pending)
     names, cases, limits = _plan(system, found.detail)
-    wanted = {name: () for name in names if not deployment.is_unknown(name)} | required
+    on_screen = {name: () for name in names if not deployment.is_unknown(name)}
+    wanted = on_screen | figures_of([*found.pending, *found.on_guesses])
     limits = [limit for limit in limits if not deployment.is_unknown(FigureName("survives", limit[0]))]
     measured = measure(runner, system, wanted, cases, limits)
     found.verdicts |= _verdicts(found.pending, measured)
@@ -227,6 +228,7 @@ def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment
         measured = measure(runner, system, shown | wanted, cases, limits)
     found.measured = measured
     found.election.findings += [_unmet(found, deployment, each, measured) for each in unmet]
+    found.election.findings += [_on_guess(deployment, each, measured) for each in found.on_guesses]
     # Each battery meets some limit of the model, which its screen lists. Those behind a verdict are findings.
     decisive = {name: () for name in system.failover_figures if name in wanted} | required
     for deviation in measure(runner, system, decisive).deviations.items():
@@ -254,6 +256,18 @@ def _unmet(
         requirement=str(requirement),
         value=measured.figures[requirement.figure].text,
         reason=f"{fix.strip()} {system.explanation(requirement.figure)}".strip(),
+    )
+
+
+def _on_guess(deployment: Deployment, requirement: Requirement, measured: Measurement) -> FileFinding:
+    keys, figure = deployment.guesses_behind(requirement.figure), measured.figures[requirement.figure]
+    return deployment.finding(
+        "requirement-rests-on-guess",
+        missing=keys,
+        requirement=str(requirement),
+        keys=list(keys),
+        value=figure.text,
+        answer="met" if requirement.is_met_by(figure) else "not met",
     )
 
 

@@ -190,7 +190,7 @@ class ConfiguredElection:
     """One election that the files configure. The members of a cluster are one election.
 
     Attributes:
-        system: A system of the table above.
+        system: A system of the table above, or "" for something that was skipped and may be any.
         name: Its name in the project file, such as `namespace/deployment/container` or the path of its file.
         location: Where its configuration begins.
         variant: The preset of the protocol that describes the program. It is empty if there is none.
@@ -206,6 +206,7 @@ class ConfiguredElection:
         only_timer: The key of the timer to which the program keeps the others in proportion, if it does.
         is_lease_fixed: Whether the program is known to have no setting for its lease duration.
         qualified_name: `path:name`, if an election of another system or status has the same name.
+        paths: The kustomizations that build it, or else its file, as the project file writes them.
     """
 
     system: str
@@ -221,6 +222,7 @@ class ConfiguredElection:
     findings: list[FileFinding] = field(default_factory=list)
     options: Options = Options()
     qualified_name: str = ""
+    paths: list[str] = field(default_factory=list, compare=False)
     only_timer: str = ""
     is_lease_fixed: bool = False
 

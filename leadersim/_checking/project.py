@@ -18,7 +18,7 @@ from typing import Annotated, Any, Literal, Self
 from pydantic import AfterValidator, Field, ValidationError, model_validator
 
 from analysis.answers.catalogue import catalogue
-from leadersim._checking.election import ConfiguredElection, FileFinding, Location, Options
+from leadersim._checking.election import ConfiguredElection, FileFinding, FileSetting, Location, Options
 from leadersim._checking.requirements import Requirement
 from leadersim._checking.systems.registry import SYSTEMS
 from protocols.api import SECOND
@@ -45,10 +45,17 @@ _CHOICES: dict[str, tuple[bool | str, ...]] = {
 """How the project file writes the values 0, 1, 2... of a setting that is a choice."""
 
 
+def can_be_ignored(code: str) -> bool:
+    """Return whether a finding may be hidden. None may without which a requirement could fail unnoticed."""
+    return not (
+        code.startswith(("requirement-", "required-")) or code in ("no-stable-leader", "unreadable-file")
+    )
+
+
 def _ignorable(code: str) -> str:
     if code not in catalogue():
         raise ValueError(f"unknown code '{code}'{nearest(code, catalogue())}")
-    if code.startswith(("requirement-", "required-")) or code in ("no-stable-leader", "unreadable-file"):
+    if not can_be_ignored(code):
         raise ValueError(f"'{code}' cannot be ignored, because a requirement could then fail unnoticed")
     return code
 
@@ -345,10 +352,13 @@ def _proposal(election: ConfiguredElection, key: str) -> str:
     if key in counts:
         return f"{counts[key]}{guess}"
     setting = election.settings.get(key) or SYSTEMS[election.system].client_settings[key]
+    return written(key, setting) + ("" if setting.origin == "written" else guess)
+
+
+def written(key: str, setting: FileSetting) -> str:
+    """Return the value of a setting as the project file writes it."""
     if key in _CHOICES:
-        text = json.dumps(_CHOICES[key][setting.value])
-    elif setting.unit in ("count", "flag"):
-        text = setting.text()
-    else:
-        text = written_duration(setting.value, "ms" if setting.value % SECOND else "s")
-    return text if setting.origin == "written" else text + guess
+        return json.dumps(_CHOICES[key][setting.value])
+    if setting.unit in ("count", "flag"):
+        return setting.text()
+    return written_duration(setting.value, "ms" if setting.value % SECOND else "s")

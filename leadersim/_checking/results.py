@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -29,6 +29,7 @@ from leadersim._checking import formats, replays, screen
 from leadersim._checking.assessment import Assessment, Detail, assess, lint, removed, unapplied
 from leadersim._checking.deployment import Deployment, deployments_of
 from leadersim._checking.election import FileFinding, Options, ParsedFiles
+from leadersim._checking.inventory import Changes, compare_inventory, write_inventory
 from leadersim._checking.project import snippet
 from leadersim._checking.readers import read
 from leadersim._checking.runner import ExperimentRunner
@@ -54,6 +55,8 @@ class Check:
     _assessments: Sequence[Assessment]
     _earlier: Sequence[Deployment] | None
     _detail: Detail
+    _is_verbose: bool = False
+    _changes: Changes = Changes()  # noqa: RUF009
 
     @classmethod
     def _of(
@@ -73,16 +76,36 @@ class Check:
         findings = (*files.findings, *unreadable, *removed(linted, earlier))
         return cls(replace(files, findings=findings), linted, earlier, detail)
 
+    def _compared(self, named: str | Path | None) -> Check:
+        """Return the result with the changes since an inventory, by default that of the project."""
+        return replace(self, _changes=compare_inventory(self._files, self._assessments, named))
+
     def _simulate(self, runner: ExperimentRunner) -> None:
         """Add the figures, and the verdicts on the requirements."""
         assess(runner, self._assessments, self._earlier, self._detail)
 
     @property
-    def findings(self) -> list[FileFinding]:
-        """The findings that the project file does not ignore. The `place` has the file, line and election."""
+    def _not_ignored(self) -> list[FileFinding]:
         found = [each for each in self._files.findings if each.code not in self._files.options.ignore]
         found += [each for election in self._files.elections for each in election.reported]
         return list({repr(each): each for each in found}.values())  # several overlays may share a line
+
+    @property
+    def findings(self) -> list[FileFinding]:
+        """The findings that the project file does not ignore, and that the inventory does not accept.
+
+        The `place` has the file, line and election. Those of the severity "detail" are not printed.
+        """
+        found = [each for each in self._not_ignored if each not in self._changes.accepted]
+        return [*found, *self._changes.findings]
+
+    @property
+    def _shown(self) -> list[FileFinding]:
+        if self._is_verbose:
+            return [*self._not_ignored, *self._changes.findings]
+        if all(each.status == "disabled" for each in self._files.elections):
+            return self.findings  # the details say why there is no election
+        return [each for each in self.findings if each.severity is not Severity.DETAIL]
 
     @property
     def _verdicts(self) -> list[bool | None]:
@@ -134,12 +157,12 @@ class Check:
             "status": self.status,
             "findings": [each.as_dict() for each in self.findings],
             "elections": list(map(formats.election_as_dict, self._assessments)),
-            "paste": self._snippet(),
+            "paste": self._snippet(is_complete=True),
         }
 
     def as_sarif(self) -> dict[str, Any]:
         """Return the findings as a log in SARIF 2.1.0, as JSON values."""
-        return formats.sarif(self.findings)
+        return formats.sarif(self._shown)
 
     def as_markdown(self) -> str:
         """Return what `print` shows as Markdown, for a pull request."""
@@ -175,10 +198,33 @@ class Check:
                 write_text(paths[-1], to_yaml(values))
         return paths
 
-    def _snippet(self) -> str:
-        """Return the lines for the project file that answer the findings, or ""."""
-        elections = self._files.elections
-        return snippet([(each, f.missing) for each in elections for f in each.reported if f.missing])
+    def write_inventory(self, path: str | Path | None = None) -> Path:
+        """Write the elections, their sizes, timers and findings, so that later checks fail only on change.
+
+        Args:
+            path: The file. The default is `.leadersim-inventory.json` beside the project file.
+
+        Returns:
+            The path of the file.
+
+        Raises:
+            UserError: Input cannot be read or has no election, or the file cannot be written.
+        """
+        if unreadable := [each for each in self.findings if each.code in UNREADABLE]:
+            raise UserError(f"no inventory was written: {unreadable[0]}")
+        return write_inventory(self._files, self._assessments, path)
+
+    def _snippet(self, is_complete: bool) -> str:
+        """Return the lines for the project file that answer all findings, or those of elections that fail."""
+        wanted = [
+            (election, finding.missing)
+            for election in self._files.elections
+            if is_complete
+            or any(each.verdict != "pass" for each in election.reported if each in self.findings)
+            for finding in election.reported
+            if finding.missing
+        ]
+        return snippet(wanted)
 
     def _screens(self, with_charts: bool = False) -> list[Answer]:
         return [] if self._detail == "findings" else list(screen.screens(self._assessments, with_charts))
@@ -186,44 +232,54 @@ class Check:
     def _ending(self) -> Answer:
         """Return the lines to paste, and the verdict."""
         blocks: list[Block] = []
-        if lines := self._snippet():
+        if lines := self._snippet(self._is_verbose):
             blocks = [
                 Paragraph(f"To state what the files do not say, add this to {self._files.project}:"),
                 Code(lines),
             ]
-        counts = Counter(each.severity for each in self.findings)
-        elections = sum(each.status not in ("disabled", "skipped") for each in self._files.elections)
-        errors = counted(counts[Severity.ERROR], "error")
-        warnings = counted(counts[Severity.WARNING], "warning")
-        sentences = [f"Found {counted(elections, 'election')}, {errors} and {warnings}."]
-        if skipped := sum(each.code == "workload-skipped" for each in self.findings):
-            sentences.append(f"Skipped {counted(skipped, 'workload')}.")
-        if self._verdicts:
-            met, unmet, unknown = map(self._verdicts.count, (True, False, None))
-            sentences.append(f"Requirements: {met} met, {unmet} not met, {unknown} unknown.")
-        elif self._files.options.require:
-            sentences.append("No requirement was checked.")
-        found = [*self._files.findings, *(f for each in self._files.elections for f in each.findings)]
-        if ignored := len({*map(repr, found)}) - len(self.findings):
-            sentences.append(f"The project file ignores {counted(ignored, 'finding')}.")
-        if self.status == "inconclusive":
-            titles = dict.fromkeys(each.title for each in self.findings if each.verdict == "inconclusive")
-            sentences.append(f"See the findings on {listed(list(titles))}.")
+        if any(each.verdict != "pass" for each in self._changes.findings):
+            blocks.append(Paragraph("To accept these changes, repeat the check with --write-inventory."))
         status = self.status if self.status in LABELS else "fail"
-        conclusion = Conclusion(status, LABELS.get(self.status, "ERROR"), " ".join(sentences))
+        conclusion = Conclusion(status, LABELS.get(self.status, "ERROR"), " ".join(self._totals()))
         return Answer(blocks=blocks, conclusion=conclusion.qualified_by(self.findings))
 
+    def _totals(self) -> Iterator[str]:
+        """Yield the sentences behind the verdict."""
+        counts = Counter(each.severity for each in self.findings)
+        statuses = Counter(each.status for each in self._files.elections)
+        skipped = statuses["skipped"] + statuses["unsupported"]
+        elections = counted(statuses.total() - statuses["disabled"] - skipped, "election")
+        errors = counted(counts[Severity.ERROR], "error")
+        yield f"Found {elections}, {errors} and {counted(counts[Severity.WARNING], 'warning')}."
+        if skipped:
+            yield f"Skipped {counted(skipped, 'possible election')}."
+        if self._verdicts:
+            met, unmet, unknown = map(self._verdicts.count, (True, False, None))
+            yield f"Requirements: {met} met, {unmet} not met, {unknown} unknown."
+        elif self._files.options.require:
+            yield "No requirement was checked."
+        found = [*self._files.findings, *(f for each in self._files.elections for f in each.findings)]
+        if ignored := len({*map(repr, found)}) - len(self._not_ignored):
+            yield f"The project file ignores {counted(ignored, 'finding')}."
+        if accepted := sum(each.is_serious for each in self._not_ignored if each in self._changes.accepted):
+            yield f"The inventory accepts {counted(accepted, 'finding')}."
+        elif self._changes.is_compared and not self._changes.findings:
+            yield "The files match the inventory."
+        if self.status == "inconclusive":
+            titles = dict.fromkeys(each.title for each in self.findings if each.verdict == "inconclusive")
+            yield f"See the findings on {listed(list(titles))}."
+
     def _overview(self) -> Answer:
-        return replace(self._ending(), title="leadersim check", findings=self.findings)
+        return replace(self._ending(), title="leadersim check", findings=self._shown)
 
     def _after_findings(self, look: terminal.Look | None = None) -> str:
         """Return what a terminal shows below the findings."""
         answers = [*self._screens(), self._ending()]
         text = "\n".join(terminal.render(answer, look) for answer in answers)
-        return f"\n{text}" if self.findings else text
+        return f"\n{text}" if self._shown else text
 
     def __repr__(self) -> str:
-        return formats.lines(self.findings) + self._after_findings().rstrip("\n")
+        return formats.lines(self._shown) + self._after_findings().rstrip("\n")
 
     def _repr_html_(self) -> str:
         return "\n".join(map(html.card, [self._overview(), *self._screens()]))
@@ -236,6 +292,7 @@ def check(
     require: str | Iterable[str] = (),
     before: Files = (),
     project: str | Path | None = None,
+    inventory: str | Path | None = None,
     detail: Detail = "summary",
     members: int | None = None,
     rtt: str | None = None,
@@ -258,6 +315,9 @@ def check(
             the result recommends timers.
         before: Earlier versions of the files, to compare with.
         project: The project file. The default is the nearest `.leadersim.yaml`.
+        inventory: A file that `Check.write_inventory` has written. Its findings are accepted, and the check
+            fails if an election has disappeared, shrunk, become unreadable or gained a finding. The default
+            is `.leadersim-inventory.json` beside the project file, if it exists.
         detail: What to measure beyond the requirements: "findings" for nothing, "summary" for the main
             figures of the elections without requirements, or "full" for every fault.
         members: The number of replicas or voting servers, instead of that in the files.
@@ -275,7 +335,8 @@ def check(
         hide the others.
 
     Raises:
-        UserError: An argument or the project file is invalid, or no election has the figure of a requirement.
+        UserError: An argument, the project file or the inventory is invalid, or no election has the figure
+            of a requirement.
 
     Example:
         >>> import leadersim, pathlib, tempfile
@@ -289,7 +350,7 @@ def check(
     durations = {"rtt": rtt, "fsync": fsync, "session_timeout": session_timeout, "health_check": health_check}
     given: dict[str, Any] = {name: positive_duration(text) for name, text in durations.items() if text}
     options = Options(members, replicas, require=tuple(require), **given)
-    result = Check._of(files, before, options, project, detail)
+    result = Check._of(files, before, options, project, detail)._compared(inventory)
     with closing(ExperimentRunner(jobs)) as runner:
         result._simulate(runner)
     return result

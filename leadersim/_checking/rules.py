@@ -77,12 +77,13 @@ def _graded(rule: BrokenRule, deployment: Deployment) -> str:
     system, election = deployment.system, deployment.election
     if not isinstance(system, Kubernetes) or not deployment.is_simulated:
         return rule.code
-    if any(deployment.settings[key].origin == "written" for key in system.timers):
-        is_certain = system.has_standby and system.parameters.acting > system.parameters.waiting
+    is_written = any(deployment.settings[key].origin == "written" for key in system.timers)
+    if not system.has_standby or ("members" in deployment.guessed and not is_written):
+        return "stale-leader-with-standby"
+    if is_written:
+        is_certain = system.parameters.acting > system.parameters.waiting
         return "unsafe-timers" if is_certain else rule.code
-    if election.is_lease_fixed:
-        return "unsafe-timers-in-code"
-    return "stale-leader-with-standby" if (election.members or 1) == 1 else rule.code
+    return "unsafe-timers-in-code" if election.is_lease_fixed else rule.code
 
 
 def _release_on_cancel(deployment: Deployment) -> Iterator[FileFinding]:

@@ -203,6 +203,8 @@ def finish(process: subprocess.Popen[str]) -> str:
 OUTSIDE, TOKEN = Path("../outside"), Path("../outside/token")
 PATRONI = "duration: 12s\nprotocol: {name: patroni, config: p.yml}\n"
 DATA = SCENARIO + "disk: {fsync: {empirical: data.csv}}\n"
+LOST = {"file": FORGERY, "name": FORGERY, "system": FORGERY, "status": "ok"}
+INVENTORY = json.dumps({"format": "leadersim-inventory", "version": 1, "paths": [], "entries": [LOST]})
 CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     # Commands that do their work among the traps. Each has its exit code, and further files.
     "check deploy/ --findings-only": (0, {}),
@@ -213,6 +215,7 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
          f"all/{FORGERY}.yml": None},
     ),
     "check deploy --findings-only --format markdown": (0, {"deploy/.gitignore": ".." / TOKEN}),
+    "check deploy --inventory i.json --format github": (1, {"i.json": INVENTORY}),
     "run s.yaml -o page.html --verbose": (0, {}),
     "run s.yaml --seeds 3 --jobs 2 -o out": (0, {}),
     "run p.yaml": (0, {"p.yaml": PATRONI, "p.yml": "scope: a\netcd3: {host: a}\n"}),
@@ -231,6 +234,8 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "check deploy --json": (2, {".leadersim.yaml": Path(".git/config")}),
     "check deploy --quiet": (2, {".leadersim.yaml": json.dumps({FORGERY: 1})}),
     "check deploy --project link": (2, {"link": Path("/proc/self/environ")}),
+    "check deploy --verbose": (2, {".leadersim-inventory.json": TOKEN}),
+    "check deploy --write-inventory": (2, {".leadersim-inventory.json": TOKEN}),
     "check link": (2, {"link": OUTSIDE}),
     "check link/etcd.yml --before pipe": (2, {"link": OUTSIDE, "pipe": None}),
     "run link": (2, {"link": OUTSIDE}),

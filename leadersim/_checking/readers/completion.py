@@ -43,7 +43,7 @@ def _count(members: list[Draft], processes: list[ConfiguredProcess]) -> None:
 
 def statements_about(members: list[Draft], project: Project) -> list[Statement]:
     """Return the entries of the project file that name any member of a cluster."""
-    found = [s for s in project.statements if any(s.matches(each.name, each.paths) for each in members)]
+    found = [s for s in project.statements if any(s.matches(each.name, each.selectors) for each in members)]
     decisive = (s for s in found if s.facts.skip or s.facts.values.keys() & members[0].settings.keys())
     if members[0].is_latent and not any(statement.is_exact for statement in decisive):
         return []
@@ -72,6 +72,7 @@ def completed(
         ConfiguredElection(**{each.name: getattr(draft, each.name) for each in fields(ConfiguredElection)}),
         name=first.name,
         location=first.location,
+        paths=first.selectors[:1],
         findings=[replace(each, election=first.name) for each in draft.findings],
         options=joined(top, *(statement.facts.options for statement in statements), given),
     )

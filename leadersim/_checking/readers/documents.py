@@ -29,6 +29,7 @@ COMMAND_KEYS = ("entrypoint", "command", "args")
 """The keys under which a container has its command line."""
 
 _EXPRESSION = re.compile(r"\{\{[^{\n]{0,500}?\}\}|<%=[^<\n]{0,500}?%>")
+_ANSIBLE_HEADER = re.compile(r"\{\{ *ansible_managed *\| *comment[^{}]*\}\}\s*")
 _STATEMENT = re.compile(
     r"(?:\{%|<%(?!=)|%\{|\{\{(?=-? *(?:if|range|else|end)\b))[-~+ ]*+(\w*+)[^{}<>\n]*[}>]+"
 )
@@ -251,6 +252,7 @@ def _masked(lines: list[str]) -> list[str]:
     """Replace template expressions, and the values in loops and conditional blocks, with `UNKNOWN`."""
     masked, depth = list[str](), 0
     for line in lines:
+        line = "" if _ANSIBLE_HEADER.fullmatch(line) else line
         words = _STATEMENT.findall(line)
         line = _EXPRESSION.sub(UNKNOWN, _STATEMENT.sub(UNKNOWN, line))
         continues_command = masked and masked[-1].rstrip().endswith("\\")  # to which it may add any flag
@@ -423,6 +425,8 @@ def _hcl_attribute(block: ConfigNode, key: Any, tokens: Iterator[Any], document:
     if key.type not in ("IDENTIFIER", "STRING"):
         raise ValueError
     if token.type in ("IDENTIFIER", "STRING"):
+        if token.lineno != key.lineno:  # a template expression on a line of its own can add any setting
+            raise ValueError
         _hcl_attribute(child := ConfigNode(location=document.at(key.lineno - 1)), token, tokens, document)
     else:
         child = _hcl_value(next(tokens) if token.type == "EQUAL" else token, tokens, document)

@@ -114,7 +114,7 @@ class Draft(ConfiguredElection):
         return self.source.document if isinstance(self.source, ConfiguredProcess) else self.source
 
     @property
-    def paths(self) -> list[str]:
+    def selectors(self) -> list[str]:
         """The paths by which the project file can tell it from another of its name."""
         return [path for path in (self.document.overlay, self.document.path) if path]
 

@@ -22,7 +22,7 @@ from leadersim._checking.readers.documents import (
 )
 from leadersim._checking.readers.ignored import Ignored
 from leadersim._checking.readers.programs import of_image
-from sim.file_kinds import FileKind, mismatch
+from sim.file_kinds import OWN_FORMAT, FileKind, mismatch
 from sim.files import is_folder, read_argument, read_file, resolve, text_of, walk
 
 SIZE_MAX = 16 << 20
@@ -42,6 +42,18 @@ _CONFIGURATION = re.compile(
     r"(?s).*\.(ya?ml|json|hcl|conf|cfg|env|service|properties|j2|tpl|tmpl|template|erb|dynamic(\.\w+)?)"
     r"|[a-z][\w-]*|Procfile|Kustomization"
 )
+_SCRIPT = re.compile(r"(?s).*\.(sh|bash|tf|nomad|jinja2?|ctmpl)|(Docker|Container|Vagrant)file.*")
+"""The files that are only searched for signs of an election, unless they are named."""
+_SIGNS = {
+    "etcd": r"initial[_-]cluster\b(?!-)",
+    "zookeeper": r"ticktime|zoo_servers",
+    "consul": r"bootstrap.expect|raft_multiplier",
+    "vault": r"storage\W+(raft|consul)\b",
+    "patroni": r"loop_wait|patroni_scope",
+    "sentinel": r"sentinel monitor",
+    "kubernetes": r"--(enable-)?leader-elect",
+}
+"""The settings that occur only where an election is configured. Those of Consul also stand for Nomad."""
 # Each begins with plain text, which is searched many times faster than one pattern with alternatives.
 _MENTIONS = (
     "leader.?elect", "lease.?duration", "renew.?deadline", r"leases\b(?<!releases)", "election.timeout",
@@ -90,14 +102,36 @@ class InputFile:
         return Path(os.path.abspath(self.name))
 
     @cached_property
-    def text(self) -> str:
-        """The content of the file, or "" if it cannot be read."""
+    def _content(self) -> str:
         try:
             text = _text(self.name, self.root, may_be_program=not (self.is_named or self.path.suffix))
         except Unreadable as error:
             self.errors.append(error)
             return ""
-        return text if self.is_named or not _is_code(text, self.path.suffix) else ""
+        return text if self.is_named or not _is_never_deployed(text) else ""
+
+    @cached_property
+    def is_script(self) -> bool:
+        """Whether it is code that was found in a directory, and so is not read."""
+        # In a configuration, a first line with `#!` is a comment.
+        has_shebang = self._content.startswith("#!") and self.path.suffix not in (
+            ".yaml",
+            ".yml",
+            ".hcl",
+            ".cfg",
+        )
+        return not self.is_named and (has_shebang or bool(_SCRIPT.fullmatch(self.path.name)))
+
+    @property
+    def text(self) -> str:
+        """The content of the file, or "" if it is not read."""
+        return "" if self.is_script else self._content
+
+    @property
+    def signs(self) -> list[str]:
+        """The systems of which it has a typical setting."""
+        text = _significant(self._content)
+        return [system for system, pattern in _SIGNS.items() if re.search(pattern, text)]
 
     @cached_property
     def whole(self) -> ConfigDocument:
@@ -135,8 +169,7 @@ class InputFile:
     @cached_property
     def shows_election(self) -> bool:
         """Whether it has a word of an election, or a known image."""
-        text = "".join(part for part in self.text.split("\n---") if _DEFINITION not in part).lower()
-        text = re.sub(r"\n *#.*", "", f"\n{text}")
+        text = _significant(self.text)
         if has_word_of_election(text):
             return True
         return any(of_image(image) for image in set(re.findall(r'image"?: *["\']?([^\s"\']+)', text)))
@@ -153,12 +186,17 @@ def has_word_of_election(text: str) -> bool:
     return any(re.search(pattern, text) for pattern in _MENTIONS)
 
 
-def _is_code(text: str, suffix: str) -> bool:
-    """Return whether it is a script, a unit test of a chart, or a test cluster of kind."""
+def _significant(text: str) -> str:
+    """Return a text in lower case, without comment lines and resource definitions."""
+    text = "".join(part for part in text.split("\n---") if _DEFINITION not in part).lower()
+    return re.sub(r"\n *#.*", "", f"\n{text}")
+
+
+def _is_never_deployed(text: str) -> bool:
+    """Return whether it is a unit test of a chart, a test cluster of kind, or a file of leadersim."""
     is_kind = re.search(r"(?m)^apiVersion\W+kind\.(x-|sigs\.)k8s\.io", text)
     is_unit_test = all(f"\n{key}:" in f"\n{text}" for key in ("suite", "tests"))
-    is_script = text.startswith("#!") and suffix not in (".yaml", ".yml", ".hcl", ".cfg")  # there, a comment
-    return is_script or is_unit_test or bool(is_kind)
+    return is_unit_test or bool(is_kind or OWN_FORMAT.match(text))
 
 
 def collect(paths: Sequence[str], project: Project) -> tuple[dict[Path, InputFile], list[Path]]:
@@ -188,7 +226,7 @@ def _walk(top: Path, project: Project) -> Iterator[str]:
         if is_folder:  # a mounted ConfigMap has links to the files in its folder `..DATE`
             may_be_read = path.name not in _OTHER_FOLDERS and not path.name.startswith("..")
         else:
-            may_be_read = bool(_CONFIGURATION.fullmatch(path.name))
+            may_be_read = bool(_CONFIGURATION.fullmatch(path.name) or _SCRIPT.fullmatch(path.name))
         if not may_be_read or project.excludes(path):
             return False
         return not (ignored and ignored.includes(real / path.relative_to(top), is_folder))

@@ -579,7 +579,10 @@ def _pod_variables(process: ConfiguredProcess, container: ConfigNode, workload: 
         node = _expanded(variable["value"], process.variables, process.document.budget, _POD_VARIABLE)
         if source := variable["valueFrom"]:
             data, where = referenced(source, "KeyRef")
-            key = (source["configMapKeyRef"] or source["secretKeyRef"])["key"].text
+            reference = source["configMapKeyRef"] or source["secretKeyRef"]
+            key = reference["key"].text
+            if data is not None and key not in data and reference["optional"].text == "true":
+                continue
             node = (data or {}).get(key, ConfigNode(UNKNOWN, source.location, problem=f"comes from {where}"))
         process.variables[variable["name"].text] = node
 

@@ -21,11 +21,10 @@ from leadersim._checking.project import Project, Statement, find, joined, passed
 from leadersim._checking.readers import etcd, hashicorp, kubernetes, patroni, sentinel, unread, zookeeper
 from leadersim._checking.readers.completion import clusters, completed, lines_in_use, statements_about
 from leadersim._checking.readers.deployments import deployments
-from leadersim._checking.readers.documents import RENDER, Unreadable
+from leadersim._checking.readers.documents import RENDER, ConfigDocument, Unreadable
 from leadersim._checking.readers.draft import Draft
 from leadersim._checking.readers.files import STDIN, InputFile, collect
-from leadersim._checking.readers.kustomize import NAMES
-from leadersim._checking.readers.processes import processes
+from leadersim._checking.readers.processes import ConfiguredProcess, processes
 from leadersim._symptoms import symptoms_in_file
 from sim.files import is_folder
 from sim.schema.base import nearest
@@ -45,7 +44,7 @@ def read(
     """Return the elections and metrics in these files and directories. The path `-` is standard input.
 
     A bad configuration raises nothing: it is a finding, of the whole or of an election. So is a named file
-    without an election, unless it `may_be_empty`.
+    without an election, unless it `may_be_empty`. That is an error only if something is required.
 
     Raises:
         UserError: The project file is wrong.
@@ -57,8 +56,9 @@ def read(
     files = {path: file for path, file in files.items() if path not in metrics}
     matches, useful = _matches(files, stated)
     _reject_foreign_settings(matches, stated)
-    suspects = [file for file in files.values() if file.errors or not may_be_empty]
-    findings = [each for file in suspects if (each := _unreadable(file, useful, matches))]
+    is_required = bool(options.require or stated.options.require)
+    named = [file for file in files.values() if file.is_named and (file.errors or not may_be_empty)]
+    findings = [each for file in named if (each := _not_used(file, useful, matches, is_required))]
     findings += _unused_entries(matches, stated, names)
     if options.require and not may_be_empty:
         findings += _unused_paths(names, stated, files.values(), matches)
@@ -87,11 +87,14 @@ def _matches(files: dict[Path, InputFile], project: Project) -> tuple[Matches, s
     errors = {file.name: file.errors for file in files.values()}
     found: list[list[Draft]] = []
     useful: set[str] = set()
+    contributed: set[tuple[str, str]] = set()
     for documents in deployments(files):
         started = processes(documents, errors)
         drafts = [draft for reader in READERS for draft in reader(documents, started)]
         drafts += kubernetes.other_workloads(started, drafts)
         drafts += unread.resources(documents, [each for each in drafts if not each.is_latent])
+        contributed.update(_contributions(drafts, documents, started))
+        drafts += unread.servers(started, drafts)
         for draft in drafts:
             if draft.document.skip_reason and not draft.is_latent:
                 draft.refusals, draft.verify = [], None
@@ -100,13 +103,24 @@ def _matches(files: dict[Path, InputFile], project: Project) -> tuple[Matches, s
         if not all(draft.is_latent for draft in drafts):
             # Any Kubernetes object may have contributed, as a role, a ConfigMap or a replica count.
             useful |= {each.location.file for each in documents if each.used or each.root["kind"]}
-    found += ([draft] for draft in unread.files(files.values()))
+    found += ([draft] for draft in unread.files(files.values(), contributed))
     order = {name: number for number, name in enumerate(errors)}
     found.sort(key=lambda members: (order.get(members[0].location.file, 0), members[0].location.line))
     matches = [(members, statements_about(members, project)) for members in found]
     for members, statements in matches:
         useful |= {member.location.file for member in members if statements or not member.is_latent}
     return matches, useful | {file.name for file in files.values() if file.is_built}
+
+
+def _contributions(
+    drafts: list[Draft], documents: list[ConfigDocument], started: list[ConfiguredProcess]
+) -> Iterator[tuple[str, str]]:
+    """Yield the name of each file that the elections of a deployment were read from, with their system."""
+    used = [each.location for each in documents if each.used]
+    for draft in (each for each in drafts if not each.is_latent):
+        hosts = [each.location for each in started if each.hosts(draft.source)]
+        system = "consul" if draft.system == "nomad" else draft.system
+        yield from ((each.file, system) for each in (draft.location, *used, *hosts))
 
 
 def _elections(matches: Matches, project: Project, options: Options) -> Iterator[ConfiguredElection]:
@@ -126,7 +140,9 @@ def _elections(matches: Matches, project: Project, options: Options) -> Iterator
             for each in election.findings
             if each.code != "entry-overridden" or (each.location, each.fields["key"]) not in used
         ]
-        if election not in seen:  # several overlays may leave a base as it is
+        if election in seen:  # several overlays may leave a base as it is
+            seen[seen.index(election)].paths += election.paths
+        else:
             seen.append(election)
             notes = [f"this is what {draft.document.overlay} builds"] if draft.document.overlay else []
             yield replace(election, notes=election.notes + notes, findings=findings)
@@ -136,7 +152,7 @@ def _told_apart(
     election: ConfiguredElection, draft: Draft, namesakes: list[ConfiguredElection]
 ) -> ConfiguredElection:
     """Qualify an ambiguous name, and name its overlay in the findings that other overlays lack."""
-    name = f"{draft.paths[0]}:{election.name}"
+    name = f"{draft.selectors[0]}:{election.name}"
     if len({(other.system, other.status) for other in namesakes}) > 1:
         election = replace(election, qualified_name=name)
     builds = [other for other in namesakes if draft.document.overlay and other.location == election.location]
@@ -214,19 +230,19 @@ def _unused_entries(matches: Matches, project: Project, paths: list[str]) -> Ite
                 yield FileFinding(code, {"name": each.pattern}, location=each.location())
 
 
-def _unreadable(file: InputFile, useful: set[str], matches: Matches) -> FileFinding | None:
-    is_kustomization = file.is_built and file.path.name in NAMES
-    if file.errors and (file.is_named or is_kustomization or file.shows_election):
+def _not_used(file: InputFile, useful: set[str], matches: Matches, is_required: bool) -> FileFinding | None:
+    """Return the finding about a named file that cannot be read, or that has no election."""
+    code, location = "unreadable-file", Location(file.name)
+    if file.name not in useful and symptoms_in_file(file.name, file.text):
+        argument = "-" if file.name == STDIN else shlex.quote(file.name)
+        reason = f"this is a log, not a configuration; `leadersim show {argument}` explains its messages"
+    elif file.errors:
         location, reason = file.errors[0].args
-    elif file.is_named and file.name not in useful:
-        location, reason = Location(file.name), _nothing_in(file, matches)
+    elif file.name not in useful:
+        code, reason = code if is_required else "file-without-election", _nothing_in(file, matches)
     else:
         return None
-    if file.is_named and file.name not in useful and symptoms_in_file(file.name, file.text):
-        argument = "-" if file.name == STDIN else shlex.quote(file.name)
-        location = Location(file.name)
-        reason = f"this is a log, not a configuration; `leadersim show {argument}` explains its messages"
-    return FileFinding("unreadable-file", {"reason": f"{reason}."}, location=location)
+    return FileFinding(code, {"reason": f"{reason}."}, location=location)
 
 
 def _nothing_in(file: InputFile, matches: Matches) -> str:

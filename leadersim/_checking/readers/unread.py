@@ -5,34 +5,74 @@ They are reported as skipped, so that no requirement passes without them.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+import re
+from collections.abc import Container, Iterable, Iterator
 from pathlib import Path
 
 from leadersim._checking.election import Location
 from leadersim._checking.readers.documents import RENDER, ConfigDocument, ConfigNode, printable
 from leadersim._checking.readers.draft import Draft
 from leadersim._checking.readers.files import CLOUD_NATIVE_PG, UNREAD_KINDS, InputFile, has_word_of_election
+from leadersim._checking.readers.kustomize import NAMES
+from leadersim._checking.readers.processes import ConfiguredProcess, basename
 
+_IMAGES = {
+    "etcd": "etcd",
+    "zookeeper": ".*zookeeper",
+    "consul": "consul",
+    "nomad": "nomad",
+    "vault": "vault|openbao",
+    "patroni": ".*patroni|spilo.*",
+    "sentinel": "(redis|valkey)-sentinel",
+}
+_IN_SCRIPT = "this script may configure an election; pass the file that it writes, or name the script"
+_NOT_UNDERSTOOD = "this has settings of an election in a form that is not read; pass the file that results"
 _RELEASES = ("HelmRelease", "HelmChart", "HelmChartConfig", "Application", "ApplicationSet")
 """The resources with which Flux, k3s and Argo CD install charts."""
 
 
-def files(found: Iterable[InputFile]) -> Iterable[Draft]:
-    """Return a draft for each chart, template, kustomization and other file that cannot be read as it is."""
+def files(found: Iterable[InputFile], read: Container[tuple[str, str]]) -> Iterable[Draft]:
+    """Return a draft for each chart, kustomization and other file that may hide an election.
+
+    `read` has the name of each file that has contributed to an election, with its system.
+    """
     drafts: dict[Path, Draft] = {}
     for file in found:
-        is_template = file.chart or (file.errors and file.whole.is_template and not file.is_named)
+        whole = file.whole
+        is_template = file.chart or (file.errors and whole.is_template and not file.is_named)
         if is_template and file.shows_election:
-            file.errors.clear()
-            name = file.project.relative(file.chart / "Chart.yaml") if file.chart else file.whole.path
-            draft = _skipped(file.whole, name, f"this template mentions an election; {RENDER}")
+            name = file.project.relative(file.chart / "Chart.yaml") if file.chart else whole.path
+            draft = _skipped(whole, name, f"this template mentions an election; {RENDER}")
             drafts.setdefault(file.chart or file.path, draft)
         elif file.lacks:
             first = file.lacks[0]
-            drafts[file.path] = _skipped(file.whole, file.whole.path, _lack(first), first.location)
-        elif not file.text and file.errors and not file.is_named:
-            drafts[file.path] = _skipped(file.whole, file.whole.path, file.errors.pop().args[1])
+            drafts[file.path] = _skipped(whole, whole.path, _lack(first), first.location)
+        elif file.errors and not file.is_named and _may_hide_election(file):
+            location, reason = file.errors[0].args
+            drafts[file.path] = _skipped(whole, whole.path, reason, location)
+        elif not (file.errors or file.is_built) and any((file.name, each) not in read for each in file.signs):
+            drafts[file.path] = _skipped(whole, whole.path, _IN_SCRIPT if file.is_script else _NOT_UNDERSTOOD)
     return drafts.values()
+
+
+def _may_hide_election(broken: InputFile) -> bool:
+    is_kustomization = broken.is_built and broken.path.name in NAMES
+    return is_kustomization or broken.shows_election or not broken.text
+
+
+def servers(processes: Iterable[ConfiguredProcess], drafts: list[Draft]) -> Iterator[Draft]:
+    """Yield a draft for the first container of each product of which the deployment shows no election."""
+    missing = [system for system in _IMAGES if all(draft.system != system for draft in drafts)]
+    for system in missing:
+        hosts = (each for each in processes if not (each.workload and each.workload.is_job))
+        named = (
+            each for each in hosts if re.fullmatch(_IMAGES[system], re.split("[:@]", basename(each.image))[0])
+        )
+        if process := next(named, None):
+            reason = (
+                f"this runs an image of {system}, but its election is not configured in the files beside it"
+            )
+            yield Draft.of("", process).refuse("skipped", reason)
 
 
 def _lack(reference: ConfigNode) -> str:
@@ -65,4 +105,4 @@ def _content(document: ConfigDocument) -> str:
 
 
 def _skipped(document: ConfigDocument, name: str, reason: str, at: Location | None = None) -> Draft:
-    return Draft.of("kubernetes", document, name, at).refuse("skipped", reason)
+    return Draft.of("", document, name, at).refuse("skipped", reason)

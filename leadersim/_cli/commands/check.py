@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -43,6 +44,12 @@ def _duration(text: str) -> int:
     "'lost_writes.partition <= 0'. May be repeated.",
 )  # fmt: skip
 @click.option("--project", metavar="FILE", help="What the files do not say. Default: .leadersim.yaml.")
+@click.option(
+    "--write-inventory", is_flag=True,
+    help="Record the elections and accept their findings. Later checks fail only if an election disappears, "
+    "shrinks, becomes unreadable or gains a finding.",
+)  # fmt: skip
+@click.option("--inventory", metavar="FILE", help="The inventory. Default: .leadersim-inventory.json.")
 @click.option("--findings-only", is_flag=True, help="Show no figures, and simulate only for requirements.")
 @click.option("--full", is_flag=True, help="Measure every fault, and other settings.")
 @click.option(
@@ -73,6 +80,10 @@ def _duration(text: str) -> int:
     help="Print text, markdown, json, sarif, or github (annotations for GitHub Actions).",
 )  # fmt: skip
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, like --format json.")
+@click.option(
+    "--verbose", "-v", is_flag=True,
+    help="Also show guesses, lines for the project file, and what an inventory hides.",
+)  # fmt: skip
 @click.option("--quiet", "-q", is_flag=True, help="Show no progress.")
 @click.option(
     "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes. Default: one per core."
@@ -81,12 +92,15 @@ def _duration(text: str) -> int:
 def check(
     files: tuple[str, ...],
     project: str | None,
+    write_inventory: bool,
+    inventory: str | None,
     findings_only: bool,
     full: bool,
     before: tuple[str, ...],
     out: Path | None,
     form: str | None,
     as_json: bool,
+    verbose: bool,
     quiet: bool,
     jobs: int | None,
     **options: Any,
@@ -95,13 +109,14 @@ def check(
 
     \b
     leadersim check deploy/
+    leadersim check . --write-inventory
     leadersim check etcd.conf.yml metrics.txt
     helm template . | leadersim check - --require 'failover_time.p99 < 20s'
 
     PATH is a directory, or a manifest or configuration of a Kubernetes controller, etcd, ZooKeeper, Consul,
-    Vault, Nomad, Patroni or Redis Sentinel, or a scrape of etcd's /metrics. The exit code is 1 for an error
-    or an unmet requirement, 2 if input cannot be read, and 3 if a requirement finds no election, or rests
-    on a guess or on a workload that was skipped.
+    Vault, Nomad, Patroni or Redis Sentinel, or a scrape of etcd's /metrics. The exit code is 1 for an error,
+    an unmet requirement or a loss since the inventory, 2 if input cannot be read, and 3 if a requirement
+    finds no election, or rests on a guess or on a workload that was skipped.
     """
     from leadersim._checking import formats
     from leadersim._checking.assessment import Detail
@@ -124,7 +139,12 @@ def check(
         detail = "findings"
 
     result = Check._of(files, before, Options(**options), project, detail)
-    shown = result.findings if form == "text" else []
+    if write_inventory:
+        say(f"Wrote {result.write_inventory(inventory)}. Review it, and commit it.")
+    result = replace(result._compared(inventory), _is_verbose=verbose)
+    if result._changes.is_compared and not (verbose or full or before or out):
+        result = replace(result, _detail="findings")
+    shown = result._shown if form == "text" else []
     sys.stdout.write(formats.lines(shown, current_look()))
     sys.stdout.flush()
     runner = ExperimentRunner(jobs)
@@ -134,7 +154,7 @@ def check(
 
     with closing(runner), Line(progress, quiet):
         result._simulate(runner)
-    sys.stdout.write(_text(result, form, [each for each in result.findings if each not in shown]))
+    sys.stdout.write(_text(result, form, [each for each in result._shown if each not in shown]))
     sys.stdout.flush()
     if out:
         _write(result, out)
@@ -152,7 +172,7 @@ def _text(result: Check, form: str, unseen: list[FileFinding]) -> str:
         case "markdown":
             return result.as_markdown()
         case "github":
-            return "".join(map(formats.github, result.findings)) + result._after_findings()
+            return "".join(map(formats.github, result._shown)) + result._after_findings()
     return formats.lines(unseen, current_look()) + result._after_findings(current_look())
 
 

@@ -34,6 +34,8 @@ SENTINELS = [
     "sentinel - 2 (30000) (180000) (1) 0? 10000? 0?",
     "sentinel - 2 (30000) (180000) (1) 1 (10000) (0)",
 ]
+SKIPPED = " - skipped"
+"""Something of no known system that may hide an election."""
 TREES = {
     "nothing of interest": (
         {
@@ -47,14 +49,14 @@ TREES = {
     ),
     "a comment like that of a script": (
         {"a.yml": f"#!x\n{ETCD}\n# apiVersion: kind.x-k8s.io\nsuite: b: c", "b": f"#!x\n{ETCD}"},
-        ["error"],
+        [SKIPPED],
     ),
     "excluded": ({"a/b/c.yml": ETCD, FILE_NAME: "exclude: [a/]"}, []),
     "scaffold": ({"a.yaml": "kind: ControllerManagerConfig\nleaderElection: {leaderElect: true}"}, []),
-    "broken": ({"a.yml": f"{ETCD}\na: b: c"}, ["error"]),
+    "broken": ({"a.yml": f"{ETCD}\na: b: c"}, [SKIPPED]),
     "chart": (
         {"Chart.yaml": "name: a", "templates/a.yaml": TEMPLATE, "templates/b.yaml": TEMPLATE},
-        ["kubernetes - skipped"],
+        [SKIPPED],
     ),
     "template": ({"a.yml.j2": "election-timeout: {{ a }}"}, ["etcd - skipped"]),
     "another redis.conf": (
@@ -83,7 +85,7 @@ TREES = {
         },
         ["consul - (5)", "consul - (5)"],
     ),
-    "cycle": ({"kustomization.yaml": "resources: [a.yml, .]", "a.yml": ETCD}, ["error"]),
+    "cycle": ({"kustomization.yaml": "resources: [a.yml, .]", "a.yml": ETCD}, [SKIPPED]),
 }
 
 
@@ -182,7 +184,8 @@ OVERLAYS = {
 def test_an_overlay_is_read_in_place_of_its_base(overlay: str) -> None:
     text, expected = OVERLAYS[overlay]
     write(BASE | {"prod/kustomization.yaml": f"resources: [../base]\n{text}"})
-    write({"prod/patch.yaml": deployment(replicas=4)})
+    if "patch.yaml" in text:
+        write({"prod/patch.yaml": deployment(replicas=4)})
     assert summary(read(["."])) == [expected]
 
 

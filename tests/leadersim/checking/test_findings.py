@@ -48,7 +48,7 @@ def outcome(run: Run, line: str) -> tuple[int, list[str]]:
         (deployment("a", "15s", "12s"), "", 0, []),
         (deployment("a", "15s", "13s"), "", 0, ["no-safety-margin"]),
         (deployment("a", "15s", "14s"), "", 1, ["unsafe-timers"]),
-        (deployment("a", "15s", "14s", replicas=1), "", 0, ["stale-leader-after-partition"]),
+        (deployment("a", "15s", "14s", replicas=1), "", 0, ["stale-leader-with-standby"]),
         (deployment("a", "3000s"), GATE, 3, ["not-simulated", "requirement-not-checked"]),
         (
             controller("quay.io/jetstack/cert-manager-controller:v1.17.0", replicas=1),
@@ -144,7 +144,7 @@ def test_the_screen_says_how_many_members_may_be_down(run: Run) -> None:
 def test_a_log_is_answered_with_its_known_messages(run: Run, log: Path) -> None:
     code, text, _ = run(str(log))
 
-    assert (code, "leadersim show " in text) == (2, log.stem != "unrelated")
+    assert (code, "leadersim show " in text) == ((0, False) if log.stem == "unrelated" else (2, True))
 
 
 def test_a_guard_that_blocks_the_new_master(run: Run) -> None:
@@ -205,10 +205,11 @@ def test_a_requirement_for_all_elections_must_apply_to_one(run: Run) -> None:
     assert outcome(run, "a.yaml") == (3, ["requirement-without-election", "figure-not-applicable"])
 
 
-def test_only_a_named_file_must_have_an_election(run: Run) -> None:
+def test_a_named_file_must_have_an_election_only_for_a_requirement(run: Run) -> None:
     Path("a.yaml").write_text("colour: blue")
 
-    assert (outcome(run, "."), outcome(run, "a.yaml")) == ((0, []), (2, ["unreadable-file"]))
+    assert (outcome(run, "."), outcome(run, "a.yaml")) == ((0, []), (0, ["file-without-election"]))
+    assert outcome(run, f"a.yaml {GATE}") == (2, ["unreadable-file"])
 
 
 def test_sarif_and_annotations_have_the_place(run: Run) -> None:

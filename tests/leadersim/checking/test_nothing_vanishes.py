@@ -32,9 +32,23 @@ kind: ConfigMap
 metadata: {name: c}
 data: {server.json: '{"ui": true}'}
 """
+NOMAD = "server {\n  enabled = true\n  bootstrap_expect = 3\n}"
+FROM_KEY = (
+    deployment("", more="env: [{name: LEADER_ELECT, valueFrom: {configMapKeyRef: {name: c, key: k}}}]")
+    + "---\nkind: ConfigMap\nmetadata: {name: c}\ndata: {colour: blue}"
+)
 STATUSES = {
-    "a path in a task": ({"a.yml": "- name: initial-cluster\n  creates: '{{ etcd_dir }}/etcd'"}, []),
-    "a command in a task": ({"a.yml": "- shell: |\n    etcd --initial-cluster a=b\n    true"}, []),
+    "a path in a task": ({"a.yml": "- name: election-timeout\n  creates: '{{ etcd_dir }}/etcd'"}, []),
+    "a command in a task": ({"a.yml": "- shell: |\n    etcd --initial-cluster a=b\n    true"}, ["skipped"]),
+    "a script": ({"start.sh": "etcd --initial-cluster a=b", "other.sh": "ls # --no-election"}, ["skipped"]),
+    "a server beside another": (
+        {"a.yml": "services:\n  a: {image: etcd}\n  b: {image: shop/patroni}"},
+        ["ok", "skipped"],
+    ),
+    "Ansible's header": ({"a.hcl.j2": "{{ ansible_managed | comment }}\n" + NOMAD}, ["ok"]),
+    "an expression before a block": ({"a.hcl.j2": "{{ more }}\n" + NOMAD}, ["skipped"]),
+    "an optional key": ({"a.yml": FROM_KEY.replace("}}}", ", optional: true}}}", 1)}, []),
+    "a required key": ({"a.yml": FROM_KEY}, ["skipped"]),
     "a templated unit": ({"a.service.j2": "{{ more }}\nExecStart=etcd --name a"}, ["skipped"]),
     "a template is its file": (
         {

@@ -254,7 +254,7 @@ FORMS = {
         pod(f"{ETCD_IMAGE}, args: [--pre-vote], env: [{{name: ETCD_PRE_VOTE, value: 'true'}}]"),
         "etcd 1 invalid (100) (1000) 1",
     ),
-    "etcdctl": (pod(f"{ETCD_IMAGE}, command: [sh, -c, 'etcdctl defrag --cluster']"), "error"),
+    "etcdctl": (pod(f"{ETCD_IMAGE}, command: [sh, -c, 'etcdctl defrag --cluster']"), " 1 skipped"),
     "client variables": ("ETCDCTL_API=3\nETCD_NAME=a\nETCD_ENDPOINTS=a", "error"),
     "notes": (
         "etcd is a store\n```\ncat >a <<EOF\n"
