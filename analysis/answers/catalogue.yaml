@@ -869,6 +869,14 @@ entry-overridden:
   one: The stated {key} is not used, because {where} gives {value}. Remove this line.
   about: >-
     What a configuration writes wins over the project file, so that an old entry cannot hide a change.
+option-overridden:
+  severity: warning
+  title: options that the files contradict
+  one: >-
+    --{key} {stated} is not used, because the files give {value}. Remove the option, or change the file.
+  about: >-
+    Options supply what the files lack. To see the figures for another number, check a changed copy of the
+    file, and pass the original as `--before`.
 no-election:
   severity: detail
   title: no election
@@ -969,6 +977,25 @@ model-remark:
 
 # Checks of configurations: rules and requirements -----------------------------------------------------
 
+too-few-voters:
+  severity: error
+  title: too few voters for a quorum
+  one: >-
+    An election needs {quorum} of the {members} that are configured, but {where} gives only {running}, so none
+    can succeed. Run all of them, or remove the others from the configuration.
+  about: >-
+    A quorum is counted among the voters that a cluster knows, whether they run or not. Consul and Nomad elect
+    no first leader until `bootstrap_expect` servers have joined. Sentinel needs its quorum and a majority of
+    all sentinels that it has ever seen, until `SENTINEL RESET`.
+no-spare-voter:
+  severity: error
+  title: no voter to spare
+  one: >-
+    Of the {members} that are configured, {where} gives only {running}, and an election needs all of those. Run
+    the others too, or remove them from the configuration.
+  about: >-
+    A voter that does not run counts as one that has failed, so the next failure leaves no quorum. Sentinel
+    forgets other sentinels only on `SENTINEL RESET`.
 two-voters:
   severity: error
   title: two voters
@@ -1066,6 +1093,49 @@ guessed-timers:
     Most controllers set their timers in code, and ZooKeeper's clients choose their session timeout. The
     real failover can take several times as long as with the usual values. In Go, search for LeaseDuration;
     a manager of controller-runtime without it has 15s, 10s and 2s.
+absent-voters:
+  severity: warning
+  title: voters that do not run
+  one: >-
+    Of the {members} that are configured, {where} gives only {running}, and an election needs {quorum}. Run the
+    others too, or remove them from the configuration.
+  about: >-
+    A voter that does not run still counts for the majority, so fewer of the others may fail. Such a cluster is
+    not simulated.
+voters-on-one-machine:
+  severity: warning
+  title: all voters on one machine
+  one: All {count} voters run on one machine, so they fail together. Give each a machine of its own.
+  about: >-
+    The peers have the same host, or the pods are bound to one node. Clusters on localhost and in Compose files
+    are taken to be tests, and are not reported.
+single-server:
+  severity: warning
+  title: a coordinator with one server
+  one: >-
+    All members depend on a coordinator with one server ({where}). While it is down, none of them can lead. Run
+    three servers.
+  about: >-
+    The leader must renew its lock in the coordinator. If it cannot, Patroni demotes the primary unless
+    `failsafe_mode` is on, and Vault loses its storage as well.
+single-server-with-failsafe:
+  severity: note
+  title: a coordinator with one server, and the failsafe mode
+  one: >-
+    The DCS has one server ({where}). While it is down, failsafe_mode keeps the primary, but no failover is
+    possible.
+  about: >-
+    The primary stays only while it reaches every other member, so it is demoted if a machine with both the DCS
+    and a standby fails.
+leaves-below-min-quorum:
+  severity: warning
+  title: servers that leave despite min_quorum
+  one: >-
+    With leave_on_terminate, a server that stops gives up its vote even if fewer than min_quorum ({minimum})
+    remain. Remove leave_on_terminate from the servers.
+  about: >-
+    `min_quorum` limits only the removal of failed servers by autopilot. By default, servers do not leave when
+    they stop.
 even-voters:
   severity: warning
   title: an even number of voters

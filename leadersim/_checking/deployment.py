@@ -9,6 +9,7 @@ from typing import Any
 from analysis.formatting import counted, format_duration
 from leadersim._checking.election import (
     ConfiguredElection,
+    Count,
     EtcdMetrics,
     FileFinding,
     FileSetting,
@@ -23,6 +24,8 @@ from protocols.api import Remark
 from sim.errors import ScenarioError
 
 MEMBERS_MAX = 15
+_OF_SOME_SERVERS = ("shared_machine_dead", "zone_partition", "coordinator_failover")
+"""The faults whose outcome depends on how many servers the coordinator has."""
 
 
 @dataclass(frozen=True)
@@ -33,7 +36,7 @@ class Deployment:
         election: The election as it was read.
         system: The configuration that is simulated.
         settings: The election's settings, and those of its clients.
-        guessed: The keys of the settings that are guessed, and "members" and "replicas" if their number is.
+        guessed: The keys of the settings that are guessed, and of the `numbers` of the election that are.
         assumed: The other assumptions of the simulation, in words.
         notes: What else the user should know.
         skip_reason: Why it cannot be simulated, or "".
@@ -52,11 +55,27 @@ class Deployment:
         """Whether the election is simulated, so that it has figures."""
         return self.system.can_fail_over and not self.skip_reason
 
+    @property
+    def size_text(self) -> str:
+        """The number of members in the product's words. The simulation has at most `MEMBERS_MAX`."""
+        return counted(self.election.size.known.number, self.system.member_noun)
+
+    @property
+    def is_whole(self) -> bool:
+        """Whether `system` has exactly the members that run, so that it shows how many of them may fail."""
+        election = self.election
+        is_capped = any(count.number > MEMBERS_MAX for count in election.numbers.values())
+        return not (is_capped or election.size.absent or (election.servers and election.servers.absent))
+
     def guesses_behind(self, *figures: FigureName) -> tuple[str, ...]:
         """Return the guessed keys on which some figures depend."""
         keys = {key for figure in figures for key in self.system.settings_behind(figure)}
         if not all(figure.group in LIMITS for figure in figures):
             keys.add("members")  # with too few, there is no failover at all
+        if any(
+            figure.subject in _OF_SOME_SERVERS or figure == FigureName("outage", "any") for figure in figures
+        ):
+            keys.add("servers")
         return tuple(key for key in self.guessed if key in keys)
 
     def is_unknown(self, figure: FigureName) -> bool:
@@ -97,24 +116,29 @@ def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) 
         settings[key] = replace(usual, value=given, origin="written") if given else usual
     values = {key: setting.value for key, setting in settings.items()}
     guessed = [key for key, setting in settings.items() if setting.origin == "guessed"]
-    members = election.members or max((each.members or 0 for each in metrics), default=0)
-    if not members:
-        members = election.likely_members
-        guessed.append("members")
-    if members > MEMBERS_MAX:
-        notes.append(f"only {MEMBERS_MAX} of the {members} members are simulated")
-    system = product(tuple(values.items()), election.variant, min(members, MEMBERS_MAX))
+    if election.members is None:
+        scraped = [Count(each.members, "peers", each.location) for each in metrics if each.members]
+        election = replace(election, counts=election.counts + scraped)
+    guessed += [key for key, count in election.numbers.items() if count.is_guess]
+    numbers = {key: min(count.number, MEMBERS_MAX) for key, count in election.numbers.items()}
+    for key, count in election.numbers.items():
+        if count.number > MEMBERS_MAX and key != "shared_machines":
+            notes.append(f"only {MEMBERS_MAX} of the {count.number} {key} are simulated")
+    placement = {key: numbers[key] for key in ("servers", "shared_machines") if key in numbers}
+    system = product(tuple(values.items()), election.variant, numbers["members"], **placement)
+    if election.coordinator:
+        timers = ", but its timers are not simulated here" if election.system == "patroni" else ""
+        notes.append(f"the coordinator is {election.coordinator}{timers}")
     system, assumed = _on_its_network(system, election, metrics)
     if isinstance(system, Kubernetes):
         system = replace(system, only_timer=election.only_timer)
     if isinstance(system, DatabaseSystem):
         system = replace(system, health_check_ns=options.health_check or 0, config=election.config)
     if election.system == "sentinel":
-        replicas = min(election.likely_replicas, MEMBERS_MAX)
-        system = system.changed({"replicas": replicas})
-        if election.replicas is None:
-            guessed.append("replicas")
-        assumed.append(f"{counted(replicas, 'replica')} of the master (--replicas)")
+        system = system.changed({"replicas": numbers["replicas"]})
+        assumed.append(
+            f"{counted(election.numbers['replicas'].number, 'replica')} of the master (--replicas)"
+        )
     return _validated(Deployment(election, system, settings, tuple(guessed), tuple(assumed), tuple(notes)))
 
 
@@ -142,6 +166,8 @@ def _on_its_network(
 def _validated(deployment: Deployment) -> Deployment:
     """Add the protocol's notices, or the reason why it cannot simulate this configuration."""
     system, settings = deployment.system, deployment.settings
+    if any(size and size.absent for size in (deployment.election.size, deployment.election.servers)):
+        return replace(deployment, skip_reason="some voters do not run; start them, or remove them")
     if not system.can_fail_over:
         return deployment
     if lack := system.unavailable():

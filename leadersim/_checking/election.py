@@ -185,6 +185,66 @@ def status_of(findings: Iterable[FileFinding]) -> Status:
     return next((status for each in findings for status, codes in CODES.items() if each.code in codes), "ok")
 
 
+CountSource = Literal["peers", "initial", "workload", "stated", "minimum", "guess"]
+"""`peers`: the configuration lists its voters. `initial`: it starts with so many, and more may be added.
+`workload`: so many pods or Compose services run. `stated`: an option or the project file says how many run.
+`minimum`: a list that is usually incomplete. `guess`: a list that is usually complete, or the usual number.
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class Count:
+    """What one source says about a number of processes. An option and a usual number have no location."""
+
+    number: int
+    source: CountSource
+    location: Location | None = field(default=None, compare=False)
+
+    @property
+    def is_guess(self) -> bool:
+        """Whether the real number may be another."""
+        return self.source in ("minimum", "guess")
+
+
+@dataclass(frozen=True, slots=True)
+class Size:
+    """The members that a cluster knows, of which a quorum is a majority, and those of them that run."""
+
+    known: Count
+    running: Count
+
+    @property
+    def absent(self) -> int:
+        """The number of members that are known, but do not run."""
+        return self.known.number - self.running.number
+
+
+def size_of(counts: Iterable[Count], usual: int, discovers_peers: bool = False) -> Size:
+    """Reconcile all that is said about one number of processes. Files win over a stated number.
+
+    Args:
+        counts: What the sources say. Of several of one kind, the largest applies.
+        usual: The guess if they say nothing.
+        discovers_peers: Whether a process becomes a member although the others do not list it.
+    """
+    said = {each.source: each for each in sorted(counts, key=lambda each: each.number)}
+    running = said.get("workload") or said.get("stated")
+    configured = said.get("peers") or said.get("initial")
+    hints = [each.number for each in said.values() if each.is_guess]
+    if configured and running:
+        if running.number < configured.number:
+            return Size(configured, running)
+        may_grow = configured.source == "initial" or (discovers_peers and running.source == "workload")
+        count = running if may_grow else configured
+    elif running:
+        count = running
+    elif configured and (configured.source == "peers" or configured.number >= max(hints, default=0)):
+        count = configured
+    else:
+        count = Count(max(hints if "guess" in said else [usual, *hints]), "guess")
+    return Size(count, count)
+
+
 @dataclass
 class ConfiguredElection:
     """One election that the files configure. The members of a cluster are one election.
@@ -195,10 +255,12 @@ class ConfiguredElection:
         location: Where its configuration begins.
         variant: The preset of the protocol that describes the program. It is empty if there is none.
         settings: The settings by key. Unless the status is `ok`, some may be missing.
-        members: The number of voters or candidates, or None if neither the files nor the options say.
-        members_at_least: A lower bound, for when `members` is None. 0 if there is none.
+        counts: What the files and the options say about the number of voters or candidates.
         notes: Background that asks for no action.
-        replicas: For Sentinel, whose members are the sentinels, the number of replicas, if the files say.
+        replica_counts: For Sentinel, whose members are the sentinels, what they say about the replicas.
+        servers: The size of the coordinator, if the members use one that has a configuration of its own.
+        coordinator: The name of the coordinator's own election, if the files describe it.
+        shared_machines: See `System.shared_machines`. It is None if there is only one kind of process.
         config: For Patroni, the other settings that the simulation uses, as JSON. All are numbers, flags or
             words that the reader knows.
         findings: All that was found about it. If the status is not `ok`, the first gives the reason.
@@ -214,10 +276,12 @@ class ConfiguredElection:
     location: Location
     variant: str = ""
     settings: dict[str, FileSetting] = field(default_factory=dict)
-    members: int | None = None
-    members_at_least: int = 0
+    counts: list[Count] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
-    replicas: int | None = None
+    replica_counts: list[Count] = field(default_factory=list)
+    servers: Size | None = None
+    coordinator: str = ""
+    shared_machines: Count | None = None
     config: str = ""
     findings: list[FileFinding] = field(default_factory=list)
     options: Options = Options()
@@ -246,17 +310,33 @@ class ConfiguredElection:
         return [each for each in self.findings if each.code not in self.options.ignore]
 
     @property
-    def likely_replicas(self) -> int:
-        """For Sentinel, the number of replicas, or else a guess with which a new master can write."""
-        if self.replicas is not None:
-            return self.replicas
-        return max(2, self.values.get("min_replicas_to_write", 0) + 1)
+    def size(self) -> Size:
+        """The number of voters or candidates. A guess is large enough for Sentinel's quorum."""
+        usual = 2 if self.system == "kubernetes" else max(3, 2 * self.values.get("quorum", 0) - 1)
+        return size_of(self.counts, usual, discovers_peers=self.system == "sentinel")
 
     @property
-    def likely_members(self) -> int:
-        """The number of members, or else a guess: the usual number, unless the files imply more."""
-        usual = 2 if self.system == "kubernetes" else 3
-        return self.members or max(usual, self.members_at_least, 2 * self.values.get("quorum", 0) - 1)
+    def members(self) -> int | None:
+        """The number of voters or candidates, or None if it is only a guess."""
+        return None if self.size.known.is_guess else self.size.known.number
+
+    @property
+    def is_replicated(self) -> bool:
+        """Whether the files or the options show several members, even if they do not show how many."""
+        return self.size.running.number > 1 and any(each.number > 1 for each in self.counts)
+
+    @property
+    def numbers(self) -> dict[str, Count]:
+        """The numbers of processes and machines that it has, by their keys in the project file."""
+        found = {"members": self.size.known}
+        if self.system == "sentinel":  # the guess is a number with which a new master can write
+            usual = max(2, self.values.get("min_replicas_to_write", 0) + 1)
+            found["replicas"] = size_of(self.replica_counts, usual, discovers_peers=True).running
+        if self.servers:
+            found["servers"] = self.servers.known
+        if self.shared_machines:
+            found["shared_machines"] = self.shared_machines
+        return found
 
 
 @dataclass(frozen=True, slots=True)

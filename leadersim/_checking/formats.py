@@ -99,7 +99,9 @@ def election_as_dict(found: Assessment) -> dict[str, Any]:
         return values
     return {
         **values,
-        "members": deployment.system.members,
+        **{key: count.number for key, count in deployment.election.numbers.items()},
+        "running": deployment.election.size.running.number,
+        "coordinator": election.coordinator or None,
         "settings": {
             key: {"name": each.name, "value": each.text(), "origin": each.origin, "source": each.source}
             for key, each in deployment.settings.items()

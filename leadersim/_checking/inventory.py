@@ -36,7 +36,7 @@ class Entry(BaseModel):
         system: The product, if it is known.
         status: Only an election that is `ok` was checked.
         reason: Why it was not checked. It is for the reader, and is not compared.
-        counts: The numbers of members, of replicas and of the coordinator's servers that the files give.
+        counts: The numbers of running members, replicas and coordinator's servers that the files give.
         settings: The timers and other settings, as the project file would write them.
         guessed: The counts and settings that the files do not give.
         findings: The codes of the accepted findings, each as often as it occurs.
@@ -186,7 +186,8 @@ def _present(files: ParsedFiles, found: Iterable[Assessment]) -> list[_Present]:
     for each in found:
         election, findings = each.election, _acceptable(each.election.reported)
         settings = each.deployment.settings if each.deployment else {}
-        counts = {"members": election.members, "replicas": election.replicas}
+        counts = election.numbers | {"members": election.size.running}
+        counts.pop("shared_machines", None)  # of which fewer are no loss
         for path in election.paths:
             entry = Entry(
                 file=path,
@@ -194,7 +195,7 @@ def _present(files: ParsedFiles, found: Iterable[Assessment]) -> list[_Present]:
                 system=election.system,
                 status=election.status,
                 reason="" if each.deployment else election.findings[0].text,
-                counts={key: count for key, count in counts.items() if count is not None},
+                counts={key: count.number for key, count in counts.items() if not count.is_guess},
                 settings={key: written(key, setting).strip('"') for key, setting in sorted(settings.items())},
                 guessed=sorted(each.deployment.guessed if each.deployment else ()),
                 findings=_codes(findings),

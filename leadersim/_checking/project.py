@@ -142,6 +142,8 @@ class _Shared(Model):
 class _Facts(Settings, _Shared):
     members: Count | None = None
     replicas: Count | None = None
+    servers: Count | None = None
+    shared_machines: Amount | None = None
     skip: bool = False
 
     @model_validator(mode="after")
@@ -346,11 +348,10 @@ def _unknown(election: ConfiguredElection) -> Iterator[str]:
 def _proposal(election: ConfiguredElection, key: str) -> str:
     """Return the value of a key as the project file writes it, with a comment if it is not known."""
     guess = f"  {_GUESS}: write the real value"
-    counts = {"members": election.likely_members, "replicas": election.likely_replicas}
     if key == SKIP:
         return "true  # it is not checked"
-    if key in counts:
-        return f"{counts[key]}{guess}"
+    if key in election.numbers:
+        return f"{election.numbers[key].number}{guess}"
     setting = election.settings.get(key) or SYSTEMS[election.system].client_settings[key]
     return written(key, setting) + ("" if setting.origin == "written" else guess)
 

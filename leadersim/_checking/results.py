@@ -320,11 +320,11 @@ def check(
             is `.leadersim-inventory.json` beside the project file, if it exists.
         detail: What to measure beyond the requirements: "findings" for nothing, "summary" for the main
             figures of the elections without requirements, or "full" for every fault.
-        members: The number of replicas or voting servers, instead of that in the files.
+        members: The number of replicas or voting servers that run, if the files do not say.
         rtt: The round-trip time between nodes, such as "30ms". The default is the metrics' or 1 ms.
         fsync: The 99th percentile of the duration of an fsync. The default is the metrics' histogram or 8 ms.
         session_timeout: The session timeout that ZooKeeper's clients request. The default is Curator's 60 s.
-        replicas: The number of Redis replicas, instead of that in the files. Sentinel's `members` are the
+        replicas: The number of Redis replicas, if the files do not say. Sentinel's `members` are the
             sentinels.
         health_check: The interval at which the clients of Patroni or Sentinel ask for the primary, such as
             "3s". By default they stay with a primary as long as it confirms their writes.

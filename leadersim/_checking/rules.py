@@ -7,6 +7,7 @@ The rules for a product's settings are declared with its protocol, in `ProtocolS
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any
 
 from leadersim._checking.deployment import Deployment
@@ -22,11 +23,11 @@ def lint(deployment: Deployment) -> list[FileFinding]:
     rules = [_voters, _not_simulated, _of_the_product]
     if deployment.is_simulated:
         rules = [_voters, _guesses, _of_the_product, _release_on_cancel]
-    return [each for rule in rules for each in rule(deployment)]
+    return [each for rule in (*rules, _single_server, _leaving) for each in rule(deployment)]
 
 
 def _not_simulated(deployment: Deployment) -> Iterator[FileFinding]:
-    if deployment.skip_reason:
+    if deployment.skip_reason and not deployment.election.size.absent:  # which `_voters` reports
         yield deployment.finding("not-simulated", reason=deployment.skip_reason)
 
 
@@ -38,19 +39,57 @@ def _guesses(deployment: Deployment) -> Iterator[FileFinding]:
 
 def _voters(deployment: Deployment) -> Iterator[FileFinding]:
     """Report numbers of voters that are surely a mistake. One server is not, as in a test environment."""
-    system = deployment.system
-    count, quorum = system.members, system.quorum
-    if quorum is None or "members" in deployment.guessed or (deployment.election.members or 0) > count:
+    size = deployment.election.size
+    count = size.known.number
+    quorum = replace(deployment.system, members=count).quorum
+    if quorum is None or size.known.is_guess:
         return
-    fields: dict[str, Any] = {"members": system.size_text, "quorum": quorum, "majority": count // 2 + 1}
-    if quorum > count:
+    fields: dict[str, Any] = {"members": deployment.size_text, "quorum": quorum, "majority": count // 2 + 1}
+    # Redis documents a layout with four sentinels, but an even number of known ones suggests a dead one.
+    may_be_even = deployment.election.system == "sentinel" and size.known.source != "peers"
+    if size.absent:
+        running = size.running
+        fields |= {"running": running.number, "where": str(running.location or "--members")}
+        if deployment.election.system in (
+            "consul",
+            "nomad",
+        ):  # which wait for all before their first election
+            code, fields["quorum"] = "too-few-voters", count
+        elif running.number < quorum:
+            code = "too-few-voters"
+        elif running.number == quorum:
+            code = "no-spare-voter"
+        else:
+            code = "absent-voters"
+        yield replace(
+            deployment.finding(code, **fields), location=size.known.location or deployment.election.location
+        )
+    elif quorum > count:
         yield deployment.finding("quorum-unreachable", "quorum", **fields)
     elif count == 2:
         yield deployment.finding("two-voters", "quorum", **fields)
     elif quorum == count > 1:
         yield deployment.finding("quorum-of-all", "quorum", **fields)
-    elif count % 2 == 0:
+    elif count % 2 == 0 and not may_be_even:
         yield deployment.finding("even-voters", "quorum", **fields, fewer=count - 1, more=count + 1)
+
+
+def _single_server(deployment: Deployment) -> Iterator[FileFinding]:
+    """Report members that were replicated for availability, and all depend on one server."""
+    election, servers = deployment.election, deployment.election.servers
+    if not servers or servers.known.is_guess or servers.known.number > 1 or not election.is_replicated:
+        return
+    if "failsafe_mode" not in deployment.guessed:
+        code = "single-server-with-failsafe" if election.values.get("failsafe_mode") else "single-server"
+        yield deployment.finding(code, where=str(servers.known.location or "--members"))
+
+
+def _leaving(deployment: Deployment) -> Iterator[FileFinding]:
+    values = deployment.system.values
+    if values.get("leave_on_terminate") and values.get("min_quorum"):
+        yield deployment.finding(
+            "leaves-below-min-quorum", "leave_on_terminate", minimum=values["min_quorum"]
+        )
 
 
 def _of_the_product(deployment: Deployment) -> Iterator[FileFinding]:
@@ -58,7 +97,7 @@ def _of_the_product(deployment: Deployment) -> Iterator[FileFinding]:
     system, guessed = deployment.system, set(deployment.guessed)
     if "release_on_cancel" in guessed:
         system = system.changed({"release_on_cancel": False})
-    if "members" in guessed:
+    if "members" in guessed and not deployment.election.servers:  # ZooKeeper's name for its members
         guessed.add("servers")
     try:
         protocol = system.unchecked.protocol

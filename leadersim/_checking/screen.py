@@ -10,7 +10,7 @@ from analysis.answers import Answer, Block, Column, Paragraph, Section, Table
 from analysis.answers.finding import MODEL_LIMIT
 from analysis.formatting import counted, listed
 from leadersim._checking.assessment import Assessment
-from leadersim._checking.deployment import Deployment
+from leadersim._checking.deployment import MEMBERS_MAX, Deployment
 from leadersim._checking.measurements import MeasuredFigure, Measurement
 from leadersim._checking.systems.base import HARMS, LIMITS, FaultCase, FigureName, LimitKind
 from leadersim._checking.systems.coordination import ConsensusSystem, LeaseSystem
@@ -42,15 +42,19 @@ def screens(assessments: Iterable[Assessment], with_charts: bool) -> Iterator[An
 
 def _results(found: Assessment, deployment: Deployment) -> Answer:
     system, measured = deployment.system, found.measured
-    title = f"{system.title}, {system.size_text}"
+    title = f"{system.title}, {deployment.size_text}"
     if "members" in deployment.guessed:
         title += " (guessed)"
+    if deployment.election.size.absent:
+        title += f", {deployment.election.size.running.number} running"
     sentences, blocks = [], list[Block]()
     if measured and found.detail != "findings":
         sentences = list(_summary(found, deployment, measured))
     if measured:
         blocks = list(_tables(found, deployment, measured))
-    paragraphs = [Paragraph(text.strip()) for text in (*sentences, system.prerequisites()) if text.strip()]
+    if deployment.is_whole:
+        sentences.append(system.prerequisites())
+    paragraphs = [Paragraph(text.strip()) for text in sentences if text.strip()]
     return Answer(title, figures=paragraphs, blocks=blocks)
 
 
@@ -75,7 +79,7 @@ def _proviso(deployment: Deployment, *figures: FigureName) -> str:
     """Return the end of a sentence with figures that rest on guesses."""
     keys = deployment.guesses_behind(*figures)
     if keys == ("members",):
-        return f", assuming {deployment.system.size_text} (a guess)"
+        return f", assuming {deployment.size_text} (a guess)"
     if len(keys) == 1 and keys[0] in deployment.settings:
         return f", assuming {deployment.settings[keys[0]].spelled()} (a guess)"
     return ", if the guessed values are right" if keys else ""
@@ -291,7 +295,8 @@ def _difference(deployment: Deployment, old: Measurement, new: Measurement) -> I
         if values[0] != values[1] and key not in new.system.derived:
             yield [setting.name or key, *map(setting.text, values), ""]
     if old.system.members != new.system.members:
-        yield [f"{new.system.member_noun}s", str(old.system.members), str(new.system.members), ""]
+        before = f"{MEMBERS_MAX} or more" if old.system.members == MEMBERS_MAX else str(old.system.members)
+        yield [f"{new.system.member_noun}s", before, str(deployment.election.size.known.number), ""]
     if not (old.is_stable and new.is_stable):
         yield ["stable leader", *("yes" if each.is_stable else "no" for each in (old, new)), ""]
     for name, figure in new.figures.items():

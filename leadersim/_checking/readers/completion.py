@@ -6,14 +6,25 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import fields, replace
 
-from leadersim._checking.election import SCALES, ConfiguredElection, FileFinding, Location, Options, status_of
+from leadersim._checking.election import (
+    SCALES,
+    ConfiguredElection,
+    Count,
+    FileFinding,
+    Location,
+    Options,
+    Size,
+    size_of,
+    status_of,
+)
 from leadersim._checking.project import SKIP, Project, Statement, joined
 from leadersim._checking.readers.draft import Draft
-from leadersim._checking.readers.processes import ConfiguredProcess, running
+from leadersim._checking.readers.placement import count_processes, guessed_servers, link, shared_machines
+from leadersim._checking.readers.processes import ConfiguredProcess
 
 
-def clusters(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -> Iterator[list[Draft]]:
-    """Yield the members of each cluster."""
+def clusters(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -> list[list[Draft]]:
+    """Return the members of each cluster of one deployment."""
     found: dict[Hashable, list[Draft]] = {}
     containers: dict[Hashable, Draft] = {}
     for number, draft in enumerate(drafts):
@@ -25,20 +36,11 @@ def clusters(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -> Ite
         elif (first.values, first.status) != (draft.values, draft.status):
             first.refusals.clear()
             first.refuse("unresolved", "a script starts it in several ways; write one plain command")
+    firsts = [members[0] for members in found.values()]
     for members in found.values():
-        _count(members, processes)
-        yield members
-
-
-def _count(members: list[Draft], processes: list[ConfiguredProcess]) -> None:
-    """Take the number of members from the workloads that run them, unless their configuration has it."""
-    if members[0].system == "kubernetes":
-        return
-    hosts = [each for each in processes if any(each.hosts(member.source) for member in members)]
-    count = running([host for host in hosts if members[0].system in host.name] or hosts)
-    for member in members:
-        if count and (member.members is None or member.may_have_more_members):
-            member.members, member.may_have_more_members = max(count, member.members or 0), False
+        count_processes(members, firsts, processes)
+    link(list(found.values()), processes)
+    return list(found.values())
 
 
 def statements_about(members: list[Draft], project: Project) -> list[Statement]:
@@ -51,23 +53,31 @@ def statements_about(members: list[Draft], project: Project) -> list[Statement]:
 
 
 def completed(
-    members: list[Draft], statements: list[Statement], top: Options, given: Options
+    members: list[Draft],
+    statements: list[Statement],
+    top: Options,
+    given: Options,
+    coordinator: ConfiguredElection | None,
 ) -> ConfiguredElection:
     """Return the election of a cluster. `top` has the project's options, and `given` the command line's."""
+    if coordinator and coordinator.status == "disabled":  # it is scaled to zero
+        coordinator = None
     stated = {key: statement for statement in statements for key in statement.facts.values}
     for member in members:
+        if coordinator and coordinator.status == "ok":
+            member.settings |= {k: each for k, each in coordinator.settings.items() if k in member.optional}
         _state_settings(member, stated)
         if member.verify and member.status not in ("invalid", "disabled"):
             member.verify(member)
     draft, first = _representative(members), members[0]
-    draft.members = given.members or _stated_count(draft, "members", statements)
-    draft.replicas = given.replicas or _stated_count(draft, "replicas", statements)
-    if draft.members == 0 and draft.status != "invalid":
+    _state_counts(draft, statements, given)
+    _size_coordinator(draft, statements, coordinator)
+    _share_machines(draft, statements)
+    if draft.size.running.number == 0 and draft.status != "invalid":
         draft.refusals, draft.switch = [], ""
         draft.refuse("disabled", "it is scaled to zero replicas, so no leader is elected")
     if draft.refusals:
-        most_replicas = given.members or max(draft.members or 0, draft.most_replicas)
-        draft.findings.insert(0, _deciding_refusal(draft, most_replicas))
+        draft.findings.insert(0, _deciding_refusal(draft))
     return replace(
         ConfiguredElection(**{each.name: getattr(draft, each.name) for each in fields(ConfiguredElection)}),
         name=first.name,
@@ -100,25 +110,80 @@ def _state_settings(draft: Draft, stated: dict[str, Statement]) -> None:
     draft.refusals = unanswered
 
 
-def _stated_count(draft: Draft, key: str, statements: list[Statement]) -> int | None:
-    written: int | None = getattr(draft, key)
-    statement = next((each for each in reversed(statements) if getattr(each.facts, key)), None)
-    if statement is None:
-        return written
-    stated: int = getattr(statement.facts, key)
-    if written is None or draft.may_have_more_members:
-        return stated
-    if stated != written:
-        location = statement.location(key)
-        draft.report("entry-overridden", location, key=key, value=str(written), where=str(draft.location))
-    return written
+def _state_counts(draft: Draft, statements: list[Statement], given: Options) -> None:
+    """Add the stated numbers of members and replicas, and report those that the files contradict."""
+    for key, counts in (("members", draft.counts), ("replicas", draft.replica_counts)):
+        stated = _stated(key, statements, getattr(given, key))
+        if stated is None or key not in draft.numbers:
+            continue
+        used = draft.numbers[key]
+        counts.append(stated)
+        # Fewer voters may run than the files list. That is a mistake in the cluster, which the rules report.
+        if key == "members":
+            used = draft.size.running
+        if used.number != stated.number and not used.is_guess:
+            counts.pop()
+            _report_overridden(draft, key, stated, used)
+
+
+def _size_coordinator(
+    draft: Draft, statements: list[Statement], coordinator: ConfiguredElection | None
+) -> None:
+    counts, stated = guessed_servers(draft), _stated("servers", statements)
+    if counts is None:
+        return
+    if coordinator:
+        counts += coordinator.counts
+        draft.coordinator = coordinator.name
+    draft.servers = size_of(counts, 3)
+    if stated and draft.servers.known.is_guess:
+        draft.servers = Size(stated, stated)
+    elif stated and stated.number != draft.servers.known.number:
+        _report_overridden(draft, "servers", stated, draft.servers.known)
+
+
+def _share_machines(draft: Draft, statements: list[Statement]) -> None:
+    if draft.servers:
+        candidates, servers = draft.size.running.number, draft.servers.known.number
+    elif draft.system == "sentinel":
+        candidates, servers = draft.numbers["replicas"].number + 1, draft.size.running.number
+    else:
+        return
+    draft.shared_machines = found = shared_machines(draft, candidates, servers)
+    if stated := _stated("shared_machines", statements):
+        # Containers that the files show to be apart may still run on the same machines.
+        least = 0 if found.is_guess else found.number
+        number = min(max(least, stated.number), candidates, servers)
+        draft.shared_machines = replace(stated, number=number)
+        if number != stated.number:
+            _report_overridden(draft, "shared_machines", stated, replace(found, number=number))
+
+
+def _stated(key: str, statements: list[Statement], option: int | None = None) -> Count | None:
+    """Return the number that the command line gives, or else the last entry of the project file."""
+    if option:
+        return Count(option, "stated")
+    for each in reversed(statements):
+        if (number := getattr(each.facts, key)) is not None:
+            return Count(number, "stated", each.location(key))
+    return None
+
+
+def _report_overridden(draft: Draft, key: str, stated: Count, used: Count) -> None:
+    location = used.location or draft.location
+    if stated.location:
+        draft.report(
+            "entry-overridden", stated.location, key=key, value=str(used.number), where=str(location)
+        )
+    else:
+        draft.report("option-overridden", location, key=key, stated=stated.number, value=used.number)
 
 
 def lines_in_use(election: ConfiguredElection, statements: list[Statement]) -> Iterator[tuple[Location, str]]:
     """Yield the place and key of each stated value that an election has."""
-    values = election.values | {"members": election.members, "replicas": election.replicas}
+    values = election.values | {key: count.number for key, count in election.numbers.items()}
     for each in statements:
-        stated = each.facts.values | {"members": each.facts.members, "replicas": each.facts.replicas}
+        stated = each.facts.values | {key: getattr(each.facts, key) for key in election.numbers}
         yield from ((each.location(key), key) for key, value in stated.items() if value == values.get(key))
 
 
@@ -127,29 +192,39 @@ def _representative(members: list[Draft]) -> Draft:
 
     That is the first member that cannot be simulated, or else one with the most common values.
     """
-    values = [tuple(member.values.items()) for member in members]
-    usual = members[values.index(Counter(values).most_common(1)[0][0])]
     refused = next((member for member in members if member.refusals), None)
     if refused:
         refused.refusals = [refusal for member in members for refusal in member.refusals]
         return refused
+    # Patroni's members share the settings of the one that creates the cluster, so the others need none.
+    creators = [each for each in members if each.system == "patroni" and each.settings["ttl"].location]
+    compared = creators or members
+    values = [tuple(member.values.items()) for member in compared]
+    usual = compared[values.index(Counter(values).most_common(1)[0][0])]
     for member in members:
         known = [(each.code, each.fields) for each in usual.findings]
         usual.findings += [each for each in member.findings if (each.code, each.fields) not in known]
+    for member in compared:
         for key, setting in member.settings.items():
             other = usual.settings.get(key, setting)
-            if setting.value != other.value:
+            if setting.value != other.value and "guessed" not in (setting.origin, other.origin):
                 location = setting.location or member.location
                 usual.report("members-differ", location, setting=setting.spelled(), usual=other.text())
     return usual
 
 
-def _deciding_refusal(draft: Draft, replicas: int) -> FileFinding:
+def _may_be_replicated(draft: Draft) -> bool:
+    workload = draft.process and draft.process.workload
+    most = workload.autoscaler["maxReplicas"].count if workload else None
+    return (most or 0) > 1 or draft.is_replicated
+
+
+def _deciding_refusal(draft: Draft) -> FileFinding:
     """Return the one refusal that is reported. It asks for the missing keys of all of them."""
     reason = draft.refusals[0]
     if draft.status != "disabled":
         reason = next((each for each in draft.refusals if status_of([each]) == "invalid"), reason)
-    elif draft.switch and replicas > 1:
+    elif draft.switch and _may_be_replicated(draft):
         return FileFinding("election-off", {"switch": draft.switch}, location=reason.location)
     if reason.missing:
         missing = tuple(dict.fromkeys(key for each in draft.refusals for key in each.missing))

@@ -13,6 +13,8 @@ from leadersim._checking.election import (
     CODES,
     SCALES,
     ConfiguredElection,
+    Count,
+    CountSource,
     FileFinding,
     FileSetting,
     Location,
@@ -32,6 +34,7 @@ _FLAGS = dict.fromkeys(("true", "t", "1", "yes", "on"), 1) | dict.fromkeys(
     ("false", "f", "0", "no", "off"), 0
 )
 _PLACEHOLDER = re.compile(r"[$%{<@`]|__|^[A-Z_]{4,}")
+_HOST = re.compile(r"""\[?['"]?((?<=\[)[0-9a-f:]+(?=\])|[a-z0-9][a-z0-9_.-]*)(?:[]:/'"]|$)""")
 _EXPECTED = {
     "duration": "a duration above zero with a unit, such as 15s",
     "ms": "a whole number of milliseconds above zero, without a unit",
@@ -58,6 +61,16 @@ def is_placeholder(node: ConfigNode) -> bool:
     return bool(_PLACEHOLDER.search(node.text))
 
 
+def hosts_in(*nodes: ConfigNode) -> list[str]:
+    """Return the host of each address or URL in some lists. That of a template or a variable is ""."""
+    words = (word for node in nodes for item in node.each for word in re.split(r"[\s,]+", item.text[:5000]))
+    addresses = (
+        word.strip("'\"").rpartition("//")[2].rpartition("@")[2] for word in words if word.strip("[]")
+    )
+    found = (_HOST.match(address.lower()) for address in addresses)
+    return [match[1] if match else "" for match in found]
+
+
 def letters(name: str) -> str:
     """Return a name in lower case and without separators."""
     return re.sub("[^a-z]", "", name[:100].lower())
@@ -73,8 +86,12 @@ class Draft(ConfiguredElection):
         optional: The settings that it has only if they are written.
         refusals: Why it cannot be simulated. The project file answers one by stating its missing keys.
         verify: Applies the program's rules, once the project file has completed the settings.
-        may_have_more_members: Whether `members` is only what applies if nothing else sets it.
-        most_replicas: How many may run at once, if that is more than `members`.
+        member_name: The name that tells this member from the others, if it is written.
+        processes: The processes that run the members of its cluster.
+        addresses: The hosts of the members, or for Sentinel of the Redis servers, as far as they are written.
+        peers: The host of each voter that it lists, or tries to join.
+        endpoints: The hosts at which it reaches its coordinator.
+        uses: A member of its coordinator, if the same deployment describes that.
         switch: The setting that turns the election on, if several replicas need it.
         is_latent: Whether it is a container that shows no election, and counts only if the project file
             states its timers.
@@ -85,8 +102,12 @@ class Draft(ConfiguredElection):
     optional: dict[str, FileSetting] = field(default_factory=dict)
     refusals: list[FileFinding] = field(default_factory=list)
     verify: Callable[[Draft], None] | None = None
-    may_have_more_members: bool = False
-    most_replicas: int = 0
+    member_name: str = ""
+    processes: list[ConfiguredProcess] = field(default_factory=list)
+    addresses: list[str] = field(default_factory=list)
+    peers: list[str] = field(default_factory=list)
+    endpoints: list[str] = field(default_factory=list)
+    uses: Draft | None = None
     switch: str = ""
     is_latent: bool = False
 
@@ -122,6 +143,11 @@ class Draft(ConfiguredElection):
     def status(self) -> Status:
         """The status so far, which is that of the first refusal."""
         return status_of(self.refusals)
+
+    def count(self, number: int | None, source: CountSource, at: Location | None = None) -> None:
+        """Record what a source says about the number of members, unless that is None."""
+        if number is not None:
+            self.counts.append(Count(number, source, at or self.location))
 
     def refuse(
         self, status: Status, reason: str, at: Location | None = None, missing: Iterable[str] = (SKIP,)

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from leadersim._checking.election import EtcdMetrics, FileSetting, Location, Unit
 from leadersim._checking.readers.documents import UNKNOWN, ConfigDocument, ConfigNode, Unreadable
-from leadersim._checking.readers.draft import Draft
+from leadersim._checking.readers.draft import Draft, hosts_in
 from leadersim._checking.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, in_file
 from protocols.api import MS
 from protocols.etcd.cluster import SPEC, ClusterParameters
@@ -70,8 +70,9 @@ def _variable(name: str) -> str:
 
 def _of_process(process: ConfiguredProcess, files: list[ConfigDocument]) -> Draft:
     draft = Draft.of("etcd", process)
-    flags = {name: entry for name in NAMES if (entry := process.flag(name))}
-    variables = {name: entry for name in NAMES if (entry := process.variable(_variable(name)))}
+    names = (*NAMES, "advertise-client-urls")
+    flags = {name: entry for name in names if (entry := process.flag(name))}
+    variables = {name: entry for name in names if (entry := process.variable(_variable(name)))}
     proxy = process.flag("proxy") or process.variable("ETCD_PROXY")
     if proxy and proxy.node.text in ("on", "readonly"):
         return draft.refuse("disabled", "this etcd is a proxy; pass the configuration of a member")
@@ -83,7 +84,7 @@ def _of_process(process: ConfiguredProcess, files: list[ConfigDocument]) -> Draf
             passed[0].used = True
             return _of_file(draft, passed[0])
         return _read(draft, {}, "{}", KEYED, in_file(config))
-    for name in filter(variables.__contains__, flags):
+    for name in (name for name in NAMES if name in flags and name in variables):
         both = " and ".join(f"{e.name} (line {e.location.line})" for e in (flags[name], variables[name]))
         # Units for older releases have `--initial-cluster=${ETCD_INITIAL_CLUSTER}`, and
         # a script may not export its variables.
@@ -160,15 +161,25 @@ def _count_members(draft: Draft, entries: dict[str, ConfigEntry]) -> None:
         equals and UNKNOWN not in name and not re.search("[${%]", name) for name, equals, _ in pairs
     )
     is_static_pod = process and process.name.startswith("kube-system/etcd")  # as kubeadm writes it
+    if advertised := entries.get("advertise-client-urls"):
+        draft.addresses = hosts_in(advertised.node)
     if len(pairs) > 1:
         is_service = process and process.image and not process.workload  # each Compose file is a cluster
         draft.cluster = frozenset(pairs), draft.location.file if is_service else draft.document.namespace
-    if names and is_plain and (state == "existing" or is_static_pod):
-        draft.members, draft.members_at_least = process.replicas if process else None, len(names)
-    elif names and is_plain:
-        draft.members = len(names)
-    elif process:
-        draft.members = process.replicas
+    if names and is_plain:
+        has_joined = state == "existing" or is_static_pod
+        draft.count(len(names), "minimum" if has_joined else "peers", entries["initial-cluster"].location)
+        draft.peers = hosts_in(*{name: ConfigNode(url) for name, _, url in pairs}.values())
+    elif not listed and process and _starts_alone(process):
+        draft.count(1, "peers")
+
+
+def _starts_alone(process: ConfiguredProcess) -> bool:
+    """Return whether a container shows all its settings, and none of them leads to other members."""
+    names = [*(flag.name for flag in process.flags), *process.variables]
+    has_others = any(re.search("(?i)discovery|config.file|cluster.(state|domain)", name) for name in names)
+    is_hidden = process.more_flags or process.more_variables or process.executable.endswith(".sh")
+    return "etcd" in process.image and not (has_others or is_hidden or process.installer or process.workload)
 
 
 def metrics(text: str, file: str) -> EtcdMetrics | None:

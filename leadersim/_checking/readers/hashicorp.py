@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from leadersim._checking.election import FileSetting, Unit
 from leadersim._checking.readers.documents import UNKNOWN, ConfigDocument, ConfigNode, replicas
-from leadersim._checking.readers.draft import Draft, value_of
+from leadersim._checking.readers.draft import Draft, hosts_in, is_placeholder, value_of
 from leadersim._checking.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, basename, in_file
 from protocols.lease import consul as lock
 from protocols.raft.hashicorp import CONSUL, NOMAD, VAULT
@@ -31,6 +31,11 @@ _OPTIONAL: dict[str, dict[tuple[str, ...], Unit]] = {
     "vault": {},
 }
 """The settings that are passed on to the model only if a file has them, each with its path and its unit."""
+_OF_SERVERS: dict[tuple[str, ...], Unit] = {
+    ("raft_multiplier",): "count",
+    (_NO_PRE_VOTE,): "flag",
+    **_AUTOPILOT,
+}
 _CHECKED = 'only "raft" and "consul" can be checked'
 _CLIENT = "this agent is not a server; pass the configuration of a server"
 
@@ -54,7 +59,7 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
     for document in files:
         # Vault's chart has a configuration for each mode, and uses that of Raft if it is enabled.
         if document.location.file not in charts or document.root.all("storage", "raft"):
-            yield from _vault(document, files)
+            yield from _vault(document)
         if any(block["enabled"] or block["raft_multiplier"] for block in document.root.all("server")):
             yield _nomad(document)
     yield from _consul(files, processes)
@@ -101,12 +106,18 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str, elsewhere:
     site = _last(documents, "region" if draft.system == "nomad" else "datacenter")
     if draft.process:
         site = draft.process.flag("datacenter") or site
+    named = _last(documents, "node_name") or _last(documents, "name") or _last(documents, *block, "node_id")
+    draft.member_name = named.node.text if named and not is_placeholder(named.node) else ""
+    is_service = draft.process and not draft.process.workload  # often only the first has bootstrap_expect
+    is_one_pod = draft.process and draft.process.workload and draft.process.replicas == 1
+    place = draft.location.file if draft.process else _folder(draft.document)
+    if is_one_pod and (draft.members or 0) > 1:  # each server may have a workload in a file of its own
+        place = draft.document.namespace
     draft.cluster = (
         site and site.node.text,
-        draft.members,
-        draft.members_at_least,
+        None if is_service else draft.members,
         draft.document.owner,
-        draft.location.file if draft.process else _folder(draft.document),
+        place,
     )
     draft.verify = lambda draft: draft.validate(lambda **values: spec.check(spec.parameters(**values)))
     return draft
@@ -117,7 +128,7 @@ def _folder(document: ConfigDocument) -> str:
     return f"{document.location.file} {document.namespace}" if document.outer else str(document.folder)
 
 
-def _vault(document: ConfigDocument, files: list[ConfigDocument]) -> Iterator[Draft]:
+def _vault(document: ConfigDocument) -> Iterator[Draft]:
     """Yield the election of the storage backend that decides it, if the document has one."""
     kinds = ("raft", "consul", *OTHER_LOCKS, *WITHOUT_ELECTION)
     paths = [(key, kind) for key in ("ha_storage", "ha_backend", "storage", "backend") for kind in kinds]
@@ -126,24 +137,25 @@ def _vault(document: ConfigDocument, files: list[ConfigDocument]) -> Iterator[Dr
     key, kind = written[0]
     block = document.root.all(key, kind)[0]
     draft = Draft.of("vault", document, at=block.location)
-    draft.members = replicas(document.outer)
     owner = document.outer[0][1] if document.outer else ConfigNode()
     if owner["kind"].text == "Vault" and owner["spec"]["size"]:  # the operator of Bank-Vaults
-        draft.members = owner["spec"]["size"].count or None
+        draft.count(owner["spec"]["size"].count, "workload")
+    else:
+        draft.count(replicas(document.outer), "workload")
     if kind == "raft":
-        draft.members_at_least = 0 if draft.members else len(block.all("retry_join"))
+        draft.count(len(block.all("retry_join")) or None, "minimum")
         yield _read(draft, [document], key, kind)
     elif kind == "consul":
-        yield _vault_on_consul(draft, document, key, files)
+        yield _vault_on_consul(draft, document, key)
     elif kind in WITHOUT_ELECTION:
         yield draft.refuse("disabled", f'{key} "{kind}" has no election; {_CHECKED}')
     else:
         yield draft.refuse("unsupported", f'Vault on {key} "{kind}" is not supported yet; {_CHECKED}')
 
 
-def _vault_on_consul(draft: Draft, document: ConfigDocument, key: str, files: list[ConfigDocument]) -> Draft:
-    """Read the options of the lock, and the multiplier of Consul's servers if another file has it."""
-    draft.variant = "vault"
+def _vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> Draft:
+    """Read the options of the lock. The optional settings are those of Consul's servers."""
+    draft.variant, draft.endpoints = "vault", hosts_in(*document.root.all(key, "consul", "address"))
     draft.cluster = draft.members, key, document.owner, _folder(document)
     usual, template = lock.ConsulLockParameters(), _template(document)
     for name in ("session_ttl", "lock_wait_time"):
@@ -155,11 +167,8 @@ def _vault_on_consul(draft: Draft, document: ConfigDocument, key: str, files: li
         )
         if misplaced := _last([document], name):
             draft.ignore(misplaced, f"it is outside the {key} consul block")
-    draft.optional["raft_multiplier"] = FileSetting(
-        "raft_multiplier", usual.raft_multiplier, "count", template
-    )
-    if multiplier := _last(files, "performance", "raft_multiplier"):
-        draft.take("raft_multiplier", multiplier, draft.optional["raft_multiplier"])
+    for (*_, name), unit in _OF_SERVERS.items():
+        draft.optional[name] = FileSetting(name, getattr(usual, name), unit, template)
     draft.verify = lambda draft: draft.validate(lambda **values: lock.check(replace(usual, **values)))
     return draft
 
@@ -167,7 +176,7 @@ def _vault_on_consul(draft: Draft, document: ConfigDocument, key: str, files: li
 def _nomad(document: ConfigDocument) -> Draft:
     expected, enabled = (_last([document], "server", key) for key in ("bootstrap_expect", "enabled"))
     draft = Draft.of("nomad", document)
-    _count(draft, expected)
+    _count(draft, expected, document.root.all("server", "server_join", "retry_join"))
     if enabled and enabled.node.text == "false":
         return draft.refuse("disabled", _CLIENT)
     return _read(draft, [document], "server")
@@ -232,15 +241,25 @@ def _consul_server(
 ) -> Draft:
     for document in documents:
         document.used = True
-    _count(draft, expected or _last(documents, "bootstrap_expect"))
+    expected = expected or _last(documents, "bootstrap_expect")
+    flags = draft.process.flags if draft.process else []
+    joined = [flag.node for flag in flags if flag.name.lstrip("-") == "retry-join"]
+    _count(draft, expected, joined + [node for each in documents for node in each.root.all("retry_join")])
+    if address := _last(documents, "advertise_addr") or _last(documents, "bind_addr"):
+        draft.addresses = hosts_in(address.node)
     alone = _last(documents, "bootstrap")
-    if alone and value_of(alone, "flag") and (draft.members or 0) > 1:  # agent/config/builder.go
+    if (
+        alone and value_of(alone, "flag") and expected and (expected.node.count or 0) > 1
+    ):  # agent/config/builder.go
         draft.refuse(
             "invalid", "bootstrap and bootstrap_expect exclude each other; remove bootstrap", alone.location
         )
     return _read(draft, documents, "performance", elsewhere=elsewhere)
 
 
-def _count(draft: Draft, entry: ConfigEntry | None) -> None:
-    draft.members = entry.node.count or None if entry else None
-    draft.may_have_more_members = True  # more servers can join than a bootstrap expects
+def _count(draft: Draft, expected: ConfigEntry | None, joined: list[ConfigNode]) -> None:
+    if expected:
+        draft.count(expected.node.count or None, "initial", expected.location)
+    distinct = {node.text: node for node in joined}
+    draft.count(len(distinct) or None, "minimum")
+    draft.peers = hosts_in(*distinct.values())

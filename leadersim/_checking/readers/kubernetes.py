@@ -106,7 +106,7 @@ def _of_block(document: ConfigDocument, trail: Trail, prefix: str, entries: list
     program = known(image, version=_version(image), block=f"{prefix} {_kind(document)} {_map(trail)}")
     name = f"{document.label(trail)}:{printable(prefix)}".removesuffix(":")
     draft = Draft.of("kubernetes", document, name, trail[-1][1].location)
-    draft.members = replicas(document.outer + trail)
+    draft.count(replicas(document.outer + trail), "workload")
     return _read(draft, program, entries, _version(image), has_block=not prefix)
 
 
@@ -228,10 +228,9 @@ def _program(process: ConfiguredProcess) -> KnownProgram:
 
 def _draft(process: ConfiguredProcess) -> Draft:
     draft = Draft.of("kubernetes", process)
-    draft.members, draft.notes = process.replicas, list(process.notes)
-    if process.workload:
-        draft.may_have_more_members = not process.workload.written_replicas
-        draft.most_replicas = process.workload.autoscaler["maxReplicas"].count or 0
+    draft.notes = list(process.notes)
+    is_default = process.workload and not process.workload.written_replicas
+    draft.count(process.replicas, "initial" if is_default else "workload")
     return draft
 
 
@@ -306,7 +305,7 @@ def _turn_off(draft: Draft, program: KnownProgram, switch: ConfigEntry) -> None:
     if workload and workload.kind == "DaemonSet":
         # Most programs in a DaemonSet serve only their own node, but the control plane never does.
         if program.preset in ("kube-scheduler", "kube-controller-manager"):
-            draft.most_replicas = 2
+            draft.count(2, "minimum")
         else:
             draft.switch = ""
     fix = f"set {draft.switch} before you add replicas" if draft.switch else "each pod serves its own node"

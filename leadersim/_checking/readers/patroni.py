@@ -23,7 +23,7 @@ from leadersim._checking.readers.documents import (
     printable,
     replicas,
 )
-from leadersim._checking.readers.draft import Draft, is_placeholder
+from leadersim._checking.readers.draft import Draft, hosts_in, is_placeholder
 from leadersim._checking.readers.processes import KEYED, ConfigEntry, ConfiguredProcess
 from protocols.api import SECOND
 
@@ -68,7 +68,9 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
     for form, document, trail in forms:
         node = trail[-1][1]
         draft = Draft.of("patroni", document, document.label(trail), node.location)
-        draft.variant, draft.members = store, replicas(document.outer + trail)
+        draft.variant = store
+        if form not in ("zalando", "crunchy"):
+            draft.count(replicas(document.outer + trail), "workload")
         if form == "member":
             own = live if document in completed else None
             yield _of_member(draft, node, own, _strictly(draft, document) if len(trail) == 1 else {})
@@ -147,10 +149,16 @@ def _strictly(draft: Draft, document: ConfigDocument) -> Mapping[str, Any]:
 
 def _of_member(draft: Draft, node: ConfigNode, live: ConfigNode | None, parsed: Mapping[str, Any]) -> Draft:
     dynamic, scope = node["bootstrap"]["dcs"], node["scope"].text
-    draft.cluster = (scope, draft.document.namespace, draft.document.owner) if scope else None
     if not draft.document.owner:
         draft.name = printable(scope).strip(".") or draft.name
     draft.variant = next((name for name in STORES if name in node.keys), draft.variant)
+    draft.endpoints = hosts_in(*(node[draft.variant][key] for key in ("hosts", "host", "url")))
+    # One scope in two DCS is two clusters. A member may have an endpoint of its own, though.
+    is_shared = len(draft.endpoints) > 1 and not {"localhost", "127.0.0.1"} & set(draft.endpoints)
+    store = frozenset(draft.endpoints) if is_shared else None
+    draft.cluster = (scope, draft.document.namespace, draft.document.owner, store) if scope else None
+    draft.member_name = "" if is_placeholder(node["name"]) else node["name"].text
+    draft.addresses = hosts_in(node["restapi"]["connect_address"] or node["restapi"]["listen"])
     for misplaced in (node, node["bootstrap"], node["dcs"], node["postgresql"], dynamic["postgresql"]):
         for entry in _entries(misplaced).values():
             draft.ignore(entry, "Patroni reads it only directly under bootstrap.dcs")
@@ -164,7 +172,8 @@ def _of_member(draft: Draft, node: ConfigNode, live: ConfigNode | None, parsed: 
 
 def _of_zalando(draft: Draft, node: ConfigNode) -> Draft:
     spec, lag = node["spec"], replace(DEFAULTS["maximum_lag_on_failover"], value=32 << 20)
-    draft.variant, draft.members = "kubernetes", spec["numberOfInstances"].count
+    draft.variant = "kubernetes"
+    draft.count(spec["numberOfInstances"].count, "workload")
     written = {name: node for name, node in spec["patroni"].keys.items() if node.text != "0"}
     postgresql = ConfigNode(keys={"parameters": spec["postgresql"]["parameters"]})
     standby = _STANDBY if spec["standby"] else ConfigNode()
@@ -176,7 +185,8 @@ def _of_crunchy(draft: Draft, node: ConfigNode) -> Draft:
     spec = node["spec"] or node  # the values of the chart are the spec
     counts = [each["replicas"].count if each["replicas"] else 1 for each in spec["instances"].items]
     total = sum(filter(None, counts)) or spec["instanceReplicas"].count
-    draft.variant, draft.members = "kubernetes", None if None in counts else total
+    draft.variant = "kubernetes"
+    draft.count(None if None in counts else total, "workload")
     written = dict(spec["patroni"]["dynamicConfiguration"].keys)
     if spec["standby"]["enabled"].text == "true":
         written["standby_cluster"] = _STANDBY

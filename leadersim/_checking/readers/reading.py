@@ -24,6 +24,7 @@ from leadersim._checking.readers.deployments import deployments
 from leadersim._checking.readers.documents import RENDER, ConfigDocument, Unreadable
 from leadersim._checking.readers.draft import Draft
 from leadersim._checking.readers.files import STDIN, InputFile, collect
+from leadersim._checking.readers.placement import link_across_folders
 from leadersim._checking.readers.processes import ConfiguredProcess, processes
 from leadersim._symptoms import symptoms_in_file
 from sim.files import is_folder
@@ -103,6 +104,7 @@ def _matches(files: dict[Path, InputFile], project: Project) -> tuple[Matches, s
         if not all(draft.is_latent for draft in drafts):
             # Any Kubernetes object may have contributed, as a role, a ConfigMap or a replica count.
             useful |= {each.location.file for each in documents if each.used or each.root["kind"]}
+    link_across_folders(found)
     found += ([draft] for draft in unread.files(files.values(), contributed))
     order = {name: number for number, name in enumerate(errors)}
     found.sort(key=lambda members: (order.get(members[0].location.file, 0), members[0].location.line))
@@ -124,11 +126,20 @@ def _contributions(
 
 
 def _elections(matches: Matches, project: Project, options: Options) -> Iterator[ConfiguredElection]:
-    found = [
-        (completed(members, statements, project.options, options), members[0], statements)
+    matches = [
+        (members, statements)
         for members, statements in matches
         if (statements or not members[0].is_latent) and not any(each.facts.skip for each in statements)
     ]
+    # If only some systems lack a number of members, the option is meant for those.
+    lacking = {each.system for (each, *_), _ in matches if each.members is None and each.status == "ok"}
+    done: dict[int, ConfiguredElection] = {}
+    for members, statements in sorted(matches, key=lambda match: match[0][0].uses is not None):
+        first = members[0]
+        is_meant = not lacking or first.system in lacking or first.members is None
+        given = options if is_meant else replace(options, members=None)
+        done[id(first)] = completed(members, statements, project.options, given, done.get(id(first.uses)))
+    found = [(done[id(members[0])], members[0], statements) for members, statements in matches]
     used = {line for election, _, statements in found for line in lines_in_use(election, statements)}
     seen: list[ConfiguredElection] = []
     for election, draft, _ in found:

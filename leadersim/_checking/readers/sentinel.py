@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import re
 import shlex
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 
-from leadersim._checking.election import FileSetting
+from leadersim._checking.election import Count, FileSetting
 from leadersim._checking.readers.documents import (
     COMMAND_KEYS,
     RENDER,
@@ -22,7 +23,8 @@ from leadersim._checking.readers.documents import (
     Trail,
     printable,
 )
-from leadersim._checking.readers.draft import Draft, is_placeholder
+from leadersim._checking.readers.draft import Draft, hosts_in, is_placeholder
+from leadersim._checking.readers.placement import shared_pods
 from leadersim._checking.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, running
 from protocols.api import SECOND
 
@@ -146,11 +148,18 @@ def _count(
     """Count the sentinels and replicas that run beside a draft, unless some may belong to another master."""
     near = draft.document.nearest([other.document for other in drafts])
     if all(other.cluster == draft.cluster for other in drafts if other.document in near):
-        if draft.members is None:
-            draft.members = running(_near(draft.document, sentinels))
-        count = running(_near(draft.document, servers)) or 1
-        if not draft.replicas and count > 1:
-            draft.replicas = count - 1
+        sentinels, servers = _near(draft.document, sentinels), _near(draft.document, servers)
+        if not any(each.source == "workload" for each in draft.counts):
+            draft.count(running(sentinels), "workload", sentinels[0].location if sentinels else None)
+        if (count := running(servers) or 1) > 1:
+            _count_replicas(draft, count)
+        if sentinels and servers:
+            draft.shared_machines = draft.shared_machines or shared_pods(sentinels, servers)
+
+
+def _count_replicas(draft: Draft, servers: int | None) -> None:
+    if servers:
+        draft.replica_counts.append(Count(servers - 1, "workload", draft.location))
 
 
 def _normal(name: str) -> str:
@@ -225,14 +234,12 @@ def _of_statements(
         draft = Draft.of("sentinel", document, name, lines[0][0].location)
         is_embedded = document.outer or document.syntax == "tree"
         draft.cluster = (master, document.owner, document.namespace, document.path) if is_embedded else master
-        entries, known = dict[str, ConfigEntry](), {"known-sentinel": set[str](), "known-replica": set[str]()}
+        entries: dict[str, ConfigEntry] = {}
         for option, _, *arguments in lines:
             word = _normal(option.text)
-            if word in known:
-                known[word].add(" ".join(argument.text for argument in arguments[:2]))
-            elif len(arguments) != (3 if word == "monitor" else 1) and not any(
-                map(is_placeholder, arguments)
-            ):
+            if word.startswith("known-"):
+                continue
+            if len(arguments) != (3 if word == "monitor" else 1) and not any(map(is_placeholder, arguments)):
                 why = "it has the wrong number of arguments, and a comment needs a line of its own"
                 draft.refuse(
                     "invalid",
@@ -257,11 +264,23 @@ def _of_statements(
             and len(entries) < 3
         ):
             draft.refuse("unresolved", f"the timers may be set by a template; {RENDER}", missing=_DECISIVE)
-        known = {word: {each for each in found if "$" not in each} for word, found in known.items()}
-        draft.members = len(known["known-sentinel"]) + 1 if known["known-sentinel"] else None
-        draft.replicas = len(known["known-replica"]) or None
+        _count_known(draft, lines)
         names = {key: f"sentinel {usual.name} {name or 'NAME'}" for key, usual in OF_SENTINEL.items()}
         yield _read(draft, entries, names | {"quorum": "quorum"}, SPACED, servers)
+
+
+def _count_known(draft: Draft, lines: list[list[ConfigNode]]) -> None:
+    """Count the other sentinels and the replicas that a sentinel has recorded, and take their hosts."""
+    known: dict[str, dict[tuple[str, str], ConfigNode]] = defaultdict(dict)
+    for option, _, host, port, *_ in (words for words in lines if len(words) > 3):
+        if "$" not in host.text + port.text:
+            known[_normal(option.text)][host.text, port.text] = host
+    draft.peers = hosts_in(*known["known-sentinel"].values())
+    draft.addresses = hosts_in(*known["monitor"].values(), *known["known-replica"].values())
+    if others := list(known["known-sentinel"].values()):
+        draft.count(len(others) + 1, "peers", others[0].location)
+    if replicas := list(known["known-replica"].values()):
+        draft.replica_counts.append(Count(len(replicas), "peers", replicas[0].location))
 
 
 def _of_values(
@@ -277,15 +296,15 @@ def _of_values(
     inner = [{key: entry for found in inner for key, entry in found.items()}] if inner else []
     names = _NAMES
     if trail[0][1]["kind"].text == "RedisFailover" and trail[-1][0] == "spec":
-        draft.location, draft.members = node.location, sentinel["replicas"].count or 3
-        draft.replicas = (redis["replicas"].count or 3) - 1
+        draft.location, sentinels = node.location, sentinel["replicas"].count or 3
+        draft.shared_machines = Count(0, "workload")
         written = _directives(sentinel["customConfig"].items)
         entries = {key: written[name] for key, name in names.items() if name in written}
-        defaults = DISTRIBUTIONS["spotahome/redis-operator"] | {"quorum": draft.members // 2 + 1}
-        if is_placeholder(sentinel["replicas"]):
-            draft.members = None
-        if is_placeholder(redis["replicas"]):
-            draft.replicas = None
+        defaults = DISTRIBUTIONS["spotahome/redis-operator"] | {"quorum": sentinels // 2 + 1}
+        if not is_placeholder(sentinel["replicas"]):
+            draft.count(sentinels, "workload")
+        if not is_placeholder(redis["replicas"]):
+            _count_replicas(draft, redis["replicas"].count or 3)
         if not sentinel["customConfig"]:  # the operator then supplies its own
             defaults |= {"down_after_milliseconds": 5 * SECOND, "failover_timeout": 10 * SECOND}
         return _read(draft, entries, names, SPACED, [_directives(redis["customConfig"].items)], defaults)
@@ -306,8 +325,10 @@ def _of_values(
         defaults = defaults | {"persistence": 0} if node["commonConfiguration"] else defaults
     else:
         return None
-    draft.members = servers.count if servers else 3  # each pod has a server and a sentinel
-    draft.replicas = draft.members and draft.members - 1
+    pods = servers.count if servers else 3  # each has a server and a sentinel
+    draft.count(pods, "workload")
+    _count_replicas(draft, pods)
+    draft.shared_machines = Count(pods, "workload") if pods else Count(3, "guess")
     written_nodes = {key: (sentinel if key == "quorum" else source)[name] for key, name in names.items()}
     entries = {key: ConfigEntry(names[key], value) for key, value in written_nodes.items() if value}
     return _read(draft, entries, names, KEYED, inner or [{}], defaults)

@@ -66,6 +66,18 @@ class KubernetesWorkload:
         return self.autoscaler["minReplicas"] or self.owner["spec"]["replicas"]
 
     @property
+    def services(self) -> list[str]:
+        """The names of the Services that lead to its pods. One of its own name may be in another file."""
+        spec = self.owner["spec"]
+        labels = (spec["template"] or self.owner)["metadata"]["labels"]
+        names = [self.owner["metadata"]["name"], spec["serviceName"]]
+        for service in self.objects.by_kind["Service"]:
+            selector = service["spec"]["selector"].keys
+            if selector and all(labels[key].text == node.text for key, node in selector.items()):
+                names.append(service["metadata"]["name"])
+        return [name.text for name in names if name]
+
+    @property
     def config_maps(self) -> list[str]:
         """The names of the ConfigMaps among its volumes."""
         volumes = self.pod.all("volumes") + self.pod.all("volumes", "projected", "sources")

@@ -19,7 +19,7 @@ from leadersim._checking.readers.documents import (
     printable,
     replicas,
 )
-from leadersim._checking.readers.draft import Draft
+from leadersim._checking.readers.draft import Draft, hosts_in
 from leadersim._checking.readers.processes import (
     ASSIGNED,
     KEYED,
@@ -122,7 +122,7 @@ def _of_values(document: ConfigDocument, trail: Trail) -> Draft | None:
     if not entries.keys() & {"tick_time", "init_limit", "sync_limit"}:
         return None
     draft = Draft.of("zookeeper", document, document.label(trail), node.location)
-    draft.members = replicas(trail)
+    draft.count(replicas(trail), "workload")
     return _read(draft, entries, [UNKNOWN], _PROPERTIES, KEYED, SAMPLE, is_known=False)
 
 
@@ -145,7 +145,9 @@ def _of_container(process: ConfiguredProcess) -> Draft:
     if len(servers) > 1:  # each container may list itself under another address
         draft.cluster = (process.location.file, len(servers))
     elif (listed and not servers) or (process.replicas or 0) > 1 or process.flag("servers"):
-        servers, draft.members = [UNKNOWN], process.replicas
+        servers = [UNKNOWN]
+    if size := process.flag("servers"):  # from which `start-zookeeper` writes the list
+        draft.count(size.node.count or None, "peers", size.location)
     elsewhere = process.more_variables
     if "zoo.cfg" in process.mounts or not (image or entries):
         entries, servers, elsewhere = {}, [UNKNOWN], in_file("zoo.cfg")
@@ -155,12 +157,13 @@ def _of_container(process: ConfiguredProcess) -> Draft:
 def _count(draft: Draft, servers: list[str]) -> None:
     if any(re.search(rf"{UNKNOWN}|[${{%]", server.partition("=")[0]) for server in servers):
         return
-    observers = sum(":observer" in server.lower() for server in servers)
-    draft.members = max(1, len(servers) - observers)
+    voters = [server.rpartition("=")[2] for server in servers if ":observer" not in server.lower()]
+    draft.peers = hosts_in(*map(ConfigNode, voters))
+    # Without a list it runs alone, unless a script adds one when the container starts.
+    draft.count(max(1, len(voters)), "peers" if servers else "initial")
     draft.cluster = draft.cluster or (frozenset(servers) if len(servers) > 1 else None)
-    if observers:
+    if observers := len(servers) - len(voters):
         draft.notes.append(f"observers do not vote and are not simulated; the file lists {observers}")
-    draft.may_have_more_members = not servers  # a script may add them when the container starts
 
 
 def _read(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Any
 
 from leadersim._checking.systems.base import FaultRow, FigureName, Values
 from leadersim._checking.systems.coordination import (
@@ -73,7 +74,7 @@ class Vault(Consul):
 
 
 class VaultOnConsul(LeaseSystem):
-    """The servers of Vault with Consul storage. The active one holds a lock in three servers of Consul."""
+    """The servers of Vault with Consul storage. The active one holds a lock in the servers of Consul."""
 
     title, protocol, coordinator, member_noun = "Vault on Consul", "consul-lock", "Consul", "server"
     timers = ("session_ttl",)
@@ -124,6 +125,10 @@ class VaultOnConsul(LeaseSystem):
         """A whole number of renewal intervals that is at least as long as an agent's keep-alive interval."""
         first_ns, renewal_ns = 2 * SECOND, self.values["session_ttl"] // 2
         return first_ns, first_ns + -(-KEEP_ALIVE_INTERVAL // renewal_ns) * renewal_ns
+
+    def block(self) -> dict[str, Any]:
+        """Add the number of Consul's servers."""
+        return super().block() | {"servers": self.servers}
 
     def retimed(self, timeout_ns: int) -> Values | None:
         """Return the TTL, if it is a whole number of seconds that Consul accepts."""

@@ -224,6 +224,7 @@ class Patroni(DatabaseSystem):
             "name": self.protocol,
             "config": config | {"notices": []},
             "nodes": self.members,
+            "servers": self.servers,
             "store": self.coordinator.lower(),
             **{name: written_duration(values[name]) for name in (*self.timers, "primary_start_timeout")},
             **{name: bool(values[name]) for name in ("failsafe_mode", "synchronous_mode_strict")},

@@ -231,7 +231,8 @@ def test_a_recommendation_keeps_the_guarantee(run: Run) -> None:
 
 
 def test_a_failover_gate_warns_of_a_single_replica(run: Run) -> None:
-    result = leadersim.check("a.yaml", require="failover_time.p50 < 30s", members=1)
+    Path("a.yaml").write_text(deployment("shop", replicas=1))
+    result = leadersim.check("a.yaml", require="failover_time.p50 < 30s")
 
     assert [each.code for each in result.findings] == ["no-standby"]
 
@@ -313,14 +314,15 @@ def test_bad_input_is_one_line(run: Run, arguments: list[str], told: str) -> Non
     assert (told in text + errors, "hunter2" in text + errors) == (True, False)
 
 
-def test_options_and_metrics_reach_the_simulation() -> None:
-    def scenario(options: Options, *names: str) -> leadersim.Scenario:
+def test_options_and_metrics_reach_the_simulation(tmp_path: Path) -> None:
+    def scenario(options: Options, *names: str | Path) -> leadersim.Scenario:
         files = read([CONFIGS / name for name in names], options)
         system = deployment_of(files.elections[0], files.metrics).system
         return leadersim.from_dict(system.scenario(FaultCase("pause", SECOND), 0))
 
     options = Options(5, rtt=100 * MS, fsync=40 * MS, session_timeout=12 * SECOND)
-    given = scenario(options, "zoo.cfg", "zoo.cfg.dynamic.200000004")
+    (tmp_path / "zoo.cfg").write_text("tickTime=2000\ninitLimit=10\nsyncLimit=5")
+    given = scenario(options, tmp_path / "zoo.cfg")
     assert (given.protocol.parameters.servers, given.protocol.parameters.session_timeout) == (5, 12_000 * MS)
     assert given.written["network"]["latency"]["uniform"] == ("45ms", "55ms")
     assert given.written["disk"]["fsync"]["lognormal"]["p99"] == "40ms"

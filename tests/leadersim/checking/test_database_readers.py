@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from leadersim._checking.election import Count
 from leadersim._checking.readers import read
 from tests.leadersim.checking.test_readers import sample, summary, written
 
@@ -99,7 +100,7 @@ def test_redis_conf_completes_each_master() -> None:
         "sentinel 5 2 4000 25000 (1) 1 6000 (0)",
         "sentinel - 1 (30000) (180000) (1) 1 6000 (0)",
     ]
-    assert [election.replicas for election in found.elections] == [2, None]
+    assert [each.numbers["replicas"] for each in found.elections] == [Count(2, "peers"), Count(2, "guess")]
 
 
 def test_show_config_replaces_bootstrap_and_keeps_the_members_own_settings() -> None:
@@ -136,7 +137,7 @@ def test_a_quoted_tag_is_true_as_for_patroni(tmp_path: Path) -> None:
 def test_a_single_redis_server_has_no_replica(tmp_path: Path) -> None:
     (election,) = written(tmp_path, "kind: RedisFailover\nspec: {redis: {replicas: 1}}").elections
 
-    assert election.likely_replicas == 0
+    assert election.numbers["replicas"].number == 0
 
 
 def test_a_chart_without_pods_has_no_election(tmp_path: Path) -> None:
@@ -170,4 +171,4 @@ def test_counts_from_a_template_are_unknown(tmp_path: Path) -> None:
     text = "kind: RedisFailover\nspec: {sentinel: {replicas: '${N}'}, redis: {replicas: '${N}'}}"
     (election,) = written(tmp_path, text).elections
 
-    assert (election.members, election.replicas) == (None, None)
+    assert (election.members, election.numbers["replicas"].is_guess) == (None, True)

@@ -160,7 +160,7 @@ def test_the_command_line_overrides_an_entry_and_that_the_top_level() -> None:
     assert found.elections[0].options == Options(
         4, rtt=2 * MS, fsync=SECOND, require=("survives.pause>1s", "survives.pause>2s", "c")
     )
-    assert (found.elections[0].members, found.options.require) == (4, ("survives.pause>1s", "c"))
+    assert found.options.require == ("survives.pause>1s", "c")
 
 
 @pytest.mark.parametrize(

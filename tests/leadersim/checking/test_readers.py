@@ -33,7 +33,8 @@ def brief(election: ConfiguredElection) -> str:
         text = f"{setting.value // scale}" + (f">{setting.adjusted // scale}" if setting.adjusted else "")
         return {"written": text, "default": f"({text})", "guessed": f"{text}?"}[setting.origin]
 
-    members = election.members or (f"{election.members_at_least}+" if election.members_at_least else "-")
+    least = max((each.number for each in election.counts if each.is_guess), default=0)
+    members = election.members or (f"{least}+" if least else "-")
     values = [shown(setting) for key, setting in election.settings.items() if key != "release_on_cancel"]
     status = [election.status] * (election.status != "ok")
     return " ".join(
@@ -239,7 +240,7 @@ FORMS = {
     "kubespray": ("kube_scheduler_leader_elect_lease_duration: 20s", "kubernetes - 20000 (10000) (2000)"),
     "docker run": (
         "sudo docker run -d --name a -e ETCD_ELECTION_TIMEOUT=3000 a/etcd:v3.4.1 etcd",
-        "etcd - (100) 3000 (0)",
+        "etcd 1 (100) 3000 (0)",
     ),
     "own etcd image": (
         "services: {a: {image: a, environment: {ETCD_INITIAL_CLUSTER: 'a=x,b=y'}}}",
@@ -247,7 +248,7 @@ FORMS = {
     ),
     "compose variable": (
         f"services:\n a:\n  {ETCD_IMAGE}\n  command: etcd --election-timeout ${{T:-900}}",
-        "etcd - unresolved",
+        "etcd 1 unresolved",
     ),
     "hidden variables": (pod(f"{ETCD_IMAGE}, envFrom: [{{configMapRef: {{name: b}}}}]"), "etcd 1 unresolved"),
     "flag and variable": (

@@ -1,0 +1,226 @@
+"""Where the members of an election run, and which coordinator they use.
+
+Hosts are compared as they are written; no name is resolved. Two pods or Compose services count as two
+machines. A host "" is one that a template or a variable hides.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+
+from leadersim._checking.election import Count
+from leadersim._checking.readers.draft import Draft, hosts_in
+from leadersim._checking.readers.processes import ConfiguredProcess, running
+
+_COORDINATORS = {
+    ("patroni", "etcd"): ("etcd",),
+    ("patroni", "etcd3"): ("etcd",),
+    ("patroni", "zookeeper"): ("zookeeper",),
+    ("patroni", "consul"): ("consul",),
+    ("patroni", ""): ("etcd", "zookeeper", "consul"),
+    ("vault", "vault"): ("consul",),
+}
+"""The systems that may be the coordinator of each system and variant."""
+_ENDPOINTS = re.compile(r"(PATRONI_)?(ETCD3?|ZOOKEEPER|CONSUL)_(HOSTS?|URL)")  # Spilo's have no prefix
+_LOCAL = re.compile(r"localhost|127\.[0-9.]+|0\.0\.0\.0|::1?")
+
+
+def count_processes(members: list[Draft], drafts: list[Draft], processes: list[ConfiguredProcess]) -> None:
+    """Give each member the processes and hosts of its cluster, and all that is said about their number.
+
+    `drafts` has one member of each cluster of the deployment.
+    """
+    first = members[0]
+    if first.system == "kubernetes":  # each workload is an election of its own
+        return
+    hosts = [each for each in processes if any(each.hosts(member.source) for member in members)]
+    first.processes = hosts = [host for host in hosts if first.system in host.name] or hosts
+    first.counts = [count for member in members for count in member.counts]
+    first.addresses = [host for member in members for host in member.addresses]
+    first.peers = max((member.peers for member in members), key=lambda peers: len(_remote(peers)))
+    if len(names := {member.member_name for member in members} - {""}) > 1:
+        first.count(len(names), "guess")
+    number = running(hosts)
+    if number is None and len(hosts) == 1:
+        number = hosts[0].replicas
+        if first.system == "vault" and not first.counts and _is_in_compose(first):
+            first.count(1, "guess")  # it may run on several hosts, but nothing says so
+    is_counted = any(count.source == "workload" for count in first.counts)
+    if number is not None and not is_counted and not _may_run_elsewhere(first, number, drafts):
+        first.count(number, "workload", hosts[0].location)
+    for member in members[1:]:
+        member.counts, member.processes = list(first.counts), hosts
+        member.addresses, member.peers = first.addresses, first.peers
+    if _is_on_one_machine(first):
+        first.report("voters-on-one-machine", count=first.members)
+
+
+def _may_run_elsewhere(draft: Draft, number: int, drafts: list[Draft]) -> bool:
+    """Return whether the voters that are configured beyond a number of processes may run all the same."""
+    if not 0 < number < (draft.members or 0):
+        return False
+    listed = [] if draft.system == "sentinel" else draft.peers  # which records addresses that change
+    remote, reached = _remote(listed), _reached(draft.processes, listed)
+    is_set = any(each.workload and each.workload.kind == "StatefulSet" for each in draft.processes)
+    # Peers that find each other by the names of their containers are all in this deployment.
+    if listed and not reached and (remote or not is_set):
+        return True
+    if is_set and number > 1:
+        return False
+    # Members that are deployed one by one, or whose files differ, are not recognised as one cluster.
+    others = (each for each in drafts if each is not draft and each.system == draft.system)
+    return (number == 1 and remote != reached) or any(
+        each.members in (draft.members, None) for each in others
+    )
+
+
+def _is_in_compose(draft: Draft) -> bool:
+    return any((each.image or each.volumes) and not each.workload for each in draft.processes)
+
+
+def _is_on_one_machine(draft: Draft) -> bool:
+    """Return whether all voters have one host. On localhost or in Compose, that is a test and no mistake."""
+    if (draft.system, draft.variant) in _COORDINATORS or _is_in_compose(draft) or (draft.members or 0) < 3:
+        return False
+    if len(draft.peers) == draft.members and len(set(draft.peers)) == 1:
+        return bool(_remote(draft.peers))
+    pods = [each.workload.pod for each in draft.processes if each.workload]
+    nodes = {(pod["nodeName"] or pod["nodeSelector"]["kubernetes.io/hostname"]).text for pod in pods}
+    is_plain = len(nodes) == 1 and all(re.fullmatch(r"[a-z0-9.-]+", node) for node in nodes)
+    return is_plain and draft.system != "patroni" and running(draft.processes) == draft.members
+
+
+def link(clusters: list[list[Draft]], processes: list[ConfiguredProcess]) -> None:
+    """Find the coordinator of each cluster among the others of its deployment."""
+    for members in clusters:
+        first = members[0]
+        if (first.system, first.variant) not in _COORDINATORS:
+            continue
+        first.endpoints = max((member.endpoints for member in members), key=len)
+        if first.system == "patroni":  # whose variables override its file
+            variables = {name: node for each in first.processes for name, node in each.variables.items()}
+            lists = (hosts_in(node) for name, node in variables.items() if _ENDPOINTS.fullmatch(name))
+            first.endpoints = max(lists, key=len, default=[]) or first.endpoints
+        candidates, remote = _candidates(first, clusters), _remote(first.endpoints)
+        found = [each for each in candidates if _hosts_of(each, remote)]
+        if not found and (first.variant or first.endpoints or first.document.is_named):
+            # An endpoint that names another process of the deployment is an agent or a proxy.
+            is_outside = remote != _reached(processes, remote)
+            found = [each for each in candidates if not (is_outside and _has_known_hosts(each))]
+        _use_the_only(members, found)
+
+
+def link_across_folders(clusters: list[list[Draft]]) -> None:
+    """Find the coordinators that are kept in other folders. Only an endpoint can show that they are meant."""
+    for members in clusters:
+        first, found = members[0], []
+        remote = _remote(first.endpoints)
+        for each in _candidates(first, clusters) if remote and not first.uses else ():
+            # Many Compose files have a service `etcd`, so that name counts only for the folders below.
+            is_visible = not _is_in_compose(each) or first.document.folder.is_relative_to(
+                each.document.folder
+            )
+            if is_visible and _hosts_of(each, remote):
+                found.append(each)
+        _use_the_only(members, found)
+
+
+def _candidates(draft: Draft, clusters: list[list[Draft]]) -> list[Draft]:
+    kinds = _COORDINATORS.get((draft.system, draft.variant), ())
+    return [first for first, *_ in clusters if first.system in kinds and first.status != "disabled"]
+
+
+def _hosts_of(draft: Draft, hosts: set[str]) -> set[str]:
+    """Return those of some hosts that are members of a cluster."""
+    return hosts & {*draft.peers, *draft.addresses} | _reached(draft.processes, hosts)
+
+
+def _has_known_hosts(draft: Draft) -> bool:
+    return bool(_remote(draft.peers + draft.addresses) or any(any(_names(each)) for each in draft.processes))
+
+
+def _use_the_only(members: list[Draft], found: list[Draft]) -> None:
+    """Make the nearest of some clusters the coordinator, unless there are several or it is too small."""
+    first, remote = members[0], _remote(members[0].endpoints)
+    near = first.document.nearest([each.document for each in found])
+    if len(found) > 1 or (found and not _hosts_of(found[0], remote)):
+        found = [each for each in found if each.document in near]
+    if (
+        len(found) == 1
+        and len(remote) > (found[0].members or len(remote))
+        and remote != _hosts_of(found[0], remote)
+    ):
+        found = []
+    for member in members:
+        member.endpoints = first.endpoints
+        if len(found) == 1:
+            member.uses = found[0]
+
+
+def guessed_servers(draft: Draft) -> list[Count] | None:
+    """Return what the endpoints suggest about the size of the coordinator, or None if there is none."""
+    kinds = _COORDINATORS.get((draft.system, draft.variant))
+    if kinds is None:
+        return None
+    # One endpoint may be a load balancer, and that of Consul is an agent.
+    is_list = len(draft.endpoints) > 1 and all(draft.endpoints) and kinds != ("consul",)
+    return [Count(len(draft.endpoints), "guess", draft.location)] if is_list else []
+
+
+def shared_machines(draft: Draft, candidates: int, servers: int) -> Count:
+    """Return how many machines run both a candidate and a server of the coordinator, or a sentinel."""
+    most, used = min(candidates, servers), draft.uses
+    found = draft.shared_machines or (used and shared_pods(draft.processes, used.processes))
+    if found:
+        return Count(min(found.number, most), found.source)
+    if "consul" in (draft.variant, used and used.system) or draft.system == "vault":
+        return Count(0, "guess")  # the address is that of an agent, which every machine has
+    own, theirs = _remote(draft.addresses), _remote([*draft.peers, *draft.endpoints])
+    if used and not own & theirs:
+        theirs = _remote(used.peers) or theirs
+    both = own & theirs
+    if len(theirs) >= servers:
+        most = min(most, candidates - len(own - theirs))
+    if len(both) >= most:
+        return Count(min(len(both), candidates, servers), "peers")
+    is_beside = theirs and any(map(_LOCAL.fullmatch, draft.endpoints))
+    return Count(most if both or is_beside else 0, "guess")
+
+
+def shared_pods(ones: list[ConfiguredProcess], others: list[ConfiguredProcess]) -> Count | None:
+    """Return how many pods have a process of both lists, or None unless all are containers."""
+    if not (ones and others and all(each.image or each.volumes for each in ones + others)):
+        return None
+    both = [
+        each for each in ones if each.workload and any(each.workload is other.workload for other in others)
+    ]
+    number = running(both) if both else 0
+    return None if number is None else Count(number, "workload")
+
+
+def _remote(hosts: Iterable[str]) -> set[str]:
+    """Return the hosts that name a particular machine."""
+    return {host for host in hosts if host and not _LOCAL.fullmatch(host)}
+
+
+def _reached(processes: list[ConfiguredProcess], hosts: Iterable[str]) -> set[str]:
+    """Return those of some hosts that lead to one of the processes."""
+    remote = _remote(hosts)
+    pattern = "|".join(name for each in processes for name in _names(each)) if remote else ""
+    return {host for host in remote if re.fullmatch(pattern, host, re.IGNORECASE)}
+
+
+def _names(process: ConfiguredProcess) -> Iterator[str]:
+    """Yield patterns for the hosts under which the other containers of a deployment reach a process."""
+    if workload := process.workload:
+        metadata = workload.owner["metadata"]
+        domain = rf"(\.{re.escape(metadata['namespace'].text) or '[^.]+'}(\.svc(\..*)?)?)?"
+        pod = rf"{re.escape(metadata['name'].text)}(-[0-9]+)?"
+        yield pod
+        yield from (rf"({pod}\.)?{re.escape(name)}{domain}" for name in workload.services)
+    elif service := process.document.root["services"][process.name]:
+        networks = service["networks"].keys.values()
+        names = [service["hostname"], service["container_name"], *(each["ipv4_address"] for each in networks)]
+        names += [alias for each in networks for alias in each["aliases"].items]
+        yield from (re.escape(name) for name in (process.name, *(node.text for node in names)) if name)
