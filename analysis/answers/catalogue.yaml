@@ -873,7 +873,7 @@ option-overridden:
   severity: warning
   title: options that the files contradict
   one: >-
-    --{key} {stated} is not used, because the files give {value}. Remove the option, or change the file.
+    The option --{key} {stated} is not used, because the files give {value}. Remove it, or change the file.
   about: >-
     Options supply what the files lack. To see the figures for another number, check a changed copy of the
     file, and pass the original as `--before`.

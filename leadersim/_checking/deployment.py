@@ -72,8 +72,8 @@ class Deployment:
         keys = {key for figure in figures for key in self.system.settings_behind(figure)}
         if not all(figure.group in LIMITS for figure in figures):
             keys.add("members")  # with too few, there is no failover at all
-        if any(
-            figure.subject in _OF_SOME_SERVERS or figure == FigureName("outage", "any") for figure in figures
+        if FigureName("outage", "any") in figures or any(
+            each.subject in _OF_SOME_SERVERS for each in figures
         ):
             keys.add("servers")
         return tuple(key for key in self.guessed if key in keys)
@@ -136,9 +136,8 @@ def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) 
         system = replace(system, health_check_ns=options.health_check or 0, config=election.config)
     if election.system == "sentinel":
         system = system.changed({"replicas": numbers["replicas"]})
-        assumed.append(
-            f"{counted(election.numbers['replicas'].number, 'replica')} of the master (--replicas)"
-        )
+        replicas = counted(election.numbers["replicas"].number, "replica")
+        assumed.append(f"{replicas} of the master (--replicas)")
     return _validated(Deployment(election, system, settings, tuple(guessed), tuple(assumed), tuple(notes)))
 
 
@@ -166,8 +165,10 @@ def _on_its_network(
 def _validated(deployment: Deployment) -> Deployment:
     """Add the protocol's notices, or the reason why it cannot simulate this configuration."""
     system, settings = deployment.system, deployment.settings
-    if any(size and size.absent for size in (deployment.election.size, deployment.election.servers)):
-        return replace(deployment, skip_reason="some voters do not run; start them, or remove them")
+    election = deployment.election
+    for size, whose in ((election.size, "its"), (election.servers, "its coordinator's")):
+        if size and size.absent:
+            return replace(deployment, skip_reason=f"some of {whose} voters do not run; start or remove them")
     if not system.can_fail_over:
         return deployment
     if lack := system.unavailable():

@@ -48,22 +48,7 @@ def _voters(deployment: Deployment) -> Iterator[FileFinding]:
     # Redis documents a layout with four sentinels, but an even number of known ones suggests a dead one.
     may_be_even = deployment.election.system == "sentinel" and size.known.source != "peers"
     if size.absent:
-        running = size.running
-        fields |= {"running": running.number, "where": str(running.location or "--members")}
-        if deployment.election.system in (
-            "consul",
-            "nomad",
-        ):  # which wait for all before their first election
-            code, fields["quorum"] = "too-few-voters", count
-        elif running.number < quorum:
-            code = "too-few-voters"
-        elif running.number == quorum:
-            code = "no-spare-voter"
-        else:
-            code = "absent-voters"
-        yield replace(
-            deployment.finding(code, **fields), location=size.known.location or deployment.election.location
-        )
+        yield _absent_voters(deployment, quorum)
     elif quorum > count:
         yield deployment.finding("quorum-unreachable", "quorum", **fields)
     elif count == 2:
@@ -72,6 +57,21 @@ def _voters(deployment: Deployment) -> Iterator[FileFinding]:
         yield deployment.finding("quorum-of-all", "quorum", **fields)
     elif count % 2 == 0 and not may_be_even:
         yield deployment.finding("even-voters", "quorum", **fields, fewer=count - 1, more=count + 1)
+
+
+def _absent_voters(deployment: Deployment, quorum: int) -> FileFinding:
+    election = deployment.election
+    known, running = election.size.known, election.size.running
+    if election.system in ("consul", "nomad"):  # the first election waits for all of bootstrap_expect
+        quorum = known.number
+    code = "absent-voters"
+    if running.number <= quorum:
+        code = "too-few-voters" if running.number < quorum else "no-spare-voter"
+    where = str(running.location or "--members")
+    found = deployment.finding(
+        code, members=deployment.size_text, quorum=quorum, running=running.number, where=where
+    )
+    return replace(found, location=known.location or election.location)
 
 
 def _single_server(deployment: Deployment) -> Iterator[FileFinding]:

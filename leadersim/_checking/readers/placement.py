@@ -44,8 +44,8 @@ def count_processes(members: list[Draft], drafts: list[Draft], processes: list[C
     number = running(hosts)
     if number is None and len(hosts) == 1:
         number = hosts[0].replicas
-        if first.system == "vault" and not first.counts and _is_in_compose(first):
-            first.count(1, "guess")  # it may run on several hosts, but nothing says so
+    if first.system == "vault" and not first.counts and _is_one_service(first):
+        first.count(1, "guess")  # it may run on several hosts, but nothing says so
     is_counted = any(count.source == "workload" for count in first.counts)
     if number is not None and not is_counted and not _may_run_elsewhere(first, number, drafts):
         first.count(number, "workload", hosts[0].location)
@@ -69,14 +69,18 @@ def _may_run_elsewhere(draft: Draft, number: int, drafts: list[Draft]) -> bool:
     if is_set and number > 1:
         return False
     # Members that are deployed one by one, or whose files differ, are not recognised as one cluster.
+    if number == 1 and remote != reached:
+        return True
     others = (each for each in drafts if each is not draft and each.system == draft.system)
-    return (number == 1 and remote != reached) or any(
-        each.members in (draft.members, None) for each in others
-    )
+    return any(each.members in (draft.members, None) for each in others)
 
 
 def _is_in_compose(draft: Draft) -> bool:
     return any((each.image or each.volumes) and not each.workload for each in draft.processes)
+
+
+def _is_one_service(draft: Draft) -> bool:
+    return len(draft.processes) == 1 and _is_in_compose(draft) and draft.processes[0].replicas is None
 
 
 def _is_on_one_machine(draft: Draft) -> bool:
@@ -102,6 +106,8 @@ def link(clusters: list[list[Draft]], processes: list[ConfiguredProcess]) -> Non
             variables = {name: node for each in first.processes for name, node in each.variables.items()}
             lists = (hosts_in(node) for name, node in variables.items() if _ENDPOINTS.fullmatch(name))
             first.endpoints = max(lists, key=len, default=[]) or first.endpoints
+        for member in members:
+            member.endpoints = first.endpoints
         candidates, remote = _candidates(first, clusters), _remote(first.endpoints)
         found = [each for each in candidates if _hosts_of(each, remote)]
         if not found and (first.variant or first.endpoints or first.document.is_named):
@@ -114,16 +120,16 @@ def link(clusters: list[list[Draft]], processes: list[ConfiguredProcess]) -> Non
 def link_across_folders(clusters: list[list[Draft]]) -> None:
     """Find the coordinators that are kept in other folders. Only an endpoint can show that they are meant."""
     for members in clusters:
-        first, found = members[0], []
-        remote = _remote(first.endpoints)
-        for each in _candidates(first, clusters) if remote and not first.uses else ():
-            # Many Compose files have a service `etcd`, so that name counts only for the folders below.
-            is_visible = not _is_in_compose(each) or first.document.folder.is_relative_to(
-                each.document.folder
-            )
-            if is_visible and _hosts_of(each, remote):
-                found.append(each)
-        _use_the_only(members, found)
+        first, remote = members[0], _remote(members[0].endpoints)
+        if first.uses or not remote:
+            continue
+        # Many Compose files have a service `etcd`, so such a name counts only for the folders below.
+        visible = (
+            each
+            for each in _candidates(first, clusters)
+            if not _is_in_compose(each) or first.document.folder.is_relative_to(each.document.folder)
+        )
+        _use_the_only(members, [each for each in visible if _hosts_of(each, remote)])
 
 
 def _candidates(draft: Draft, clusters: list[list[Draft]]) -> list[Draft]:
@@ -144,18 +150,13 @@ def _use_the_only(members: list[Draft], found: list[Draft]) -> None:
     """Make the nearest of some clusters the coordinator, unless there are several or it is too small."""
     first, remote = members[0], _remote(members[0].endpoints)
     near = first.document.nearest([each.document for each in found])
-    if len(found) > 1 or (found and not _hosts_of(found[0], remote)):
+    if len(found) > 1 or not any(_hosts_of(each, remote) for each in found):
         found = [each for each in found if each.document in near]
-    if (
-        len(found) == 1
-        and len(remote) > (found[0].members or len(remote))
-        and remote != _hosts_of(found[0], remote)
-    ):
-        found = []
+    if len(found) != 1:
+        return
+    is_too_small = len(remote) > (found[0].members or len(remote)) and remote != _hosts_of(found[0], remote)
     for member in members:
-        member.endpoints = first.endpoints
-        if len(found) == 1:
-            member.uses = found[0]
+        member.uses = None if is_too_small else found[0]
 
 
 def guessed_servers(draft: Draft) -> list[Count] | None:
@@ -171,10 +172,12 @@ def guessed_servers(draft: Draft) -> list[Count] | None:
 def shared_machines(draft: Draft, candidates: int, servers: int) -> Count:
     """Return how many machines run both a candidate and a server of the coordinator, or a sentinel."""
     most, used = min(candidates, servers), draft.uses
+    if used and servers > 1 and _is_one_service(draft) and _is_one_service(used):
+        return Count(most, "guess")  # the same Compose file is started on each machine
     found = draft.shared_machines or (used and shared_pods(draft.processes, used.processes))
     if found:
         return Count(min(found.number, most), found.source)
-    if "consul" in (draft.variant, used and used.system) or draft.system == "vault":
+    if draft.variant in ("consul", "vault"):
         return Count(0, "guess")  # the address is that of an agent, which every machine has
     own, theirs = _remote(draft.addresses), _remote([*draft.peers, *draft.endpoints])
     if used and not own & theirs:

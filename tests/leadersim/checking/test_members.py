@@ -240,10 +240,11 @@ LINKS: dict[str, tuple[Files, str, list[str]]] = {
     ),
     "no standby is shown": (compose(s=etcd(), a=database("s:1")), "1 0", []),
     "one of two": (
-        compose(s=etcd(), t=etcd("t", "u", "v") | {"container_name": "w"}, a=database("w:1")),
-        "3 0",
+        compose(s=etcd("s", "u", "v"), t=etcd() | {"container_name": "w"}, a=database("w:1")),
+        "1 0",
         [],
     ),
+    "on each machine": (compose(s=etcd("h1", "h2", "h3"), a=database("h1:1")), "3 3?", []),
     "a proxy": (compose(s=etcd(), p={"image": "haproxy"}, a=database("p:1")), "1 0", []),
     "another etcd": (compose(s=etcd(), a=database("s.example.com:1")), "3? 0?", []),
     "more endpoints than members": (compose(s=etcd()) | pair("s:1,t:1"), "2? 0?", []),
