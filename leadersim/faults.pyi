@@ -477,7 +477,7 @@ class PowerOff(_PowerOff):
 
 class Restart(_Restart):
     def __init__(self, restart: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
-        r"""Restart a process that is down.
+        r"""Restart a process that is down. If its machine is off, all nodes on that machine start.
 
         Args:
             restart: nodes whose process is restarted

@@ -447,8 +447,7 @@ protocols:
       `WAIT`, append-only files, TILT and packet loss were read in the source code, and not
       measured.
     deviations:
-      - text: Every process has its own machine. To fail a sentinel together with its Redis server, name both in the
-          fault. `year` treats their failures as independent.
+      - text: Every process has its own machine, unless `machines` lists a sentinel with a Redis server.
         no_warning: Only the scenario can say which processes share a machine.
       - text: The sentinels know all replicas and each other from the start, and monitor one master. Addresses never
           change. There is no DNS, no script, and no manual `SENTINEL FAILOVER`.
@@ -494,8 +493,8 @@ protocols:
         when: {fault: [disk, slow disk], of: contender}
         warning: The figures are too optimistic, because a faulty disk has no effect on the simulated PostgreSQL. To
           let a member hang, use `pause` or `freeze`.
-      - text: The DCS runs on machines of its own, with default settings and without TLS. Patroni on ZooKeeper was not
-          measured.
+      - text: The DCS runs with default settings and without TLS. A watchdog resets only its member, even if `machines`
+          lists a server of the DCS with it. Patroni on ZooKeeper was not measured.
         no_warning: A scenario can fail a member together with a server of the DCS.
       - text: Consul as the DCS is refused, unless `store` puts another in its place. `check` uses etcd.
         name: other-dcs

@@ -58,6 +58,7 @@ BLOCKS = (
     "stop_after_faults",
     "preconditions",
     "initial",
+    "machines",
 )
 """The keys of a scenario that are removed as a whole."""
 ENDINGS = ("crash", "isolate", "settle")
@@ -143,7 +144,7 @@ class _ScenarioShrinker:
                 continue
             self.tried.add(repr(case))
             try:
-                case = _without_unused_names(case)
+                case = _without_removed_nodes(case)
                 at_ns = self.fails(case)
             except UserError:  # the candidate is not a valid scenario
                 break
@@ -165,14 +166,18 @@ class _ScenarioShrinker:
             yield put(case, ("duration",), written_duration(end_ns // 2_000_000 * 1_000_000))
 
 
-def _without_unused_names(case: Case) -> Case:
-    """Return the case without the names of the nodes that a shrink pass has removed."""
-    if "names" not in case:
+def _without_removed_nodes(case: Case) -> Case:
+    """Return the case without the names and the machines of the nodes that a shrink pass has removed."""
+    if "names" not in case and "machines" not in case:
         return case
     cluster: Case = {key: case[key] for key in ("duration", "protocol", "workload") if key in case}
     group = Topology(from_dict(cluster)).group
     nodes = {*group.contenders, *group.servers, *group.clients, *group.resources}
-    return {**case, "names": {node: name for node, name in case["names"].items() if node in nodes}}
+    if "names" in case:
+        case = {**case, "names": {node: name for node, name in case["names"].items() if node in nodes}}
+    if "machines" in case:
+        case = {**case, "machines": [[node for node in each if node in nodes] for each in case["machines"]]}
+    return case
 
 
 # Shrink passes --------------------------------------------------------------------------------------

@@ -183,7 +183,7 @@ def rules(parameters: SentinelParameters, environment: Environment) -> Iterator[
 NOT_MODELLED = (
     ("nodes", "set `replicas`; there is one more Redis server than that"),
     ("servers", "set `sentinels`"),
-    ("machines", "each process has its own machine; name both in a fault, as in `power_off: [n1, s1]`"),
+    ("machines", "it is a key of the scenario, as in `machines: [[n1, s1], [n2, s2]]`"),
     *(
         (name, f"set `persistence` to one of {', '.join(PERSISTENCE)}")
         for name in ("save", "appendonly", "appendfsync")

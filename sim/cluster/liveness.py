@@ -10,7 +10,7 @@ from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults.network import around
 from sim.scenario.model import Liveness
-from sim.schema.selectors import Nodes, Selector, SelectorContext, resolve
+from sim.schema.selectors import Nodes, Selector, SelectorContext, resolve, with_machines
 from sim.trace.records import GAVE_UP, Led, Served
 
 
@@ -50,9 +50,10 @@ class LivenessPhase:
                 node.start()
             yield world.kernel.timeout(liveness.settle_ns)
         dead = self._resolve(liveness.crash)
-        isolated = self._resolve(liveness.isolate, dead)
+        isolated = with_machines(self._resolve(liveness.isolate, dead), world.machines, lambda _: True)
         self._unavailable = dead + isolated
-        world.network.cut(self, around(isolated, tuple(world.nodes), "both"), "drop")
+        links = around(isolated, tuple(world.nodes), "both")
+        world.network.cut(self, [(a, b) for a, b in links if b not in world.machines.get(a, ())], "drop")
         for name, node in world.nodes.items():
             if name in dead:
                 node.crash()

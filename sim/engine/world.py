@@ -101,11 +101,12 @@ class World(Protocol):
     """A running simulation. `sim.cluster.cluster.Cluster` implements it."""
 
     kernel: Kernel  # a SimPy environment: virtual time, in nanoseconds
-    nodes: dict[str, Node]  # all machines by name, including clients and resources
+    nodes: dict[str, Node]  # all nodes by name, including clients and resources
     network: Network
     trace: Trace
     seed: Seed
     regions: dict[str, str]  # node -> region
+    machines: dict[str, tuple[str, ...]]  # node -> all nodes of its machine, if `machines:` lists it
     protocol: ProtocolSpec
     parameters: Any  # of the protocol
     quorum_rules: QuorumRules

@@ -105,6 +105,8 @@ class Fault(Model):
         planned: Whether it asks a leader to step down, so that the failover counts as planned.
         acts_on: What it changes, such as "process". A scenario is rejected if two faults with the same
             value certainly overlap on the same node or link. Default: it conflicts with nothing.
+        hits_machine: Whether it is a fault of a machine or of its network, and so also hits the nodes that
+            share a machine with its targets.
         heals: Whether the `heal` fault ends it.
         at_once: Whether it is instantaneous. Then it accepts no `for` and is never undone.
         command: For an admin command, the message class or method name that targets must support.
@@ -163,6 +165,7 @@ class Fault(Model):
     category: ClassVar[str] = ""
     planned: ClassVar[bool] = False
     acts_on: ClassVar[str] = ""
+    hits_machine: ClassVar[bool] = False
     heals: ClassVar[bool] = False
     at_once: ClassVar[bool] = False
     command: ClassVar[Any] = None
@@ -300,6 +303,14 @@ class Fault(Model):
             returns. If the fault ends earlier, the generator is closed and its `finally` blocks run.
         """
         raise NotImplementedError
+
+    def spreads_to(self, node: Node) -> bool:
+        """Return whether the fault also hits a node that shares a machine with one of its targets.
+
+        Args:
+            node: That node, when the fault begins.
+        """
+        return self.hits_machine
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
         """Return what the fault acts on, for detecting conflicts.
@@ -539,6 +550,16 @@ class ActiveFault:
 
         self.at_end(release)
 
+    def without_loopback(self, pairs: list[tuple[str, str]]) -> list[tuple[str, str]]:
+        """Return some links without those that stay within a machine and within one selector.
+
+        Args:
+            pairs: The links, as (source, target) names.
+        """
+        machines = self.world.machines
+        loopback = {(a, b) for group in self.groups for a in group for b in machines.get(a, ()) if b in group}
+        return [pair for pair in pairs if pair not in loopback]
+
     def cut(self, pairs: list[tuple[str, str]], mode: Literal["drop", "hold"]) -> None:
         """Cut directed links until the fault ends.
 
@@ -548,5 +569,5 @@ class ActiveFault:
         """
         if mode not in ("drop", "hold"):
             raise ValueError(f'the mode of a cut is "drop" or "hold", not {mode!r}')
-        self.world.network.cut(self, pairs, mode)
+        self.world.network.cut(self, self.without_loopback(pairs), mode)
         self.at_end(lambda: self.world.network.heal(self))

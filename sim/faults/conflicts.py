@@ -16,7 +16,7 @@ from sim.faults.base import NETWORK, Fault
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.process import Crash, PowerOff, Restart
 from sim.schema.base import Context, ErrorAt, validation_error
-from sim.schema.selectors import Nodes, static_nodes
+from sim.schema.selectors import Nodes, static_nodes, with_machines
 from sim.schema.times import written_time
 from sim.trace.node_names import NodeNames
 
@@ -73,6 +73,8 @@ def _groups(fault: Fault, context: Context) -> tuple[Nodes, ...] | None:
     assert context.names is not None
     groups = [static_nodes(selector, context.names.group, context.place) for selector in fault.selectors]
     known = tuple(group for group in groups if group is not None)
+    if len(known) == len(groups) == 1:  # of several selectors, each may keep a part of a machine
+        return (with_machines(known[0], context.names.machines, lambda _: fault.hits_machine),)
     return known if len(known) == len(groups) else None
 
 

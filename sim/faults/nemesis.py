@@ -93,7 +93,7 @@ class Nemesis:
         world, heal_at_ns = self._world, self._heal_at_ns
         if world.now > self._scenario.duration_ns or (heal_at_ns is not None and world.now >= heal_at_ns):
             return
-        groups = resolve_all(fault.selectors, SelectorContext(world, stream, event_node))
+        groups = resolve_all(fault.selectors, SelectorContext(world, stream, event_node), fault.spreads_to)
         on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all)
         record = replace(fault.record(on), missed=on.missed, random=bool(fault.rate or fault.seen))
         self._world.trace.add_event(record)

@@ -33,7 +33,7 @@ class Partition(Fault):
     """
 
     example = "{at: 10s, partition: [[leader], [others]], for: 5s}"
-    acts_on, heals = NETWORK, True
+    acts_on, heals, hits_machine = NETWORK, True, True
     partition: Annotated[tuple[Targets, ...], Field(min_length=2)] = Field(
         description="the groups, such as [[leader], [others]]"
     )
@@ -81,7 +81,7 @@ class Cut(Fault):
 
     example = "{at: 10s, cut: {from: leader, to: a follower}, for: 5s}"
     noun, category = "link cut", "partition"
-    acts_on, heals = "cut", True
+    acts_on, heals, hits_machine = "cut", True, True
     cut: _FromTo = Field(description="the links to cut")
     mode: Mode = "drop"
 
@@ -116,7 +116,7 @@ class Isolate(Fault):
 
     example = "{at: 10s, isolate: leader, for: 5s}"
     noun, category = "isolation", "partition"
-    acts_on, heals = "isolation", True
+    acts_on, heals, hits_machine = "isolation", True, True
     isolate: Targets = Field(description="nodes that are isolated")
     direction: Literal["both", "in", "out"] = Field(
         "both", description="in: they receive nothing; out: nothing that they send arrives"
@@ -158,7 +158,7 @@ class Isolate(Fault):
 
     def _fall_silent(self, on: ActiveFault, pairs: list[Pair], after_ns: int) -> Steps:
         yield on.env.timeout(after_ns)
-        on.world.network.cut(on, pairs, self.mode)
+        on.world.network.cut(on, on.without_loopback(pairs), self.mode)
 
 
 def around(nodes: Sequence[str], everyone: Sequence[str], direction: str) -> list[Pair]:
@@ -173,7 +173,7 @@ class Bridge(Fault):
 
     example = "{at: 10s, bridge: a follower, for: 5s}"
     noun, category = "bridge partition", "partition"
-    acts_on, heals = NETWORK, True
+    acts_on, heals, hits_machine = NETWORK, True, True
     bridge: Targets = Field(description="nodes that reach both halves")
     mode: Mode = "drop"
 
@@ -188,7 +188,13 @@ class Bridge(Fault):
 
     def begin(self, on: ActiveFault) -> None:
         """Cut the links between two halves of the other servers."""
-        on.cut(between_halves(on.groups[0], on.world.servers), self.mode)
+        on.cut(_between_machines(between_halves(on.groups[0], on.world.servers), on), self.mode)
+
+
+def _between_machines(pairs: list[Pair], on: ActiveFault) -> list[Pair]:
+    """Return all links between the machines at the ends of some links."""
+    ends = ([on.world.machines.get(node, (node,)) for node in pair] for pair in pairs)
+    return [link for sources, targets in ends if sources != targets for link in between(sources, targets)]
 
 
 def between_halves(middle: Sequence[str], servers: Sequence[str]) -> list[Pair]:
@@ -225,7 +231,7 @@ class Ring(Fault):
 
     def begin(self, on: ActiveFault) -> None:
         """Cut each server's links to all servers but its nearest neighbours in a ring."""
-        on.cut(majorities_ring(on.world.servers), self.mode)
+        on.cut(_between_machines(majorities_ring(on.world.servers), on), self.mode)
 
 
 def majorities_ring(servers: Sequence[str]) -> list[Pair]:
@@ -256,7 +262,7 @@ class Flap(Fault):
 
     example = "{at: 10s, flap: {between: [leader, others], up: 1s, down: 1s}, for: 5s}"
     noun, category = "flapping link", "partition"
-    acts_on, heals = "flapping", True
+    acts_on, heals, hits_machine = "flapping", True, True
     flap: _Flapping = Field(description="the links, and their up and down times")
     mode: Mode = "drop"
     for_: RequiredDuration
@@ -278,7 +284,7 @@ class Flap(Fault):
 
     def begin(self, on: ActiveFault) -> Steps:
         """Alternate between down and up, starting with down."""
-        network, pairs = on.world.network, both_ways(*on.groups)
+        network, pairs = on.world.network, on.without_loopback(both_ways(*on.groups))
         on.at_end(lambda: network.heal(on))
         while True:
             network.cut(on, pairs, self.mode)
@@ -350,7 +356,7 @@ class Degrade(Fault):
 
     example = "{at: 10s, degrade: {loss: 20%, latency: 50ms}, for: 5s}"
     noun = "network degradation"
-    acts_on, heals = "degradation", True
+    acts_on, heals, hits_machine = "degradation", True, True
     degrade: _Degrading = Field(description="the links and their new properties")
     for_: RequiredDuration
 
@@ -372,7 +378,7 @@ class Degrade(Fault):
         # As for `isolate`, the other end of a link may be any node, including clients and stores.
         ends = zip((self.degrade.from_, self.degrade.to), on.groups, strict=True)
         pairs = between(*(tuple(on.world.nodes) if end == _ALL else nodes for end, nodes in ends))
-        specs = {pair: replace(network.spec(*pair), **changes) for pair in pairs}
+        specs = {pair: replace(network.spec(*pair), **changes) for pair in on.without_loopback(pairs)}
         network.degrade(on, specs, f"fault {on.stream_number} at {on.env.now}")
         on.at_end(lambda: network.restore(on))
 

@@ -134,7 +134,7 @@ class PowerOff(Fault):
 
     example = "{at: 10s, power_off: leader, restart_after: 5s}"
     noun, category = "machine failure", "crash"
-    acts_on = "process"
+    acts_on, hits_machine = "process", True
     power_off: Targets = Field(description="nodes whose machine dies")
     restart_after: RestartAfter = None
 
@@ -229,7 +229,7 @@ class Stop(ProcessFault):
 
 
 class Restart(Fault):
-    """Restart a process that is down."""
+    """Restart a process that is down. If its machine is off, all nodes on that machine start."""
 
     example = "{at: 10s, restart: n1}"
     acts_on, at_once = "process", True
@@ -238,6 +238,10 @@ class Restart(Fault):
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 was restarted"."""
         return were(on.targets, "restarted")
+
+    def spreads_to(self, node: Node) -> bool:
+        """Return whether the machine is off, so that it boots with all its nodes."""
+        return not node.host_up
 
     def begin(self, on: ActiveFault) -> None:
         """Start the targets, and cancel the restarts that earlier faults scheduled for them."""
@@ -287,7 +291,7 @@ class Freeze(Fault):
 
     example = "{at: 10s, freeze: leader, for: 5s}"
     noun, category = "machine freeze", "pause"
-    acts_on = "process"
+    acts_on, hits_machine = "process", True
     freeze: Targets = Field(description="nodes whose machine is frozen")
     for_: RequiredDuration
 

@@ -16,7 +16,7 @@ from sim.scenario import validation
 from sim.scenario.components import Component, Protocol, Workload
 from sim.scenario.expectations import Expect, Preconditions, expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
-from sim.scenario.names import GivenNames
+from sim.scenario.names import GivenNames, Machines
 from sim.scenario.notices import of_workload
 from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
 from sim.schema.links import Network
@@ -111,6 +111,7 @@ class Scenario(Model):
         protocol: The protocol's `name` and `parameters`.
         workload: The workload's `name` and `parameters`, or None.
         names: The user's names of nodes by their default names, such as `{"n1": "billing-a"}`.
+        machines: For each node that `machines` lists, the default names of all nodes on its machine.
         network: Latency, loss and other properties of the links.
         clocks: Drift, offset and NTP correction of the clocks.
         disk: Write and fsync latency, stalls and torn writes.
@@ -169,6 +170,9 @@ class Scenario(Model):
         None, description="the work that the leader does: a name and its parameters"
     )
     names: GivenNames = Field({}, description="your own names for nodes, such as {n1: billing-a, s2: etcd-2}")
+    machines: Machines = Field(
+        (), validate_default=True, description="nodes that share a machine, such as [[n1, s1], [n2, s2]]"
+    )
     network: Network = Field({}, validate_default=True, description="latency, loss and other link properties")
     clocks: Clocks = Field({}, validate_default=True, description="clock drift, offset and NTP correction")
     disk: Disk = Field({}, validate_default=True, description="disk latency, stalls and torn writes")
@@ -328,6 +332,8 @@ class Scenario(Model):
         values = self._as_written()
         if "names" in values:  # without those of the nodes that an override has removed
             values = values | {"names": dict(self.names)}
+        if "machines" in values:
+            values = values | {"machines": tuple(dict.fromkeys(self.machines.values()))}
         if self.protocol.spec.read_config and (config := self.protocol.parameters.config):
             return values | {"protocol": {**values["protocol"], "config": config.written}}
         return values

@@ -1,4 +1,4 @@
-"""The `names:` block, which gives nodes the names that they have in the user's system."""
+"""The blocks `names:` and `machines:`: what the nodes are called in the user's system, and where they run."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Annotated, Any
 from sim.schema import distributions
 from sim.schema.base import Context, Names, collect_errors
 from sim.schema.quantities import Syntax, describe
-from sim.schema.selectors import DEFAULT_NAME, NAME, ROLES, WORDS, node_ranges
+from sim.schema.selectors import DEFAULT_NAME, NAME, ROLES, WORDS, Nodes, default_name, node_ranges
 
 LENGTH_MAX = 32
 """The longest name. A timeline on a terminal must have room beside it."""
@@ -25,6 +25,7 @@ def _names(written: Any, context: Context) -> dict[str, str]:
     with collect_errors() as at:
         for node, name in written.items():
             if _is_left_out(node, names, context):
+                context.left_out.append(name)
                 continue
             with at(node):
                 _check_node(node, name, names)
@@ -39,6 +40,8 @@ def _is_left_out(node: str, names: Names | None, context: Context) -> bool:
     """Return whether a node is missing from a cluster that overrides have changed, as a comparison does."""
     if names is None or not context.is_cluster_changed:
         return False
+    if node in context.left_out:
+        return True
     return node not in names.nodes and DEFAULT_NAME.fullmatch(node) is not None
 
 
@@ -75,3 +78,40 @@ def _schema() -> dict[str, Any]:
 
 
 GivenNames = Annotated[dict[str, str], Syntax(_names, _schema)]
+
+
+def _machines(written: Any, context: Context) -> dict[str, Nodes]:
+    """Return, for each node that is listed, all nodes of its machine."""
+    if not isinstance(written, tuple) or not all(isinstance(each, tuple) for each in written):
+        raise ValueError("expected a list of nodes for each machine, such as [[n1, s1], [n2, s2]]")
+    machines: dict[str, Nodes] = {}
+    with collect_errors() as at:
+        for index, listed in enumerate(written):
+            with at(index):
+                nodes = _nodes_of_machine(listed, machines, context)
+                machines |= dict.fromkeys(nodes, nodes)
+    if context.names is not None:
+        context.names = context.names._replace(machines=machines)
+    return machines
+
+
+def _nodes_of_machine(listed: tuple[Any, ...], placed: Mapping[str, Nodes], context: Context) -> Nodes:
+    nodes: list[str] = []
+    for name in listed:
+        if not isinstance(name, str) or name in _RESERVED:
+            raise ValueError(f"found {describe(name)}, expected the name of a node, such as n1")
+        if _is_left_out(name, context.names, context):
+            continue
+        node = default_name(name, context.names)
+        if node in placed or node in nodes:
+            raise ValueError(f"found '{name}' again, but a node runs on one machine")
+        nodes.append(node)
+    return tuple(nodes)
+
+
+def _machines_schema() -> dict[str, Any]:
+    node = {"type": "string", "pattern": f"^{NAME.pattern}$"}
+    return {"type": "array", "items": {"type": "array", "items": node}}
+
+
+Machines = Annotated[dict[str, Nodes], Syntax(_machines, _machines_schema)]

@@ -54,6 +54,7 @@ class Names(NamedTuple):
     group: Group
     regions: tuple[str, ...] | None = ()  # None while `network.regions` is not validated
     given: Mapping[str, str] = {}  # default name -> the name in `names:`
+    machines: Mapping[str, tuple[str, ...]] = {}  # node -> the nodes of its entry in `machines:`
 
     @property
     def nodes(self) -> tuple[str, ...]:
@@ -80,6 +81,7 @@ class Context:
     start_ns: int | None = None  # since midnight; also None if the scenario has no `start`
     is_start_known: bool = True  # not if `start` is invalid, or a block is validated outside a scenario
     is_cluster_changed: bool = False  # whether an override has changed the protocol or the workload
+    left_out: list[str] = field(default_factory=list)  # the user's names of the nodes that it has removed
     place: dict[str, str] = field(default_factory=dict)  # node -> region
     columns: dict[tuple[Any, ...], tuple[int, ...]] = field(default_factory=dict)  # read from CSV files
     histograms: dict[tuple[Any, ...], dict[float, float]] = field(default_factory=dict)  # read from files
@@ -158,6 +160,7 @@ _SYNONYMS = {
     "protocol": ("algorithm",),
     "start": ("start_time", "started_at", "begin"),
     "names": ("node_names", "hostnames", "hosts", "aliases"),
+    "machines": ("colocated", "placement"),
     "leader": ("primary", "master"),
     "servers": ("members", "cluster_size"),
     "nodes": ("members", "cluster_size", "servers", "replicas", "size", "node_count"),

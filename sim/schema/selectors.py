@@ -1,7 +1,7 @@
 """Selectors, which name the nodes that a fault acts on: their syntax, and their resolution during a run.
 
 Words such as `leader` are resolved when the fault begins. Node names, roles and regions are checked when
-the scenario is loaded.
+the scenario is loaded. A fault of a machine also hits the other nodes that `machines:` places on it.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
+from itertools import chain
 from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 
 from sim.schema.base import Context, Names, collect_errors, nearest
@@ -16,6 +17,7 @@ from sim.schema.quantities import Syntax, describe
 
 if TYPE_CHECKING:
     from protocols.api import Group
+    from sim.engine.node import Node
     from sim.engine.world import World
     from sim.rng.streams import Stream
 
@@ -167,16 +169,33 @@ def resolve(selector: Selector, context: SelectorContext) -> Nodes:
     return tuple(dict.fromkeys(nodes))
 
 
-def resolve_all(selectors: tuple[Selector, ...], context: SelectorContext) -> tuple[Nodes, ...]:
-    """Resolve all selectors of one fault. `others` and `another follower` are resolved after the rest."""
-    first = {
-        i: resolve(selector, context)
-        for i, selector in enumerate(selectors)
-        if _RESOLVED_LAST.isdisjoint(selector.parts)
-    }
-    named = tuple(dict.fromkeys(node for nodes in first.values() for node in nodes))
-    later = replace(context, named=named)
-    return tuple(first[i] if i in first else resolve(selector, later) for i, selector in enumerate(selectors))
+def with_machines(nodes: Nodes, machines: Mapping[str, Nodes], is_hit: Callable[[str], bool]) -> Nodes:
+    """Return some nodes, followed by those others on their machines for which `is_hit` is true."""
+    others = (other for node in nodes for other in machines.get(node, ()) if is_hit(other))
+    return tuple(dict.fromkeys((*nodes, *others)))
+
+
+def resolve_all(
+    selectors: tuple[Selector, ...], context: SelectorContext, spreads_to: Callable[[Node], bool]
+) -> tuple[Nodes, ...]:
+    """Resolve all selectors of one fault. `others` and `another follower` are resolved after the rest.
+
+    Each gains the other nodes on its machines for which `spreads_to` is true. A node that the fault selects
+    elsewhere stays there, so that a partition can still separate two nodes of one machine.
+    """
+    world, groups = context.world, dict[int, Nodes]()
+    selected: set[str] = set()
+
+    def is_hit(node: str) -> bool:
+        return node not in selected and spreads_to(world.nodes[node])
+
+    for is_late in (False, True):
+        due = [i for i, each in enumerate(selectors) if _RESOLVED_LAST.isdisjoint(each.parts) != is_late]
+        found = {i: resolve(selectors[i], context) for i in due}
+        selected.update(node for i in due if "all" not in selectors[i].parts for node in found[i])
+        groups |= {i: with_machines(nodes, world.machines, is_hit) for i, nodes in found.items()}
+        context = replace(context, named=tuple(dict.fromkeys(chain(*groups.values()))))
+    return tuple(groups[i] for i in range(len(selectors)))
 
 
 # Parsing ----------------------------------------------------------------------------------------
@@ -212,7 +231,7 @@ def _part(value: Any, names: Names | None, words: tuple[str, ...]) -> str:
     elif text.startswith(_REGION):
         _check_region(text.removeprefix(_REGION), names)
     elif text not in words:
-        return _default_name(text, names, words)
+        return default_name(text, names, words)
     return text
 
 
@@ -222,7 +241,8 @@ def _check_region(name: str, names: Names | None) -> None:
         raise ValueError(f"found the region '{name}', in which no node is placed{hint}")
 
 
-def _default_name(name: str, names: Names | None, words: tuple[str, ...]) -> str:
+def default_name(name: str, names: Names | None, words: tuple[str, ...] = ()) -> str:
+    """Return the default name of a node, or raise ValueError. `words` are suggested for a misspelt one."""
     if names is None and NAME.fullmatch(name) and name not in WORDS:
         return name
     known: dict[str, str] = {}  # any name -> the default name

@@ -53,7 +53,7 @@ class PatroniParameters:
     )
     nodes: int = parameter(3, "count", "Number of PostgreSQL servers, each with its Patroni.", 1)
     store: str = parameter("etcd", "text", "The DCS: etcd or zookeeper.", choices=STORES)
-    servers: int = parameter(3, "count", "Number of servers of the DCS, on machines of their own.", 1)
+    servers: int = parameter(3, "count", "Number of servers of the DCS.", 1)
     ttl: int = parameter(30 * SECOND, "duration", "Lifetime of the leader lock.", SECOND, kind="lease")
     loop_wait: int = parameter(
         10 * SECOND, "duration", "Interval of Patroni's loop, which renews the lock.", SECOND, kind="renewal"
