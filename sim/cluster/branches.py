@@ -12,7 +12,7 @@ from sim.cluster.topology import Topology
 from sim.faults.nemesis import Nemesis
 from sim.scenario import Scenario
 
-_OWN_KEYS = ("name", "faults", "duration", "stop_when")
+_OWN_KEYS = ("name", "machines", "faults", "duration", "stop_when")
 
 
 def check_branches(scenarios: Sequence[Scenario]) -> None:

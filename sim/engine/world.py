@@ -106,7 +106,6 @@ class World(Protocol):
     trace: Trace
     seed: Seed
     regions: dict[str, str]  # node -> region
-    machines: dict[str, tuple[str, ...]]  # node -> all nodes of its machine, if `machines:` lists it
     protocol: ProtocolSpec
     parameters: Any  # of the protocol
     quorum_rules: QuorumRules
@@ -117,6 +116,10 @@ class World(Protocol):
     torn_write_nodes: list[str]  # nodes on which a crash currently leaves a torn write
     finalizers: list[Callable[[], None]]  # called at the end of the run
     checks: dict[str, bool]  # whether each property that no invariant watches has been checked yet
+
+    @property
+    def machines(self) -> dict[str, tuple[str, ...]]:
+        """For each node that `machines:` lists, all nodes of its machine."""
 
     @property
     def scenario(self) -> ScenarioSettings:

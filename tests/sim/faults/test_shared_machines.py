@@ -89,11 +89,11 @@ def test_the_names_of_the_user_are_accepted() -> None:
 @pytest.mark.parametrize("machines", [["n1", "s1"], [["n1", "s9"]], [["n1", "leader"]], [*PAIRS, ["n1"]]])
 def test_invalid_machines_are_refused(machines: object) -> None:
     with pytest.raises(ScenarioError, match="machines"):
-        from_dict(scenario(**SENTINEL | {"machines": machines}))
+        from_dict(scenario(protocol="redis-sentinel", machines=machines))
 
 
 def test_a_node_that_an_override_removes_is_left_out(tmp_path: Path) -> None:
-    values = scenario(**SENTINEL | {"names": {"n3": "db"}, "machines": [["n1", "s1"], ["db", "s3"]]})
+    values = scenario(protocol="redis-sentinel", names={"n3": "db"}, machines=[["n1", "s1"], ["db", "s3"]])
     path = tmp_path / "shared.yaml"
     path.write_text(json.dumps(values))
     smaller = leadersim.load(path, overrides={"protocol.replicas": 1})

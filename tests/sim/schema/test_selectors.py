@@ -29,6 +29,7 @@ class Stage:
     contenders: tuple[str, ...] = FIVE
     servers: tuple[str, ...] = FIVE
     regions: dict[str, str] = field(default_factory=lambda: {"n1": "eu", "n2": "us", "n4": "eu"})
+    machines: dict[str, tuple[str, ...]] = field(default_factory=dict)
 
     @property
     def group(self) -> Group:
@@ -137,7 +138,7 @@ def test_list_selects_each_once() -> None:
 
 
 def together(*selectors: Selector, seed: int = 1) -> tuple[tuple[str, ...], ...]:
-    return resolve_all(selectors, moment(seed=seed))
+    return resolve_all(selectors, moment(seed=seed), lambda _: False)
 
 
 def test_others_are_those_whom_the_rest_does_not_name() -> None:
