@@ -1249,6 +1249,17 @@ lag-limit-too-small:
   about: >-
     The limit is in bytes. A small one does not prevent lost writes, because the primary publishes its
     position only once in a cycle. The simulated standbys keep up, so the figures do not show this.
+down-after-too-short:
+  severity: warning
+  rule: true
+  title: a timeout that can promote two masters
+  one: >-
+    After a master is killed, the sentinels can take its successor for dead and promote another, which leaves
+    two masters. {remedy}
+  about: >-
+    A promotion closes the connections of the sentinels, and they reconnect at most once a second. With a
+    `down-after-milliseconds` of 1000 or less, that silence can start the next failover. At 200, Redis 7.0.15
+    ended with two masters after 14 of 20 kills.
 min-replicas-too-high:
   severity: warning
   rule: true
