@@ -16,7 +16,15 @@ from leadersim._checking.election import ConfiguredElection, FileFinding, Locati
 from leadersim._checking.measurements import LimitKey, Measurement, measure
 from leadersim._checking.requirements import Requirement, figures_of, recommend
 from leadersim._checking.runner import ExperimentRunner
-from leadersim._checking.systems.base import TIMES, Alternative, FaultCase, FigureName, System
+from leadersim._checking.systems.base import (
+    MACHINE_FAILURES,
+    MACHINE_FIGURES,
+    TIMES,
+    Alternative,
+    FaultCase,
+    FigureName,
+    System,
+)
 from leadersim._checking.systems.coordination import LeaseSystem
 from protocols.api import SECOND
 from sim.errors import UserError
@@ -197,7 +205,12 @@ def _plan(system: System, detail: Detail) -> tuple[list[FigureName], list[FaultC
     limits = [(fault, kind) for fault in system.faults for kind in system.limit_kinds(fault)]
     if detail == "full":
         return system.figure_names(), system.cases(), limits
-    main = (*system.failover_figures, *system.concerns, FigureName("no_split_brain", "pause"))
+    main = (
+        *system.failover_figures,
+        *system.concerns,
+        FigureName("no_split_brain", "pause"),
+        *MACHINE_FIGURES,
+    )
     return (
         [name for name in main if name in system.figure_names()],
         [case for case in system.cases() if case.fault == "server_dead"],
@@ -243,7 +256,9 @@ def _unmet(
     found: Assessment, deployment: Deployment, requirement: Requirement, measured: Measurement
 ) -> FileFinding:
     system, best = deployment.system, found.proposal and found.proposal.system
-    if not found.recommended:
+    if measured.tolerance and requirement.figure.group == MACHINE_FAILURES:
+        fix = measured.tolerance.outcomes[requirement.figure.subject].sentence(system)
+    elif not found.recommended:
         fix = "None of the settings that were tried meets all requirements."
     elif isinstance(best, LeaseSystem) and best.margin_ns is None:
         why = best.explanation(FigureName("no_split_brain", "partition"))

@@ -1,4 +1,4 @@
-"""The two experiments that every figure comes from: the runs of one case, and the search for a limit.
+"""The experiments that times and lost writes come from: the runs of one case, and the search for a limit.
 
 A seed fixes the phases of all timers, so each seed has its own threshold. A limit is the least threshold of
 100 seeds. By Wilks' bound ("Determination of sample sizes for setting tolerance limits", 1941), fewer than
@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from analysis.measures.distribution import Observed
 from analysis.measures.metrics import Metrics
-from leadersim._checking.systems.base import FaultCase, LimitKind, System
+from leadersim._checking.systems.base import Deviations, FaultCase, LimitKind, System
 from leadersim._loading import from_dict
 from sim.errors import UserError
 from sim.run import simulate, simulate_branches
@@ -28,7 +28,6 @@ from sim.trace.records import FaultStarted
 SEEDS_MAX = 10_000
 DRIFT_MAX = 60
 """The slowest clock that is tried, in percent."""
-Deviations = tuple[tuple[str, str], ...]
 
 
 class TrialResult(NamedTuple):
@@ -205,6 +204,3 @@ class LimitSearch:
         level, witness = highest_passed(crosses, top, self.seeds)
         number = None if witness is None else used[witness]
         return Limit(sizes[level], sizes[min(level + 1, top)], number, tuple(met.items()))
-
-
-Experiment = Trials | LimitSearch

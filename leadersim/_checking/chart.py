@@ -6,9 +6,9 @@ from io import BytesIO
 from typing import TYPE_CHECKING
 
 from analysis.answers import Plot
+from analysis.measures.distribution import Distribution
 from analysis.plots.style import axes_or_new, legend_below, line_style, save, styled
 from leadersim._checking.assessment import Assessment
-from leadersim._checking.measurements import CaseSample
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -18,7 +18,9 @@ def charts(found: Assessment) -> list[Plot]:
     """Return one chart of the present, earlier and proposed configuration, or none without failovers."""
     measurements = {"now": found.measured, "before": found.before, "proposed": found.proposal}
     samples = {
-        f"{measured.system.label(case)} ({label}, {len(sample.outcomes)} runs)": sample
+        f"{measured.system.label(case)} ({label}, {len(sample.outcomes)} runs)": sample.distribution(
+            measured.system.measure_of(case)
+        )
         for label, measured in measurements.items()
         if measured
         for case, sample in measured.samples.items()
@@ -32,12 +34,12 @@ def charts(found: Assessment) -> list[Plot]:
 
 
 @styled
-def _draw(samples: dict[str, CaseSample]) -> Axes:
+def _draw(samples: dict[str, Distribution]) -> Axes:
     ax, lines = axes_or_new(None), []
     for index, (label, sample) in enumerate(samples.items()):
         # A failover that did not finish keeps its line below 100 %.
-        times = [value for value, censored in sample.distribution("failover").observations if not censored]
-        shares = [100 * count / len(sample.outcomes) for count in range(len(times) + 1)]
+        times = [value for value, censored in sample.observations if not censored]
+        shares = [100 * count / len(sample.observations) for count in range(len(times) + 1)]
         lines += ax.step([0, *times], shares, where="post", label=label, **line_style(index))
     ax.set(xlabel="time since the fault (s)", ylabel="failovers finished (%)", xlim=(0, None), ylim=(0, 102))
     legend_below(ax, lines)

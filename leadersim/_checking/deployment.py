@@ -16,7 +16,7 @@ from leadersim._checking.election import (
     ParsedFiles,
     translated,
 )
-from leadersim._checking.systems.base import LIMITS, PERIODS_MAX, FigureName, System
+from leadersim._checking.systems.base import LIMITS, MACHINE_FAILURES, PERIODS_MAX, FigureName, System
 from leadersim._checking.systems.database import DatabaseSystem
 from leadersim._checking.systems.kubernetes import Kubernetes
 from leadersim._checking.systems.registry import system_of
@@ -26,6 +26,9 @@ from sim.errors import ScenarioError
 MEMBERS_MAX = 15
 _OF_SOME_SERVERS = ("shared_machine_dead", "zone_partition", "coordinator_failover")
 """The faults whose outcome depends on how many servers the coordinator has."""
+
+_BEHIND_MACHINE_FAILURES = ("members", "replicas", "servers", "shared_machines", "min_replicas_to_write")
+"""The keys that can be guessed, and decide how many machines may fail."""
 
 
 @dataclass(frozen=True)
@@ -69,7 +72,10 @@ class Deployment:
 
     def guesses_behind(self, *figures: FigureName) -> tuple[str, ...]:
         """Return the guessed keys on which some figures depend."""
-        keys = {key for figure in figures for key in self.system.settings_behind(figure)}
+        timed = [figure for figure in figures if figure.group != MACHINE_FAILURES]
+        keys = {key for figure in timed for key in self.system.settings_behind(figure)}
+        if len(timed) < len(figures):
+            keys.update(_BEHIND_MACHINE_FAILURES)
         if not all(figure.group in LIMITS for figure in figures):
             keys.add("members")  # with too few, there is no failover at all
         if FigureName("outage", "any") in figures or any(

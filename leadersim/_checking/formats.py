@@ -146,4 +146,9 @@ def _measurement_as_dict(deployment: Deployment, measured: Measurement) -> dict[
         }
         for name, each in measured.figures.items()
     }
-    return {"figures": figures, "faults": faults, "limits": limits}
+    outcomes = measured.tolerance.outcomes if measured.tolerance else {}
+    sequences = {
+        name: {"nodes": list(each.failures.nodes), "has_leader": each.has_leader}
+        for name, each in outcomes.items()
+    }
+    return {"figures": figures, "faults": faults, "limits": limits, "machine_failures": sequences}

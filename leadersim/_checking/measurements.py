@@ -3,14 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import chain
 from typing import NamedTuple
 
 from analysis.measures.distribution import Distribution, Observed
 from leadersim._checking.battery import Limit, LimitSearch, TrialResult, Trials
+from leadersim._checking.machine_failures import Tolerance, ToleranceSearch
 from leadersim._checking.runner import ExperimentRunner
-from leadersim._checking.systems.base import HARMS, LIMITS, TIMES, FaultCase, FigureName, LimitKind, System
+from leadersim._checking.systems.base import (
+    HARMS,
+    LIMITS,
+    MACHINE_FAILURES,
+    TIMES,
+    FaultCase,
+    FigureName,
+    LimitKind,
+    System,
+)
 from leadersim._checking.systems.coordination import LeaseSystem
 from protocols.api import MS, SECOND
 
@@ -28,7 +38,7 @@ LimitKey = tuple[str, LimitKind]
 
 
 class MeasuredFigure(NamedTuple):
-    """A time in seconds or a number of writes, and its text. A `censored` one is a lower bound."""
+    """Seconds, or a number of writes or machines, and its text. A `censored` one is a lower bound."""
 
     value: float
     censored: bool
@@ -76,6 +86,7 @@ class Measurement:
         figures: The figures by name.
         samples: The runs of each case.
         limits: The limits by fault and kind.
+        tolerance: The shortest sequences of machine failures that it does not survive.
         is_stable: Whether nine runs in ten kept their first leader until the fault. If they did not, there
             are no figures, samples or limits.
     """
@@ -84,13 +95,15 @@ class Measurement:
     figures: Mapping[FigureName, MeasuredFigure] = field(default_factory=dict)
     samples: Mapping[FaultCase, CaseSample] = field(default_factory=dict)
     limits: Mapping[LimitKey, Limit] = field(default_factory=dict)
+    tolerance: Tolerance | None = None
     is_stable: bool = True
 
     @property
     def deviations(self) -> dict[str, str]:
         """The warnings of the known deviations of the model that any of its runs met, by name."""
         of_cases = (each.deviations for sample in self.samples.values() for each in sample.outcomes)
-        return dict(chain(*of_cases, *(limit.deviations for limit in self.limits.values())))
+        searches = filter(None, (*self.limits.values(), self.tolerance))
+        return dict(chain(*of_cases, *(each.deviations for each in searches)))
 
 
 def measure(
@@ -118,15 +131,17 @@ def measure(
         if name.group == "survives":
             reaches[name.subject, "survives"] = max(sizes_ns, default=0)
     searched = {key: reach for key, reach in reaches.items() if all(key[0] != case.fault for case in fixed)}
-    first = system.cases()[:1] if searched else []
+    counts_machines = any(name.group == MACHINE_FAILURES for name in figures)
+    first = system.cases()[:1] if searched or counts_machines else []  # a search needs a stable leader
     samples = _samples(runner, system, [*first, *cases, *chain(*sources.values())])
     if any(len(sample.outcomes) < system.runs(case) for case, sample in samples.items()):
         return Measurement(system, is_stable=False)
     searches = (_search(system, samples[first[0]], *key, reach) for key, reach in searched.items())
     found = dict(zip(searched, runner.run(searches), strict=True))
     found |= {key: _largest_survived(key[0], samples) for key in reaches if key not in searched}
-    values = {name: _figure(system, name, [samples[c] for c in sources[name]], found) for name in figures}
-    return Measurement(system, values, samples, found)
+    tolerance = runner.run([ToleranceSearch(system)])[0] if counts_machines else None
+    measured = Measurement(system, {}, samples, found, tolerance)
+    return replace(measured, figures={name: _figure(measured, name, sources[name]) for name in figures})
 
 
 def _sources(
@@ -182,18 +197,21 @@ def _largest_survived(fault: str, samples: Mapping[FaultCase, CaseSample]) -> Li
     return Limit(size, size, None)
 
 
-def _figure(
-    system: System, name: FigureName, samples: Sequence[CaseSample], limits: Mapping[LimitKey, Limit]
-) -> MeasuredFigure:
-    group, subject = name
+def _figure(measured: Measurement, name: FigureName, sources: Sequence[FaultCase]) -> MeasuredFigure:
+    system, (group, subject) = measured.system, name
+    samples = [measured.samples[case] for case in sources]
     if group in TIMES:
-        return samples[0].figure("failover", subject)
+        return samples[0].figure(system.measure_of(sources[0]), subject)
     if group in HARMS:
         return max((sample.figure(group) for sample in samples), key=lambda each: (each.censored, each.value))
+    if group == MACHINE_FAILURES:
+        assert measured.tolerance
+        count = measured.tolerance.count(subject)
+        return MeasuredFigure(count, False, str(count))
     if group == "no_split_brain":
         assert isinstance(system, LeaseSystem)
         return _guaranteed(system, subject)
-    size, beyond, number, _ = limits[subject, "survives"]
+    size, beyond, number, _ = measured.limits[subject, "survives"]
     text = FaultCase(subject, size).size_text
     if number is None:
         text = f"at least {text}"

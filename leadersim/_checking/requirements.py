@@ -5,13 +5,23 @@ from __future__ import annotations
 import re
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from operator import eq, ge, gt, le, lt
 
 from leadersim._checking.measurements import BOUND_MAX_NS, DELAYS, MeasuredFigure, measure
 from leadersim._checking.runner import ExperimentRunner
-from leadersim._checking.systems.base import HARMS, LIMITS, STATISTICS, TIMES, FigureName, System
+from leadersim._checking.systems.base import (
+    HARMS,
+    LIMITS,
+    MACHINE_FAILURES,
+    ORDERS,
+    STATISTICS,
+    TIMES,
+    FigureName,
+    System,
+)
+from leadersim._checking.systems.coordination import CoordinationSystem
 from leadersim._checking.systems.registry import FAULT_NAMES
 from protocols.api import MS, SECOND
 from sim.errors import UserError
@@ -19,18 +29,20 @@ from sim.schema.base import nearest
 from sim.schema.quantities import positive_duration
 
 FORMS = "'failover_time.p99 < 20s', 'survives.pause >= 5s' or 'lost_writes.partition <= 0'"
+_SUBJECTS = {**dict.fromkeys(TIMES, STATISTICS), MACHINE_FAILURES: ORDERS}
+_COUNTED = {"lost_writes": "writes", MACHINE_FAILURES: "machines"}
 _OPERATORS = {"<": lt, "<=": le, "==": eq, ">=": ge, ">": gt}
 
 
 @dataclass(frozen=True)
 class Requirement:
-    """An upper bound on a time or on lost writes, or a lower bound on the size of a fault.
+    """An upper bound on a time or on lost writes, or a lower bound on the size or number of faults.
 
     Attributes:
         figure: The figure that it is about.
         operator: The comparison.
         written: The bound as the user wrote it.
-        bound: The bound in seconds, or in writes.
+        bound: The bound in seconds, writes or machines.
     """
 
     figure: FigureName
@@ -44,7 +56,7 @@ class Requirement:
         match = re.fullmatch(r"\s*(\w+)\.(\w+)\s*(<=?|>=?|==(?= *0s?\s*$))\s*(\S+)\s*", text)
         if not match or match[1] not in (LIMITS if ">" in match[3] else (*TIMES, *HARMS)):
             raise UserError(f"found the requirement {text!r}, expected one such as {FORMS}")
-        subjects = STATISTICS if match[1] in TIMES else (*FAULT_NAMES, "any")
+        subjects = _SUBJECTS.get(match[1], (*FAULT_NAMES, "any"))
         if match[2] not in subjects:
             raise UserError(f"the requirement {text!r}: unknown '{match[2]}'{nearest(match[2], subjects)}")
         try:
@@ -76,9 +88,9 @@ class Requirement:
 
 
 def _bound(group: str, text: str) -> float:
-    if group == "lost_writes":
+    if group in _COUNTED:
         if not re.fullmatch("[0-9]{1,9}", text):
-            raise ValueError(f"found {text}, expected a number of writes")
+            raise ValueError(f"found {text}, expected a number of {_COUNTED[group]}")
         return int(text)
     if text in ("0", "0s") and group not in LIMITS:
         return 0
@@ -99,8 +111,11 @@ def recommend(runner: ExperimentRunner, system: System, requirements: Sequence[R
     """Return a configuration near this one that meets all requirements.
 
     If the requirements conflict, the result meets either the upper or the lower bounds. It is None if no
-    configuration meets even those.
+    configuration meets even those. No timer or safeguard changes how many machines may fail.
     """
+    requirements = [each for each in requirements if each.figure.group != MACHINE_FAILURES]
+    if _meets(runner, requirements, system):
+        return None
     closest = None
     for closest in _proposals(runner, system, requirements):
         if _meets(runner, requirements, closest):
@@ -130,7 +145,8 @@ def _proposals(
     safety = [each for each in requirements if each.figure.group == "no_split_brain"]
     margin_ns = max((each.reach_ns for each in safety if each.figure.subject in DELAYS), default=0)
     is_fast = partial(_meets, runner, [each for each in requirements if each.is_upper_bound])
-    is_tolerant = partial(_meets, runner, [each for each in requirements if not each.is_upper_bound])
+    lower_bounds = [_with_headroom(each, system) for each in requirements if not each.is_upper_bound]
+    is_tolerant = partial(_meets, runner, lower_bounds)
     timeout_ns = system.timeout_ns
     for candidates in system.candidates(margin_ns):
         series = [each for each in candidates if _meets(runner, safety, each)]
@@ -144,6 +160,16 @@ def _proposals(
         timeout_ns = (found or system).timeout_ns
         if found:
             yield found
+
+
+def _with_headroom(requirement: Requirement, system: System) -> Requirement:
+    """Return a requirement that the limit of a search meets only if it lies a step beyond the bound.
+
+    The least timeout that passes often equals the fault, and then loses the race in a few runs of a thousand.
+    """
+    if requirement.figure.group == "survives" and isinstance(system, CoordinationSystem):
+        return replace(requirement, operator=">")
+    return requirement
 
 
 def _safeguarded(system: System) -> Iterator[System]:

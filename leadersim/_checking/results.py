@@ -139,7 +139,7 @@ class Check:
     def figures(self) -> pd.DataFrame:
         """One row for each figure that was measured: `election`, `figure`, `value`, `censored`, `guessed`.
 
-        A value is in seconds, or for `lost_writes.*` in writes. A censored one is a lower bound.
+        A value is in seconds, or else in writes or machines. A censored one is a lower bound.
         """
         import pandas as pd
 

@@ -21,15 +21,18 @@ from typing import Any
 from platformdirs import user_cache_path
 from pydantic import TypeAdapter
 
-from leadersim._checking.battery import Experiment, Limit, LimitSearch, TrialResult, Trials
+from leadersim._checking.battery import Limit, LimitSearch, TrialResult, Trials
+from leadersim._checking.machine_failures import Tolerance, ToleranceSearch
 from leadersim._sweeps.pools import Pool, pool_for
 from leadersim._sweeps.worker import CODE
 from sim.errors import UserError
 from sim.files import read_file, write_text
 
+Experiment = Trials | LimitSearch | ToleranceSearch
 _RESULTS: dict[type, TypeAdapter[Any]] = {
     Trials: TypeAdapter(list[TrialResult]),
     LimitSearch: TypeAdapter(Limit),
+    ToleranceSearch: TypeAdapter(Tolerance),
 }
 _HOSTED = ("patroni", "python-etcd", "urllib3", "kazoo")
 """The installed packages that run inside a simulation of Patroni."""

@@ -11,8 +11,9 @@ from analysis.answers.finding import MODEL_LIMIT
 from analysis.formatting import counted, listed
 from leadersim._checking.assessment import Assessment
 from leadersim._checking.deployment import MEMBERS_MAX, Deployment
+from leadersim._checking.machine_failures import Tolerance
 from leadersim._checking.measurements import MeasuredFigure, Measurement
-from leadersim._checking.systems.base import HARMS, LIMITS, FaultCase, FigureName, LimitKind
+from leadersim._checking.systems.base import HARMS, LIMITS, MACHINE_FIGURES, FaultCase, FigureName, LimitKind
 from leadersim._checking.systems.coordination import ConsensusSystem, LeaseSystem
 from leadersim._checking.systems.database import WITHOUT_LAG, WRITES_PER_SECOND, DatabaseSystem
 
@@ -73,6 +74,8 @@ def _summary(found: Assessment, deployment: Deployment, measured: Measurement) -
         yield "There is no split brain: a stale leader cannot commit without a majority."
     if isinstance(system, LeaseSystem) and system.has_standby:
         yield " ".join(_split_brain(deployment, system, measured))
+    if measured.tolerance and (not isinstance(system, LeaseSystem) or system.has_standby):
+        yield " ".join(_machine_failures(deployment, measured.tolerance))
 
 
 def _proviso(deployment: Deployment, *figures: FigureName) -> str:
@@ -195,6 +198,25 @@ def _split_brain(deployment: Deployment, system: LeaseSystem, measured: Measurem
             f"A pause of {FaultCase('pause', stale.beyond).size_text} left a stale leader in some runs"
             f"{proviso}. Only a fencing token makes that harmless."
         )
+
+
+def _machine_failures(deployment: Deployment, tolerance: Tolerance) -> Iterator[str]:
+    system, proviso = deployment.system, _proviso(deployment, *MACHINE_FIGURES)
+    at_once, one_by_one = tolerance.count("at_once"), tolerance.count("one_by_one")
+    machines = sum(map(len, system.failing_nodes)) - system.shared_machines
+    if not at_once:
+        yield f"The failure of a single machine can be too much{proviso}."
+    elif at_once == one_by_one:
+        yield f"Any {at_once} of the {machines} machines may fail{proviso}."
+    else:
+        yield (
+            f"Any {at_once} of the {machines} machines may fail at once, and {one_by_one} one after the "
+            f"other{proviso}."
+        )
+    outcomes = tolerance.outcomes
+    if at_once != one_by_one:
+        yield outcomes["at_once"].sentence(system)
+    yield outcomes.get("despite_return", outcomes["one_by_one"]).sentence(system)
 
 
 # Tables -----------------------------------------------------------------------------------------------

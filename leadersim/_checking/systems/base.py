@@ -23,6 +23,9 @@ from sim.trace.expectation import PERCENTILES
 Values = Mapping[str, int]
 """Settings by the names of the protocol's parameters. Durations are nanoseconds."""
 
+Deviations = tuple[tuple[str, str], ...]
+"""The known deviations of a model that some runs met, each with its name and its warning."""
+
 LimitKind = Literal["survives", "always", "stale"]
 """The largest fault without a loss of leadership, the smallest that always causes one, and the largest
 without a stale leader."""
@@ -31,8 +34,10 @@ TIMES = ("failover_time", "graceful_stop")
 """The groups of figures that are percentiles of a failover time."""
 HARMS = ("outage", "lost_writes", "lost_write_period")
 """The groups of figures that are the worst run of a fault."""
-LIMITS = ("survives", "no_split_brain")
-"""The groups of figures that are the size of a fault. Of these, more is better."""
+MACHINE_FAILURES, ORDERS = "machine_failures", ("at_once", "one_by_one")
+"""The group of figures that say how many machines may fail, and its subjects."""
+LIMITS = ("survives", "no_split_brain", MACHINE_FAILURES)
+"""The groups of figures that are the size or the number of faults. Of these, more is better."""
 STATISTICS = ("p50", "p99", "max")
 PERIODS_MAX = 1000
 """The most messages per timeout. A check of more would take many minutes."""
@@ -81,7 +86,7 @@ class FigureName(NamedTuple):
 
     Attributes:
         group: What is measured. It is one of `TIMES`, `HARMS` or `LIMITS`.
-        subject: The percentile of a time, or else the fault.
+        subject: The percentile of a time, one of `ORDERS`, or else the fault.
     """
 
     group: str
@@ -89,6 +94,14 @@ class FigureName(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.group}.{self.subject}"
+
+
+MACHINE_FIGURES = tuple(FigureName(MACHINE_FAILURES, order) for order in ORDERS)
+
+
+def numbered(prefix: str, count: int) -> tuple[str, ...]:
+    """Return the names of the nodes of a role, such as n1 and n2."""
+    return tuple(f"{prefix}{number}" for number in range(1, count + 1))
 
 
 class Alternative(NamedTuple):
@@ -131,6 +144,7 @@ class System(ABC):
     coordinator: ClassVar[str] = ""
     """The name of the service that chooses the leader, if there is one."""
     leader_noun: ClassVar[str] = "leader"
+    follower_noun: ClassVar[str] = "follower"
     member_noun: ClassVar[str] = "member"
     members_vote: ClassVar[bool] = False
     """Whether a failover needs a majority of the members."""
@@ -180,6 +194,11 @@ class System(ABC):
         return counted(self.members, self.member_noun)
 
     @property
+    def server_noun(self) -> str:
+        """The name of one server of the coordinator."""
+        return f"{self.coordinator} server"
+
+    @property
     def quorum(self) -> int | None:
         """The number of members whose votes a failover needs, or None if they do not vote."""
         return self.members // 2 + 1 if self.members_vote else None
@@ -194,9 +213,30 @@ class System(ABC):
         """Whether there are enough members to replace a leader that has died."""
         return self.spare > 0
 
+    @property
+    def failing_nodes(self) -> tuple[tuple[str, ...], tuple[str, ...]]:
+        """The candidates and the coordinator's servers whose machines count, the shared ones first."""
+        return numbered("n", self.members), ()
+
+    @property
+    def voters(self) -> int:
+        """The number of nodes that choose the leader: the coordinator's servers, or else the candidates."""
+        candidates, servers = self.failing_nodes
+        return len(servers or candidates)
+
+    @property
+    def removes_voters(self) -> bool:
+        """Whether a failed voter may lose its vote, so that its return does not restore the quorum."""
+        return bool(getattr(self.parameters, "cleanup_dead_servers", False))
+
+    @property
+    def has_synchronous_standby(self) -> bool:
+        """Whether only some of the followers may succeed the leader."""
+        return False
+
     @abstractmethod
     def prerequisites(self) -> str:
-        """Return sentences on what a failover needs, and on how many members may be down."""
+        """Return why there is no failover, or else what one needs that the figures do not show."""
 
     @abstractmethod
     def assumptions(self) -> list[str]:
@@ -220,6 +260,11 @@ class System(ABC):
     def horizon_ns(self) -> int:
         """How long after its start even a short fault can cost the leader its leadership."""
         return self.timeout_ns
+
+    @property
+    def rest_ns(self) -> int:
+        """How long it takes to do all that it does about a dead machine, such as electing a leader."""
+        return 3 * self.horizon_ns
 
     @property
     @abstractmethod
@@ -264,7 +309,15 @@ class System(ABC):
         else:
             fsync = histograms.written(self.fsync)
         latency = {"uniform": [written_duration(self.rtt_ns * percent // 100) for percent in (45, 55)]}
-        return {"protocol": self.block(), "network": {"latency": latency}, "disk": {"fsync": fsync}}
+        values = {"protocol": self.block(), "network": {"latency": latency}, "disk": {"fsync": fsync}}
+        return values | self.machines()
+
+    def machines(self, shift: int = 0) -> dict[str, Any]:
+        """Return the `machines:` of a scenario, if any. `shift` moves each server to a later candidate."""
+        candidates, servers = self.failing_nodes
+        shared = enumerate(servers[: min(self.shared_machines, len(candidates))], shift)
+        machines = [[candidates[index % len(candidates)], server] for index, server in shared]
+        return {"machines": machines} if machines else {}
 
     def block(self) -> dict[str, Any]:
         """Return the `protocol:` of a scenario."""
@@ -289,6 +342,10 @@ class System(ABC):
         """Return the percentiles that the runs of a case support."""
         return [name for name in STATISTICS if self.runs(case) >= PERCENTILES[name][1]]
 
+    def measure_of(self, case: FaultCase) -> str:
+        """Return the measure of a run that counts as the failover time of a case."""
+        return "failover"
+
     def limit_kinds(self, fault: str) -> tuple[LimitKind, ...]:
         """Return the limits that a fault has."""
         return ("survives",) if self.faults[fault].noun else ()
@@ -303,6 +360,7 @@ class System(ABC):
                 for fault in self.faults
                 if "survives" in self.limit_kinds(fault)
             ),
+            *MACHINE_FIGURES,
         ]
 
     @property

@@ -102,6 +102,8 @@ class CoordinationSystem(System):
             fault = {"at": f"{written_duration(first_ns)}..{written_duration(last_ns)}", **fault}
         if not FAULTS[case.fault].noun and not self.has_standby:
             fault["restart_after"] = "1s"
+        if case.fault == "zone_partition":  # its groups already say which servers are with the leader
+            values.pop("machines", None)
         faults = [fault]
         if is_drift:
             clock = {"of": "leader", "rate": f"-{case.size}%"}
@@ -134,16 +136,18 @@ class ConsensusSystem(CoordinationSystem):
         """The faults of the leader, its network and its disk."""
         return self.faults_named(*OF_LEADER, "peer_latency", "disk_stall")
 
+    @property
+    def rest_ns(self) -> int:
+        """The time for several rounds of an election."""
+        return 8 * self.timeout_ns
+
     def prerequisites(self) -> str:
-        """Return how many members a majority needs."""
-        if not self.can_fail_over:
-            return (
-                f"There is no failover with {self.size_text}, because no majority outlives the leader. "
-                "It takes three."
-            )
+        """Return why too few members have no failover."""
+        if self.can_fail_over:
+            return ""
         return (
-            f"A failover needs {self.quorum} of the {self.size_text}, so {self.spare} may be down, "
-            "including the failed leader."
+            f"There is no failover with {self.size_text}, because no majority outlives the leader. "
+            "It takes three."
         )
 
     def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:
@@ -156,6 +160,11 @@ class LeaseSystem(CoordinationSystem):
     """Candidates that compete for a lease or a lock in a coordinator."""
 
     can_fail_over = True  # without a standby, the leader is restarted
+    follower_noun = "standby"
+
+    def prerequisites(self) -> str:
+        """Return that a failover needs a standby, if there is none."""
+        return "" if self.has_standby else NO_STANDBY
 
     @property
     def margin_ns(self) -> int | None:

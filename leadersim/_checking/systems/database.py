@@ -19,7 +19,7 @@ CLIENTS, WRITES_PER_SECOND = 2, 10
 FAULTS = {
     "machine_dead": FaultRow("{leader}'s machine dead", {"power_off": "leader"}),
     "replication_lag": FaultRow("machine dead, replicas {size} behind", {"power_off": "leader"}),
-    "shared_machine_dead": FaultRow("machine dead, with one {server}", {"power_off": ["leader", "s1"]}),
+    "process_dead": FaultRow("{leader} killed, stays down", {"crash": "leader"}),
     "graceful_stop": FaultRow("{leader} stopped (SIGTERM)", {"stop": "leader"}),
     "replicas_down": FaultRow("all replicas down for {size}", {"power_off": "followers"}, "restart_after"),
     "partition": FaultRow(
@@ -30,10 +30,11 @@ FAULTS = {
     ),
 }
 LAGGING = FaultCase("replication_lag", SECOND)
-WITHOUT_LAG = ("idle_machine_dead", "machine_dead", "shared_machine_dead")
+WITHOUT_LAG = ("machine_dead", "process_dead")
 """The faults without a figure for lost writes. They lose none only because the simulated replicas keep up."""
 NO_REPLICA = "There is no failover, because there is no replica to promote."
-_FAILOVERS = (*WITHOUT_LAG, "replication_lag", "graceful_stop")
+FAILOVERS = (*WITHOUT_LAG, "replication_lag", "graceful_stop")
+"""The faults after which the primary does not return."""
 
 
 @dataclass(frozen=True)
@@ -47,6 +48,8 @@ class DatabaseSystem(System):
 
     health_check_ns: int = 0
     config: str = ""
+
+    follower_noun = "replica"
 
     @property
     def long_ns(self) -> int:
@@ -65,6 +68,13 @@ class DatabaseSystem(System):
     @property
     def _patience_ns(self) -> int:
         return max(SECOND, 2 * self._attempt_ns)
+
+    @property
+    def placement(self) -> str:
+        """Where the servers of the coordinator run, as the end of a sentence."""
+        if self.shared_machines:
+            return f"on {self.shared_machines} of the {len(self.failing_nodes[0])} database machines"
+        return "on machines of their own"
 
     def assumptions(self) -> list[str]:
         """Return what the clients do."""
@@ -100,12 +110,17 @@ class DatabaseSystem(System):
             cut = {"cut": {"from": "leader", "to": "followers"}, "for": written_duration(case.size)}
             faults.insert(0, {"at": written_duration(at_ns - case.size), **cut})
         end: dict[str, Any] = {"duration": written_duration(at_ns + case.size + self.settling_ns)}
-        if case.fault in _FAILOVERS:
+        if case.fault in FAILOVERS:
             # The outage goes on until the clients have found the new primary.
             finding_ns = 2 * self._patience_ns + (MISSED_CHECKS + 1) * self.health_check_ns
             successor = {"event": "leader_serves", "nth": 2, "lasting": written_duration(finding_ns)}
             end = {"duration": written_duration(at_ns + self.horizon_ns), "stop_when": successor}
-        return {**end, **self.environment(), "faults": faults}
+        # The primary shares its machine with each server in turn, and so also with their leader.
+        return {**end, **self.environment(), **self.machines(shift=number), "faults": faults}
+
+    def measure_of(self, case: FaultCase) -> str:
+        """Return the outage if the primary has died, because that lasts until the clients write again."""
+        return "outage" if case.fault in WITHOUT_LAG else super().measure_of(case)
 
     def figure_names(self) -> list[FigureName]:
         """Add the outage and the lost writes of each fault, and of any."""

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from leadersim._checking.systems.base import FaultRow, FigureName, Values
+from analysis.formatting import counted
+from leadersim._checking.systems.base import FaultRow, FigureName, Values, numbered
 from leadersim._checking.systems.coordination import (
-    NO_STANDBY,
     OF_COORDINATOR,
     OF_ENSEMBLE,
     OF_LEADER,
@@ -17,6 +17,7 @@ from leadersim._checking.systems.coordination import (
 from protocols.api import SECOND
 from protocols.lease.consul import TTL_MIN, TTL_MULTIPLIER
 from protocols.lease.consul_rpc import KEEP_ALIVE_INTERVAL
+from protocols.raft.autopilot import AUTOPILOT_INTERVAL
 
 
 class Consul(ConsensusSystem):
@@ -41,6 +42,15 @@ class Consul(ConsensusSystem):
     def window_ns(self) -> tuple[int, int]:
         """Two mean intervals between a follower's checks of its last contact."""
         return self.timeout_ns // 2, 7 * self.timeout_ns // 2
+
+    @property
+    def rest_ns(self) -> int:
+        """The time for an election, or for autopilot to remove a failed server if that takes longer."""
+        if not self.removes_voters:
+            return super().rest_ns
+        gossip = self.parameters.autopilot
+        removal_ns: int = 2 * gossip.probe_interval + gossip.suspicion_timeout + 2 * AUTOPILOT_INTERVAL
+        return max(super().rest_ns, removal_ns)
 
     def retimed(self, timeout_ns: int) -> Values | None:
         """Return the multiplier that gives this timeout, if there is one."""
@@ -90,14 +100,10 @@ class VaultOnConsul(LeaseSystem):
         """
         return self.faults_named("process_killed", *OF_LEADER, *OF_ENSEMBLE, *OF_COORDINATOR)
 
-    def prerequisites(self) -> str:
-        """Return that a failover needs a standby and Consul."""
-        if not self.has_standby:
-            return NO_STANDBY
-        return (
-            f"A failover needs a majority of Consul's servers, and one of Vault's {self.size_text} unsealed, "
-            f"so {self.spare} of those may be down."
-        )
+    @property
+    def failing_nodes(self) -> tuple[tuple[str, ...], tuple[str, ...]]:
+        """The servers of Vault, and those of Consul."""
+        return numbered("n", self.members), numbered("s", self.servers)
 
     def explanation(self, figure: FigureName) -> str:
         """Return why there is no guarantee."""
@@ -139,8 +145,9 @@ class VaultOnConsul(LeaseSystem):
         """Return what Vault's file does not say about Consul, and what the failover time leaves out."""
         multiplier = "" if "raft_multiplier" in self.values else " with raft_multiplier 5 (pass their file)"
         return [
-            f"3 Consul servers{multiplier}",
+            f"{counted(self.servers, self.server_noun)}{multiplier}",
             "a Consul agent on each Vault machine",
+            "every Vault server is unsealed",
             "Consul's lock-delay of 15 s, for which Vault has no setting",
             "a new active node serves at once (Vault's own setup takes longer)",
         ]

@@ -13,7 +13,7 @@ from leadersim._checking.systems.base import (
     System,
     Values,
 )
-from leadersim._checking.systems.coordination import NO_STANDBY, OF_COORDINATOR, OF_LEADER, LeaseSystem
+from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_LEADER, LeaseSystem
 from protocols.api import SECOND
 from protocols.lease.kubernetes import READ_IDLE_TIMEOUT, KubernetesParameters
 
@@ -64,18 +64,12 @@ class Kubernetes(LeaseSystem):
         """Six renewals, after the jitter has taken the standbys out of step with the leader."""
         return 4 * self.values["retry_period"], 10 * self.values["retry_period"]
 
-    def prerequisites(self) -> str:
-        """Return that a failover needs a standby and the API server."""
-        if not self.has_standby:
-            return NO_STANDBY
-        return (
-            f"A failover needs the API server and one of the {self.size_text}, so {self.spare} may be down."
-        )
-
     def assumptions(self) -> list[str]:
         """Return how the API server fails, and how a single replica comes back."""
         lines = ["an API server that is down refuses connections, and one that hangs accepts them"]
-        return lines if self.has_standby else [*lines, "the only replica is restarted after 1 s"]
+        if self.has_standby:
+            return [*lines, "each replica runs on another machine"]
+        return [*lines, "the only replica is restarted after 1 s"]
 
     def settings_behind(self, figure: FigureName) -> Iterable[str]:
         """Return the lease for a failover, and the renew deadline for what a leader survives."""

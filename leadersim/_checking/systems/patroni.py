@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from analysis.formatting import counted
-from leadersim._checking.systems.base import Alternative, FaultCase, FaultRow, FigureName, Values
+from leadersim._checking.systems.base import Alternative, FaultCase, FaultRow, FigureName, Values, numbered
 from leadersim._checking.systems.database import FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
 from protocols.api import SECOND
 from sim.errors import UserError, install_command
@@ -24,9 +24,6 @@ _OTHER_STORES = {
     "raft": "its own Raft",
 }
 ALL_FAULTS = FAULTS | {
-    "shared_machine_dead": FaultRow(
-        "machine dead, with {server}'s leader", {"power_off": ["leader", "service leader"]}
-    ),
     "process_killed": FaultRow("PostgreSQL killed", {"crash": "leader", "process": "postgres"}),
     "coordinator_outage": FaultRow(
         "{server} hangs for {size}", {"pause": "servers"}, "for", "{server} outage"
@@ -54,6 +51,21 @@ class Patroni(DatabaseSystem):
         """The DCS that is simulated."""
         return "ZooKeeper" if self.variant == "zookeeper" else "etcd"
 
+    @property
+    def failing_nodes(self) -> tuple[tuple[str, ...], tuple[str, ...]]:
+        """The members, and the servers of the DCS unless that is Kubernetes, whose machines are unknown."""
+        return numbered("n", self.members), numbered("s", 0 if self.variant == "kubernetes" else self.servers)
+
+    @property
+    def server_noun(self) -> str:
+        """The name of one server, which does not name a substitute for the DCS."""
+        return "DCS server" if self.variant in _OTHER_STORES else super().server_noun
+
+    @property
+    def has_synchronous_standby(self) -> bool:
+        """Whether the synchronous mode is on."""
+        return bool(self.values["synchronous_mode"])
+
     def runs(self, case: FaultCase) -> int:
         """Return fewer runs for a short loop, because its phase matters less and its runs take longer."""
         count = 5 if self.period_ns > 5 * SECOND else 3
@@ -73,6 +85,11 @@ class Patroni(DatabaseSystem):
     def horizon_ns(self) -> int:
         """Three TTLs, because a new leader of etcd renews the lease of the leader key."""
         return 3 * self.timeout_ns
+
+    @property
+    def rest_ns(self) -> int:
+        """The time for the slowest failover."""
+        return self.horizon_ns + self.health_check_ns
 
     @property
     def period_ns(self) -> int:
@@ -111,7 +128,7 @@ class Patroni(DatabaseSystem):
 
     def cases(self) -> list[FaultCase]:
         """Return the failures of each part of the primary, of the replicas and of the DCS."""
-        failures = "shared_machine_dead", "process_killed", "graceful_stop"
+        failures = "process_dead", "process_killed", "graceful_stop"
         return [
             *(FaultCase("machine_dead"), LAGGING, *map(FaultCase, failures)),
             FaultCase("replicas_down", self.long_ns),
@@ -143,19 +160,13 @@ class Patroni(DatabaseSystem):
         ]
 
     def prerequisites(self) -> str:
-        """Return that a failover needs the DCS and a suitable standby."""
+        """Return which standbys are promoted."""
         if not self.can_fail_over:
             return NO_REPLICA
-        if self.values["synchronous_mode"]:
-            return (
-                "A failover needs a majority of the DCS (2 of 3 servers), and a synchronous standby. "
-                "No other standby is promoted."
-            )
+        if self.has_synchronous_standby:
+            return "Only a synchronous standby is promoted."
         lag = counted(self.values["maximum_lag_on_failover"], "byte")
-        return (
-            f"A failover needs a majority of the DCS (2 of 3 servers), and one standby within {lag} of the "
-            f"primary, so {self.spare} of the {self.size_text} may be down."
-        )
+        return f"Only a standby within {lag} of the primary is promoted."
 
     def settings_behind(self, figure: FigureName) -> Iterable[str]:
         """Return all settings, but the watchdog only for the faults that stop Patroni from running."""
@@ -206,7 +217,7 @@ class Patroni(DatabaseSystem):
 
         found = [
             f"Patroni {version('patroni')}",
-            f"3 {self.coordinator} servers on machines of their own",
+            f"{counted(self.servers, self.server_noun)} {self.placement}",
             "a promotion or a crash recovery takes under a second",
         ]
         if self.values.get("watchdog") == 1:

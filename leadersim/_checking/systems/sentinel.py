@@ -6,17 +6,22 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
-from leadersim._checking.systems.base import HARMS, Alternative, FaultCase, FaultRow, FigureName, Values
-from leadersim._checking.systems.database import FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
+from leadersim._checking.systems.base import (
+    HARMS,
+    Alternative,
+    FaultCase,
+    FaultRow,
+    FigureName,
+    Values,
+    numbered,
+)
+from leadersim._checking.systems.database import FAILOVERS, FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
 from protocols.api import MS, SECOND
 from protocols.sentinel.parameters import PERSISTENCE
 
 _APPEND_ONLY = PERSISTENCE.index("aof-everysec")
-_IDLE = FaultCase("idle_machine_dead")
-"""The failover time does not depend on the clients, and they would double the cost of its many runs."""
 _RESTART = FaultCase("process_killed", SECOND)
 ALL_FAULTS = FAULTS | {
-    _IDLE.fault: FaultRow("machine dead, no clients", {"power_off": "leader"}),
     "process_killed": FaultRow("master killed, back after {size}", {"crash": "leader"}, "restart_after"),
     "pause": FaultRow("master blocked for {size}", {"pause": "leader"}, "for", "being blocked"),
 }
@@ -26,7 +31,7 @@ class RedisSentinel(DatabaseSystem):
     """Redis with Sentinel. The members are the sentinels."""
 
     title, protocol, coordinator = "Redis Sentinel", "redis-sentinel", "sentinel"
-    member_noun, leader_noun = "sentinel", "master"
+    member_noun, leader_noun, server_noun = "sentinel", "master", "sentinel"
     faults = ALL_FAULTS
     timers = ("down_after_milliseconds", "failover_timeout")
     concerns = (
@@ -60,13 +65,23 @@ class RedisSentinel(DatabaseSystem):
         return self.timeout_ns + 2 * self.values["failover_timeout"] + 30 * SECOND
 
     @property
+    def rest_ns(self) -> int:
+        """The time for a failover without a split vote, and for the replicas and clients to follow it."""
+        return self.timeout_ns + self.settling_ns + self.health_check_ns
+
+    @property
+    def failing_nodes(self) -> tuple[tuple[str, ...], tuple[str, ...]]:
+        """The Redis servers and the sentinels."""
+        return numbered("n", self.values["replicas"] + 1), numbered("s", self.members)
+
+    @property
     def period_ns(self) -> int:
         """The interval between PINGs."""
         return min(SECOND, self.timeout_ns)
 
     def runs(self, case: FaultCase) -> int:
         """Return enough runs for a p99 of the failover time, if that is affordable."""
-        if case != _IDLE:
+        if case.fault != "machine_dead":
             return 5
         return 300 if self.timeout_ns <= 60 * SECOND else 30
 
@@ -78,26 +93,25 @@ class RedisSentinel(DatabaseSystem):
         """Return pauses on either side of the timeout, and one partition that the master survives."""
         short_ns, beyond_ns = round(self.timeout_ns // 2, -6), self.timeout_ns + 3 * SECOND
         return [
-            _IDLE,
-            *(
-                FaultCase("machine_dead"),
-                LAGGING,
-                FaultCase("shared_machine_dead"),
-                _RESTART,
-                FaultCase("graceful_stop"),
-            ),
+            FaultCase("machine_dead"),
+            LAGGING,
+            FaultCase("process_dead"),
+            _RESTART,
+            FaultCase("graceful_stop"),
             FaultCase("replicas_down", 30 * SECOND),
             *(FaultCase("pause", size_ns) for size_ns in (short_ns, self.timeout_ns, beyond_ns)),
             *(FaultCase("partition", size_ns) for size_ns in (short_ns, self.long_ns)),
         ]
 
     def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:
-        """Leave the clients out where only the failover is timed."""
-        values = super().scenario(case, number)
-        if case == _IDLE:
-            del values["workload"], values["client_timeout"]
-            values["stop_when"]["lasting"] = "1ms"
-        return values
+        """Let the clients of a dead master ask the sentinels, which name its successor about a second late.
+
+        Without a health check, they would try each server in turn, which no client of Sentinel does.
+        """
+        if case.fault in FAILOVERS and not self.health_check_ns:
+            asking = replace(self, health_check_ns=max(100 * MS, round(self.timeout_ns // 100, -6)))
+            return asking.scenario(case, number)
+        return super().scenario(case, number)
 
     def safeguards(self) -> list[Alternative]:
         """Return the configurations with min-replicas-to-write, and with the append-only file."""
@@ -129,7 +143,7 @@ class RedisSentinel(DatabaseSystem):
         if self.quorum > self.members:
             return f"There is no failover, because {self.size_text} cannot reach a quorum of {self.quorum}."
         return (
-            f"A failover needs {self.quorum} of the {self.size_text}, so {self.spare} may be down. "
+            f"A failover needs {self.quorum} of the {self.size_text}. "
             "All are assumed to be running, but those that no longer exist still count. "
             "It also needs a replica that has had its master within ten times down-after-milliseconds."
         )
@@ -161,7 +175,12 @@ class RedisSentinel(DatabaseSystem):
 
     def assumptions(self) -> list[str]:
         """Add where the processes run, and how much data there is."""
-        own = ["each process has a machine of its own", "the data loads at once", "clients do not send WAIT"]
+        own = [
+            "clients ask the sentinels for the successor of a dead master",
+            f"the sentinels run {self.placement}",
+            "the data loads at once",
+            "clients do not send WAIT",
+        ]
         return [*super().assumptions(), *own]
 
     def block(self) -> dict[str, Any]:

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, ClassVar
 
-from analysis.formatting import counted
 from leadersim._checking.election import FileSetting
-from leadersim._checking.systems.base import FaultCase, FaultRow, FigureName, Values
+from leadersim._checking.systems.base import FaultCase, FaultRow, FigureName, Values, numbered
 from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_ENSEMBLE, OF_LEADER, LeaseSystem
 from protocols.api import MS, SECOND
 from protocols.zookeeper.parameters import CURATOR
@@ -71,12 +70,10 @@ class ZooKeeper(LeaseSystem):
         """Return what the clients do."""
         return [f"{CLIENTS} clients with Curator's LeaderLatch, which close their session when they stop"]
 
-    def prerequisites(self) -> str:
-        """Return that a failover needs another client and a majority of the servers."""
-        return (
-            f"A failover needs another client and {self.quorum} of the {self.size_text}, "
-            f"so {counted(self.spare, 'server')} may be down."
-        )
+    @property
+    def failing_nodes(self) -> tuple[tuple[str, ...], tuple[str, ...]]:
+        """Only the servers, because the files do not say how many clients there are."""
+        return (), numbered("s", self.members)
 
     def settings_behind(self, figure: FigureName) -> Iterable[str]:
         """Return all settings, except that a single server does not use initLimit and syncLimit."""

@@ -10,6 +10,7 @@ import pytest
 import leadersim
 from leadersim._checking import battery, replays
 from leadersim._checking.measurements import measure
+from leadersim._checking.requirements import Requirement, recommend
 from leadersim._checking.runner import ExperimentRunner
 from leadersim._checking.systems.base import FaultCase, FigureName, LimitKind, System
 from leadersim._checking.systems.coordination import LIMIT_RUNS, LeaseSystem
@@ -172,6 +173,16 @@ def test_the_guaranteed_pause_is_safe_for_a_partitioned_leader_and_the_observed_
         return any(leadersim.run(scenario, seed=seed).metrics["stale_leader_time"] for seed in range(60))
 
     assert (is_stale(controller.margin_ns), is_stale(8 * SECOND)) == (False, True)
+
+
+@pytest.mark.slow
+def test_a_recommended_deadline_is_longer_than_the_hang_that_it_must_survive() -> None:
+    """An equal one passes 100 runs, but fails if the hang begins just after a renewal has."""
+    required = [Requirement.parse("survives.coordinator_hang >= 20s")]
+    recommended = recommend(ExperimentRunner(1), DEFAULTS["kubernetes"], required)
+
+    assert recommended
+    assert recommended.values["renew_deadline"] > 20 * SECOND
 
 
 def test_longer_etcd_timeouts_keep_the_heartbeat_and_are_not_rounded() -> None:

@@ -146,7 +146,7 @@ def test_conflicting_requirements_get_no_recommendation(run: Run) -> None:
         # A failover takes at least the lease minus the retry period, so the round lease of 40 s is too long.
         (
             "require-misses-solution.yaml",
-            ["failover_time.p50 < 38s", "survives.coordinator_outage >= 30s"],
+            ["failover_time.p50 < 38s", "survives.coordinator_outage >= 29s"],
             ["35s", "32s"],
         ),
         # 15 s of deadline and 1 s of retry need a lease of 17 s, which is not round.

@@ -103,12 +103,12 @@ def test_the_screen_fits_and_the_saved_runs_replay_without_secrets(sentinel: Run
 
 
 @pytest.mark.slow
-def test_the_failover_figures_are_the_failover_time_of_their_replays(sentinel: Run) -> None:
+def test_the_failover_figures_are_those_of_their_replays(sentinel: Run) -> None:
     """A master that is stopped hands nothing over, and serves until it exits, so its outage is shorter."""
     (election,) = json.loads(sentinel("--full", "--json", "--out", "out")[1])["elections"]
     dead, stopped = (leadersim.run(f"out/{name}.yaml").metrics for name in ("machine-dead", "graceful-stop"))
 
-    assert election["figures"]["failover_time.max"]["value"] == dead["failover_time"]
+    assert election["figures"]["failover_time.max"]["value"] == dead["longest_outage"]
     assert election["figures"]["graceful_stop.max"]["value"] == stopped["failover_time"]
     assert worst(election, "graceful_stop", "outage") == stopped["longest_outage"] != stopped["failover_time"]
 
@@ -121,7 +121,7 @@ def test_a_failed_requirement_gets_the_setting_that_meets_it(sentinel: Run) -> N
 
     assert (code, [each["ok"] for each in election["requirements"]]) == (1, [False, True])
     assert election["recommended"] == ["min-replicas-to-write 1"]
-    for wanted_alone in ("survives.pause >= 3s", "failover_time.max < 2s"):
+    for wanted_alone in ("survives.pause >= 3s", "failover_time.max < 3.5s"):
         code, text, _ = sentinel("--require", wanted_alone)
         assert (code, "Set sentinel down-after-milliseconds" in text) == (1, True)
     code, text, _ = sentinel("--require", "lost_writes.replication_lag == 0")

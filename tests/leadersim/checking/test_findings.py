@@ -133,11 +133,11 @@ def test_each_case(
     assert outcome(run, line) == (code, findings)
 
 
-def test_the_screen_says_how_many_members_may_be_down(run: Run) -> None:
+def test_the_screen_says_how_many_sentinels_a_failover_needs(run: Run) -> None:
     # The requirement rests on a guess, so nothing is simulated.
     text = run(str(CASES / "sentinel-dead-peers.conf"), "--require", "lost_writes.any <= 0")[1]
 
-    assert "needs 4 of the 6 sentinels, so 2 may be down. All are assumed" in text
+    assert "needs 4 of the 6 sentinels. All are assumed" in text
 
 
 @pytest.mark.parametrize("log", sorted((ROOT / "tests/data/logs").glob("*.log")), ids=lambda log: log.stem)
@@ -154,6 +154,20 @@ def test_a_guard_that_blocks_the_new_master(run: Run) -> None:
     assert outcome(run, "sentinel.conf redis.conf --replicas 1") == (0, ["min-replicas-too-high"])
     assert outcome(run, "sentinel.conf redis.conf --replicas 2") == (0, [])
     assert outcome(run, f"sentinel.conf redis.conf --replicas 1 {GATE}")[0] == 1
+
+
+@pytest.mark.parametrize(
+    ("down_after", "replicas", "findings"),
+    [(200, 2, ["down-after-too-short"]), (1000, 2, ["down-after-too-short"]), (1100, 2, []), (200, 1, [])],
+)
+def test_a_timeout_within_the_interval_of_reconnection(
+    run: Run, down_after: int, replicas: int, findings: list[str]
+) -> None:
+    Path("sentinel.conf").write_text(
+        f"sentinel monitor m 10.0.0.1 6379 2\nsentinel down-after-milliseconds m {down_after}"
+    )
+
+    assert outcome(run, f"sentinel.conf --replicas {replicas}") == (0, findings)
 
 
 @pytest.mark.parametrize(("fast", "expected"), [(1000, []), (996, [250])])
