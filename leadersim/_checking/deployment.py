@@ -24,9 +24,8 @@ from protocols.api import Remark
 from sim.errors import ScenarioError
 
 MEMBERS_MAX = 15
-_OF_SOME_SERVERS = ("shared_machine_dead", "zone_partition", "coordinator_failover")
+_OF_SOME_SERVERS = ("zone_partition", "coordinator_failover")
 """The faults whose outcome depends on how many servers the coordinator has."""
-
 _BEHIND_MACHINE_FAILURES = ("members", "replicas", "servers", "shared_machines", "min_replicas_to_write")
 """The keys that can be guessed, and decide how many machines may fail."""
 

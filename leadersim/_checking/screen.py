@@ -74,7 +74,8 @@ def _summary(found: Assessment, deployment: Deployment, measured: Measurement) -
         yield "There is no split brain: a stale leader cannot commit without a majority."
     if isinstance(system, LeaseSystem) and system.has_standby:
         yield " ".join(_split_brain(deployment, system, measured))
-    if measured.tolerance and (not isinstance(system, LeaseSystem) or system.has_standby):
+    is_alone = isinstance(system, LeaseSystem) and not system.has_standby
+    if measured.tolerance and deployment.is_whole and not is_alone:
         yield " ".join(_machine_failures(deployment, measured.tolerance))
 
 

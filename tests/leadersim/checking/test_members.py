@@ -218,7 +218,7 @@ def test_no_requirement_is_met_while_voters_are_absent() -> None:
 
     assert (result.status, election["members"], election["running"]) == ("fail", 7, 3)
     assert election["requirements"][0]["ok"] is None
-    assert "may be down" not in repr(result)
+    assert "All are assumed to be running" not in " ".join(repr(result).split())
 
 
 def test_a_cluster_that_is_too_large_to_simulate_keeps_its_size() -> None:
