@@ -1090,7 +1090,7 @@ guessed-timers:
     The files do not give {keys:and}, so the usual values are guessed. State the real ones in the project
     file.
   about: >-
-    Most controllers set their timers in code, and ZooKeeper's clients choose their session timeout. The
+    Most controllers set their timers in code. The
     real failover can take several times as long as with the usual values. In Go, search for LeaseDuration;
     a manager of controller-runtime without it has 15s, 10s and 2s.
 absent-voters:

@@ -213,7 +213,7 @@ def _plan(system: System, detail: Detail) -> tuple[list[FigureName], list[FaultC
     )
     return (
         [name for name in main if name in system.figure_names()],
-        [case for case in system.cases() if case.fault == "server_dead"],
+        [],
         [limit for limit in limits if limit == ("pause", "stale")],
     )
 

@@ -20,6 +20,7 @@ from leadersim._checking.systems.base import LIMITS, MACHINE_FAILURES, PERIODS_M
 from leadersim._checking.systems.database import DatabaseSystem
 from leadersim._checking.systems.kubernetes import Kubernetes
 from leadersim._checking.systems.registry import system_of
+from leadersim._checking.systems.zookeeper import ZooKeeperClients
 from protocols.api import Remark
 from sim.errors import ScenarioError
 
@@ -116,9 +117,10 @@ def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) 
     product, options = system_of(election), election.options
     metrics = metrics if election.system == "etcd" else ()
     settings, notes = dict(election.settings), [*election.notes, *(n for m in metrics for n in m.notes)]
-    for key, usual in product.client_settings.items():
-        given = getattr(options, key)
-        settings[key] = replace(usual, value=given, origin="written") if given else usual
+    if product is ZooKeeperClients and options.session_timeout:
+        settings["session_timeout"] = FileSetting(
+            "sessionTimeout", options.session_timeout, "ms", origin="written"
+        )
     values = {key: setting.value for key, setting in settings.items()}
     guessed = [key for key, setting in settings.items() if setting.origin == "guessed"]
     if election.members is None:

@@ -20,7 +20,6 @@ from pydantic import AfterValidator, Field, ValidationError, model_validator
 from analysis.answers.catalogue import catalogue
 from leadersim._checking.election import ConfiguredElection, FileFinding, FileSetting, Location, Options
 from leadersim._checking.requirements import Requirement
-from leadersim._checking.systems.registry import SYSTEMS
 from protocols.api import SECOND
 from protocols.sentinel.parameters import PERSISTENCE
 from sim.errors import Problem, ScenarioError, UserError
@@ -340,7 +339,6 @@ def snippet(wanted: Sequence[tuple[ConfiguredElection, Sequence[str]]]) -> str:
 def _unknown(election: ConfiguredElection) -> Iterator[str]:
     """Yield the keys that would be asked for next, once a refusal is answered."""
     yield from (key for key, setting in election.settings.items() if setting.origin == "guessed")
-    yield from (key for key in SYSTEMS[election.system].client_settings if not getattr(election.options, key))
     if election.members is None:
         yield "members"
 
@@ -352,7 +350,7 @@ def _proposal(election: ConfiguredElection, key: str) -> str:
         return "true  # it is not checked"
     if key in election.numbers:
         return f"{election.numbers[key].number}{guess}"
-    setting = election.settings.get(key) or SYSTEMS[election.system].client_settings[key]
+    setting = election.settings[key]
     return written(key, setting) + ("" if setting.origin == "written" else guess)
 
 

@@ -323,7 +323,8 @@ def check(
         members: The number of replicas or voting servers that run, if the files do not say.
         rtt: The round-trip time between nodes, such as "30ms". The default is the metrics' or 1 ms.
         fsync: The 99th percentile of the duration of an fsync. The default is the metrics' histogram or 8 ms.
-        session_timeout: The session timeout that ZooKeeper's clients request. The default is Curator's 60 s.
+        session_timeout: The session timeout that ZooKeeper's clients request. With it, the figures are those
+            of an election among the clients, and otherwise of that among the servers.
         replicas: The number of Redis replicas, if the files do not say. Sentinel's `members` are the
             sentinels.
         health_check: The interval at which the clients of Patroni or Sentinel ask for the primary, such as

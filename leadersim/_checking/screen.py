@@ -108,9 +108,6 @@ def _failover(deployment: Deployment, measured: Measurement) -> Iterator[str]:
         yield f"When the only replica is killed, it leads again after {median.text} ({tail}){proviso}."
     else:
         yield f"When the {leader} dies, failover takes {median.text} ({tail}){proviso}."
-    if own := measured.samples.get(FaultCase("server_dead")):
-        p50, p99 = own.figure("failover", "p50").text, own.figure("failover", "p99").text
-        yield f"The failover among {system.coordinator}'s own servers takes {p50} (p99 {p99})."
 
 
 def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[str]:

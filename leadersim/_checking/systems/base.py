@@ -9,7 +9,6 @@ from functools import cached_property
 from typing import Any, ClassVar, Literal, NamedTuple, Self
 
 from analysis.formatting import counted
-from leadersim._checking.election import FileSetting
 from leadersim._loading import from_dict
 from protocols import registry
 from protocols.api import MS, SECOND, BrokenRule, Environment, ProtocolSpec
@@ -148,8 +147,6 @@ class System(ABC):
     member_noun: ClassVar[str] = "member"
     members_vote: ClassVar[bool] = False
     """Whether a failover needs a majority of the members."""
-    client_settings: ClassVar[Mapping[str, FileSetting]] = {}
-    """The usual values of the settings that are in the code of clients, and so in no file."""
 
     # The configuration --------------------------------------------------------------------------------
 

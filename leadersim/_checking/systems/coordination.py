@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, ClassVar
 
 from leadersim._checking.systems.base import FaultCase, FaultRow, FigureName, LimitKind, System
 from protocols.api import SECOND
@@ -21,8 +21,6 @@ FAULTS = {
     "machine_dead": FaultRow("leader's machine dead", {"power_off": "leader"}),
     "process_killed": FaultRow("leader killed", {"crash": "leader"}),
     "graceful_stop": FaultRow("leader stopped (SIGTERM)", {"stop": "leader"}),
-    "server_dead": FaultRow("{server}'s own leader: machine dead", {"power_off": "leader"}),
-    "server_killed": FaultRow("{server}'s own leader: killed", {"crash": "leader"}),
     "pause": FaultRow("leader paused (GC)", {"pause": "leader"}, "for", "pause"),
     "partition": FaultRow("leader partitioned", _CUT_OFF, "for", "partition"),
     "zone_partition": FaultRow(
@@ -127,9 +125,11 @@ class CoordinationSystem(System):
 
 
 class ConsensusSystem(CoordinationSystem):
-    """Servers that elect one of themselves by Raft. A stale leader cannot commit, so none is sought."""
+    """Servers that elect one of themselves. A stale leader cannot commit, so none is sought."""
 
     members_vote = True
+    can_campaign: ClassVar[bool] = True
+    """Whether the fault `campaign` starts an election at once."""
 
     @property
     def faults(self) -> Mapping[str, FaultRow]:
@@ -153,7 +153,9 @@ class ConsensusSystem(CoordinationSystem):
     def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:
         """Return a scenario that skips the wait for the first election."""
         values = super().scenario(case, number)
-        return values | {"faults": [*values["faults"], {"at": "0s", "campaign": "n1"}]}
+        if self.can_campaign:
+            values["faults"].append({"at": "0s", "campaign": "n1"})
+        return values
 
 
 class LeaseSystem(CoordinationSystem):

@@ -8,7 +8,7 @@ from leadersim._checking.systems.hashicorp import Consul, Nomad, Vault, VaultOnC
 from leadersim._checking.systems.kubernetes import Kubernetes
 from leadersim._checking.systems.patroni import Patroni
 from leadersim._checking.systems.sentinel import RedisSentinel
-from leadersim._checking.systems.zookeeper import ZooKeeper
+from leadersim._checking.systems.zookeeper import ZooKeeper, ZooKeeperClients
 
 SYSTEMS: dict[str, type[System]] = {
     "kubernetes": Kubernetes,
@@ -27,4 +27,6 @@ def system_of(election: ConfiguredElection) -> type[System]:
     """Return the class that simulates an election."""
     if election.system == "vault" and "session_ttl" in election.settings:
         return VaultOnConsul
+    if election.system == "zookeeper" and election.options.session_timeout:
+        return ZooKeeperClients
     return SYSTEMS[election.system]

@@ -1,42 +1,99 @@
-"""The election among the clients of a ZooKeeper ensemble."""
+"""The election among the servers of ZooKeeper, and that among its clients."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, ClassVar
+from dataclasses import replace
+from typing import Any
 
-from leadersim._checking.election import FileSetting
-from leadersim._checking.systems.base import FaultCase, FaultRow, FigureName, Values, numbered
-from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_ENSEMBLE, OF_LEADER, LeaseSystem
+from leadersim._checking.systems.base import FaultRow, FigureName, System, Values, numbered
+from leadersim._checking.systems.coordination import (
+    OF_COORDINATOR,
+    OF_ENSEMBLE,
+    OF_LEADER,
+    ConsensusSystem,
+    LeaseSystem,
+)
 from protocols.api import MS, SECOND
 from protocols.zookeeper.parameters import CURATOR
 from sim.schema.quantities import written_duration
 
 CLIENTS = 2
 _TICK_STEP_NS = 100 * MS
-_OF_SERVERS = ("server_dead", "server_killed")
-"""The faults that measure the election among the servers themselves."""
 
 
-class ZooKeeper(LeaseSystem):
+def _staggered(system: System) -> dict[str, Any]:
+    """Return keys that start the processes at different times, so that pings and ticks are not in phase."""
+    return {"nodes": {"start": {"uniform": ["0s", written_duration(system.values["tick_time"])]}}}
+
+
+class ZooKeeper(ConsensusSystem):
+    """The election among the servers. It is all that their files describe."""
+
+    title, protocol, member_noun = "ZooKeeper", "zookeeper-ensemble", "server"
+    timers = ("tick_time", "sync_limit")
+    concerns = (FigureName("survives", "pause"), FigureName("survives", "partition"))
+    can_campaign = False
+
+    @property
+    def faults(self) -> Mapping[str, FaultRow]:
+        """The faults of the leader. Its transaction log is not simulated."""
+        return self.faults_named(*OF_LEADER, "peer_latency")
+
+    @property
+    def timeout_ns(self) -> int:
+        """The silence after which a follower leaves its leader."""
+        return self.values["tick_time"] * self.values["sync_limit"]
+
+    @property
+    def period_ns(self) -> int:
+        """The interval between the leader's pings."""
+        return self.values["tick_time"] // 2
+
+    @property
+    def window_ns(self) -> tuple[int, int]:
+        """Three ticks, after the first election."""
+        first_ns = 4 * SECOND + self.values["tick_time"]
+        return first_ns, first_ns + 3 * self.values["tick_time"]
+
+    @property
+    def rest_ns(self) -> int:
+        """The time for several elections, each of which takes about a second however short the ticks are."""
+        return 4 * self.timeout_ns + 10 * SECOND
+
+    def retimed(self, timeout_ns: int) -> Values | None:
+        """Change only syncLimit, because the tick also limits the sessions of clients."""
+        ticks, rest = divmod(timeout_ns, self.values["tick_time"])
+        return None if rest or ticks < 2 else {"sync_limit": ticks}
+
+    def assumptions(self) -> list[str]:
+        """Return how to check the clients."""
+        return ["no clients (for an election among them, give their --session-timeout)"]
+
+    def block(self) -> dict[str, Any]:
+        """Leave out the bounds on sessions."""
+        of_servers = tuple(item for item in self.settings if item[0] in (*self.timers, "init_limit"))
+        return System.block(replace(self, settings=of_servers))
+
+    def environment(self) -> dict[str, Any]:
+        """Start the servers at different times."""
+        return super().environment() | _staggered(self)
+
+
+class ZooKeeperClients(LeaseSystem):
     """An ensemble, and clients that use Curator's LeaderLatch. The members are the servers."""
 
     title, protocol, coordinator = "ZooKeeper client", "zookeeper-election", "ZooKeeper"
     member_noun = "server"
     timers = ("session_timeout", "max_session_timeout", "tick_time")
     concerns = (FigureName("survives", "pause"), FigureName("survives", "coordinator_outage"))
-    client_settings: ClassVar[Mapping[str, FileSetting]] = {
-        "session_timeout": FileSetting(
-            "sessionTimeout", CURATOR.values()["session_timeout"], "ms", origin="guessed"
-        )
-    }
     members_vote = True
     has_standby = True  # the candidates are the clients, whatever the number of servers
 
     @property
     def faults(self) -> Mapping[str, FaultRow]:
         """The faults of the elected client and of the service, and of one server if one may be down."""
-        partial = (*_OF_SERVERS, *OF_ENSEMBLE) if self.spare else ()
+        partial = OF_ENSEMBLE if self.spare else ()
         return self.faults_named(*OF_LEADER, *partial, *OF_COORDINATOR, "clock_drift")
 
     @property
@@ -90,10 +147,6 @@ class ZooKeeper(LeaseSystem):
         clients = {"preset": CURATOR.name, "nodes": CLIENTS, "close_on_stop": True}
         return super().block() | clients | {"servers": self.members}
 
-    def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:
-        """Start the processes at different times, so that pings and ticks are not in phase."""
-        values = super().scenario(case, number)
-        if case.fault in _OF_SERVERS:
-            servers = {key: value for key, value in super().block().items() if "session" not in key}
-            values["protocol"] = servers | {"name": "zookeeper-ensemble"}
-        return values | {"nodes": {"start": {"uniform": ["0s", written_duration(self.values["tick_time"])]}}}
+    def environment(self) -> dict[str, Any]:
+        """Start the processes at different times."""
+        return super().environment() | _staggered(self)

@@ -62,7 +62,7 @@ def _duration(text: str) -> int:
 @click.option("--fsync", type=_duration, metavar="TIME", help="99th percentile of fsync times. Default: 8ms.")
 @click.option(
     "--session-timeout", type=_duration, metavar="TIME",
-    help="The session timeout that ZooKeeper's clients request. Default: 60s.",
+    help="Check the election among ZooKeeper's clients, which request this session timeout.",
 )  # fmt: skip
 @click.option(
     "--replicas", type=click.IntRange(1, 1000), metavar="N", help="Number of Redis replicas. Default: 2."

@@ -16,6 +16,7 @@ from leadersim._checking.systems.base import FaultCase, FigureName, LimitKind, S
 from leadersim._checking.systems.coordination import LIMIT_RUNS, LeaseSystem
 from leadersim._checking.systems.hashicorp import VaultOnConsul
 from leadersim._checking.systems.registry import SYSTEMS
+from leadersim._checking.systems.zookeeper import ZooKeeperClients
 from protocols.api import MS, SECOND
 
 
@@ -34,13 +35,14 @@ def zookeeper(session: int) -> System:
         "max_session_timeout": 40 * SECOND,
         "session_timeout": session * SECOND,
     }
-    return system("zookeeper", 3, "", **values)
+    return ZooKeeperClients(tuple(values.items()), "", 3)
 
 
 DEFAULTS = {
     "kubernetes": kubernetes(15, 10, 2),
     "etcd": system("etcd", heartbeat_interval=100 * MS, election_timeout=SECOND),
     "zookeeper": zookeeper(60),
+    "ensemble": system("zookeeper", tick_time=2 * SECOND, sync_limit=5),
     "consul": system("consul", raft_multiplier=5),
 }
 NOMAD = system("nomad", raft_multiplier=1)
@@ -59,7 +61,7 @@ def found(configuration: System, fault: str, kind: LimitKind, seeds: int = LIMIT
         ("etcd", "process_killed", "failover_time"),
         ("etcd", "graceful_stop", "handover_time"),
         ("zookeeper", "graceful_stop", "handover_time"),
-        ("zookeeper", "server_dead", "failover_time"),
+        ("ensemble", "machine_dead", "failover_time"),
     ],
 )
 def test_a_failover_figure_is_the_metric_of_its_replay(name: str, fault: str, metric: str) -> None:

@@ -90,6 +90,7 @@ def outcome(run: Run, line: str) -> tuple[int, list[str]]:
         ("server = true\nbootstrap_expect = 2", "", 1, ["two-voters"]),
         (ZOOKEEPER, "--members 2 --session-timeout 30s", 1, ["two-voters"]),
         (ZOOKEEPER, "--members 3 --session-timeout 25s", 0, ["session-too-short"]),
+        (ZOOKEEPER, f"--members 3 {GATE}", 0, []),  # about the servers, so no session is guessed
         (ZOOKEEPER, "--members 3 --session-timeout 26s", 0, []),
         (deployment("a", "15s", "12900ms"), "--rtt 200ms", 0, ["no-safety-margin"]),
         (SENTINEL.format(2), "--members 2", 1, ["two-voters"]),

@@ -204,9 +204,8 @@ def test_one_paste_suffices_and_its_guesses_are_reported_once() -> None:
     write({FILE_NAME: snippet([(each, each.findings[0].missing) for each in read(["."]).elections])})
     found = read(["."])
     assert found.elections[0].members == 3
-    assert found.elections[0].options.session_timeout
     assert codes(found) == ["guess-stated"]
-    assert "3 in this file" in told(found)
+    assert "2 in this file" in told(found)
 
 
 def test_the_guessed_members_make_the_quorum_a_majority() -> None:
