@@ -17,6 +17,7 @@ from typing import Literal, NamedTuple
 from pydantic import BaseModel, ConfigDict, ValidationError
 
 from analysis.answers import Severity
+from analysis.answers.finding import MODEL_LIMIT
 from leadersim._checking.assessment import Assessment
 from leadersim._checking.election import FileFinding, Location, ParsedFiles, Status
 from leadersim._checking.project import Project, can_be_ignored, written
@@ -25,6 +26,8 @@ from sim.files import read_file, write_text
 
 FILE_NAME = ".leadersim-inventory.json"
 _SIZE_MAX = 16 << 20
+_NOT_ABOUT_THE_FILES = (MODEL_LIMIT, "election-removed", "no-earlier-figures")
+"""The findings that depend on what was simulated or compared, and so differ between checks of one project."""
 
 
 class Entry(BaseModel):
@@ -172,12 +175,15 @@ def _paths(files: ParsedFiles) -> list[str]:
 
 
 def _covers(files: ParsedFiles, paths: Iterable[str]) -> bool:
-    """Return whether each of the paths is checked. Standard input is in no directory."""
-    checked = _paths(files)
-    return all(
-        path in checked or (path != "-" and any(map(PurePosixPath(path).is_relative_to, checked)))
-        for path in paths
-    )
+    """Return whether each of the paths is checked or deleted. A shell's `*.yaml` omits a deleted file."""
+    checked, root = _paths(files), Path(files.project).parent
+
+    def is_covered(path: str) -> bool:
+        if path == "-":  # standard input is in no directory
+            return path in checked
+        return any(map(PurePosixPath(path).is_relative_to, checked)) or not os.path.lexists(root / path)
+
+    return all(map(is_covered, paths))
 
 
 def _present(files: ParsedFiles, found: Iterable[Assessment]) -> list[_Present]:
@@ -211,7 +217,8 @@ def _present(files: ParsedFiles, found: Iterable[Assessment]) -> list[_Present]:
 
 def _acceptable(findings: Iterable[FileFinding]) -> list[FileFinding]:
     """Return the findings that an inventory lists. It hides nothing that is about a requirement."""
-    return [each for each in findings if can_be_ignored(each.code) and each.severity is not Severity.DETAIL]
+    of_files = (each for each in findings if each.code not in _NOT_ABOUT_THE_FILES)
+    return [each for each in of_files if can_be_ignored(each.code) and each.severity is not Severity.DETAIL]
 
 
 def _codes(findings: Iterable[FileFinding]) -> list[str]:
@@ -253,19 +260,20 @@ def _pairs(entries: list[Entry], present: list[_Present]) -> list[tuple[Entry | 
 
 def _losses(old: Entry, new: _Present | None, inventory: Location) -> Iterator[FileFinding]:
     """Yield a finding if an election has disappeared, can no longer be checked, or has shrunk."""
+    if not old.system or old.status == "disabled":  # it was not known to be an election
+        return
     if new is None:
-        if old.system and old.status != "disabled":
-            fields = {"system": old.system, "name": old.name, "file": old.file}
-            yield FileFinding("election-disappeared", fields, location=inventory)
+        fields = {"system": old.system, "name": old.name, "file": old.file}
+        yield FileFinding("election-disappeared", fields, location=inventory)
         return
     entry = new.entry
-    if old.status not in (None, "disabled", entry.status) and entry.status != "ok":
+    if entry.status not in ("ok", old.status):
         fields = {"file": entry.file, "reason": entry.reason}
         yield FileFinding("election-no-longer-checked", fields, location=new.location, election=entry.name)
         return
     for key, before in old.counts.items():
         now = entry.counts.get(key)
-        if old.status != "disabled" and (1 if now is None else now) < before:
+        if (1 if now is None else now) < before:
             code = "size-no-longer-known" if now is None else "election-shrank"
             counts = {"file": entry.file, "key": key, "before": before, "now": now}
             yield FileFinding(code, counts, location=new.location, election=entry.name)

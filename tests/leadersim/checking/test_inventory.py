@@ -156,3 +156,27 @@ def test_input_without_an_election_passes_unless_it_needs_one() -> None:
     assert leadersim.check("a.yml", require="failover_time.p50 < 5s").status == "error"
     with pytest.raises(UserError, match="no election"):
         leadersim.check("a.yml").write_inventory()
+
+
+def test_a_deleted_file_fails_although_the_shell_no_longer_names_it() -> None:
+    """This is what `leadersim check */etcd.yml` receives."""
+    write({"a/etcd.yml": etcd(3), "b/etcd.yml": etcd(5)})
+    leadersim.check(["a/etcd.yml", "b/etcd.yml"], detail="findings").write_inventory()
+    Path("b/etcd.yml").unlink()
+    result = leadersim.check("a/etcd.yml", detail="findings")
+    assert [each.code for each in result.findings] == ["election-disappeared"]
+    result.write_inventory()
+    assert leadersim.check("a/etcd.yml", detail="findings").findings == []
+
+
+def test_a_skipped_file_may_lose_its_signs_of_an_election() -> None:
+    write({"a.yml": PROJECT["chart/a.yml"], "etcd.yml": etcd(3)})
+    leadersim.check(["a.yml", "etcd.yml"], detail="findings").write_inventory()
+    write({"a.yml": "a: b"})
+    assert leadersim.check(["a.yml", "etcd.yml"], detail="findings").status == "pass"
+
+
+def test_a_comparison_with_earlier_files_leaves_nothing_in_the_inventory() -> None:
+    write({"new/etcd.yml": etcd(1), "old/a.yml": ELECTS})
+    leadersim.check("new", before="old").write_inventory()
+    assert leadersim.check("new", detail="findings").findings == []
