@@ -1075,7 +1075,8 @@ requirement-undecided:
   one: The requirement {requirement} cannot be decided. {reason}
   about: >-
     The figure depends on a part of the system that is not simulated, or needs more runs than are
-    affordable. Require another figure of this election in the project file.
+    affordable. Require another figure of this election in the project file. If the number of members is a guess
+    with which there is no failover, state the real one there.
 requirement-not-checked:
   severity: inconclusive
   title: requirements on what was not simulated

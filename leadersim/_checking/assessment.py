@@ -25,7 +25,7 @@ from leadersim._checking.systems.base import (
     FigureName,
     System,
 )
-from leadersim._checking.systems.coordination import LeaseSystem
+from leadersim._checking.systems.coordination import ConsensusSystem, LeaseSystem
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.schema.base import nearest
@@ -150,9 +150,11 @@ def _apply_rules(found: Assessment, deployment: Deployment, requirements: Sequen
         if requirement.figure.group not in TIMES and requirement.figure not in system.figure_names():
             election.report("figure-not-applicable", requirement=str(requirement))
             continue
-        found.verdicts[requirement] = None if system.can_fail_over else False
+        found.verdicts[requirement] = None
         if reason := _why_not_simulated(deployment, requirement):
             election.findings.append(reason)
+            if reason.verdict == "fail":
+                found.verdicts[requirement] = False
         elif deployment.guesses_behind(requirement.figure):
             found.on_guesses.append(requirement)
         else:
@@ -165,6 +167,11 @@ def _apply_rules(found: Assessment, deployment: Deployment, requirements: Sequen
 def _why_not_simulated(deployment: Deployment, requirement: Requirement) -> FileFinding | None:
     """Return the reason why a simulation cannot decide a requirement, or None if it can."""
     system, text = deployment.system, str(requirement)
+    if isinstance(system, ConsensusSystem) and not system.can_fail_over and "members" in deployment.guessed:
+        reason = f"The files suggest {deployment.size_text}, too few for a failover. State the real number."
+        return deployment.finding(
+            "requirement-undecided", missing=("members",), requirement=text, reason=reason
+        )
     if not system.can_fail_over:
         return deployment.finding(
             "requirement-needs-failover", requirement=text, reason=system.prerequisites()
@@ -174,6 +181,8 @@ def _why_not_simulated(deployment: Deployment, requirement: Requirement) -> File
     reason = system.inconclusive_reason(requirement.figure)
     if not reason and requirement.figure not in system.figure_names():
         reason = f"This system has too few runs for that percentile; require {requirement.figure.group}.max."
+    if requirement.figure.group == MACHINE_FAILURES and not deployment.is_whole:
+        reason = "Only some of the members are simulated."
     if reason:
         return deployment.finding("requirement-undecided", requirement=text, reason=reason)
     return None

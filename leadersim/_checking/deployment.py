@@ -87,8 +87,11 @@ class Deployment:
     def is_unknown(self, figure: FigureName) -> bool:
         """Return whether a figure depends only on guessed timers, while another timer is known.
 
-        The usual values are then unlikely to apply, so the figure is not shown.
+        The usual values are then unlikely to apply, so the figure is not shown. Nor is the number of machines
+        that may fail, if only some of them are simulated.
         """
+        if figure.group == MACHINE_FAILURES and not self.is_whole:
+            return True
         is_guessed = set(self.system.settings_behind(figure)) <= set(self.guessed)
         return is_guessed and not set(self.system.timers) <= set(self.guessed)
 

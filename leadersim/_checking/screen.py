@@ -75,7 +75,7 @@ def _summary(found: Assessment, deployment: Deployment, measured: Measurement) -
     if isinstance(system, LeaseSystem) and system.has_standby:
         yield " ".join(_split_brain(deployment, system, measured))
     is_alone = isinstance(system, LeaseSystem) and not system.has_standby
-    if measured.tolerance and deployment.is_whole and not is_alone:
+    if measured.tolerance and not is_alone:
         yield " ".join(_machine_failures(deployment, measured.tolerance))
 
 

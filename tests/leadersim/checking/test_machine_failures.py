@@ -119,3 +119,19 @@ def test_a_requirement_on_a_guessed_size_is_inconclusive(run: Run) -> None:
         3,
         ["requirement-rests-on-guess"],
     )
+
+
+def test_the_number_is_unknown_if_only_some_members_are_simulated(run: Run) -> None:
+    """Of 17 voters, 8 may fail, but only 7 of the 15 that are simulated."""
+    Path("etcd.conf.yml").write_text("election-timeout: 1000")
+    code, text, _ = run("etcd.conf.yml", "--members=17", "--require=machine_failures.at_once >= 8", "--json")
+
+    assert (code, [each["code"] for each in json.loads(text)["findings"]]) == (3, ["requirement-undecided"])
+
+
+def test_a_size_without_a_failover_fails_no_requirement_if_it_is_a_guess(run: Run) -> None:
+    Path("compose.yml").write_text("services: {vault: {image: vault, volumes: ['./vault.hcl:/vault.hcl']}}")
+    Path("vault.hcl").write_text('storage "raft" {\n  path = "data"\n}\n')
+    required = (".", "--require=failover_time.p50 < 60s")
+
+    assert (run(*required)[0], run(*required, "--members=1")[0]) == (3, 1)
