@@ -216,11 +216,11 @@ class Check:
 
     def _snippet(self, is_complete: bool) -> str:
         """Return the lines for the project file that answer all findings, or those of elections that fail."""
+        failing = [each for each in self.findings if each.verdict != "pass"]
         wanted = [
             (election, finding.missing)
             for election in self._files.elections
-            if is_complete
-            or any(each.verdict != "pass" for each in election.reported if each in self.findings)
+            if is_complete or any(each in failing for each in election.reported)
             for finding in election.reported
             if finding.missing
         ]

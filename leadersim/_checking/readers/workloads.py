@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import cached_property
 
 from leadersim._checking.readers.documents import ConfigDocument, ConfigNode
 
@@ -33,7 +34,7 @@ def _may_share_namespace(one: ConfigNode, other: ConfigNode) -> bool:
     return len({one["namespace"].text, other["namespace"].text} - {""}) < 2
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(frozen=True, eq=False)
 class KubernetesWorkload:
     """An object, such as a Deployment, with the specification of its pods."""
 
@@ -65,7 +66,7 @@ class KubernetesWorkload:
         """The smallest number of pods, if it is written."""
         return self.autoscaler["minReplicas"] or self.owner["spec"]["replicas"]
 
-    @property
+    @cached_property
     def services(self) -> list[str]:
         """The names of the Services that lead to its pods. One of its own name may be in another file."""
         spec = self.owner["spec"]
