@@ -816,8 +816,8 @@ workload-skipped:
   title: skipped workloads
   one: "This is not checked: {reason}."
   about: >-
-    A workload may elect a leader, but the files do not show how. Pass its rendered manifest, or state its
-    timers or `skip: true` in the project file.
+    A workload, script or other file shows signs of an election, but not how it is configured. Pass the rendered
+    file, or state a controller's timers or `skip: true` in the project file.
 cluster-paused:
   severity: warning
   title: a paused cluster
@@ -1091,9 +1091,8 @@ guessed-timers:
     The files do not give {keys:and}, so the usual values are guessed. State the real ones in the project
     file.
   about: >-
-    Most controllers set their timers in code. The
-    real failover can take several times as long as with the usual values. In Go, search for LeaseDuration;
-    a manager of controller-runtime without it has 15s, 10s and 2s.
+    Most controllers set their timers in code. The real failover can take several times as long as with the usual
+    values. In Go, search for LeaseDuration; a manager of controller-runtime without it has 15s, 10s and 2s.
 absent-voters:
   severity: warning
   title: voters that do not run

@@ -21,7 +21,6 @@ from leadersim._checking.systems.base import (
     MACHINE_FIGURES,
     TIMES,
     Alternative,
-    FaultCase,
     FigureName,
     System,
 )
@@ -207,24 +206,21 @@ def assess(
                 _compare(runner, each, _counterpart(each, linted, earlier))
 
 
-def _plan(system: System, detail: Detail) -> tuple[list[FigureName], list[FaultCase], list[LimitKey]]:
-    """Return the figures, the further cases and the further limits that a screen shows."""
+def _plan(system: System, detail: Detail) -> tuple[list[FigureName], list[LimitKey]]:
+    """Return the figures and the further limits that a screen shows."""
     if detail == "findings":
-        return [], [], []
+        return [], []
     limits = [(fault, kind) for fault in system.faults for kind in system.limit_kinds(fault)]
     if detail == "full":
-        return system.figure_names(), system.cases(), limits
+        return system.figure_names(), limits
     main = (
         *system.failover_figures,
         *system.concerns,
         FigureName("no_split_brain", "pause"),
         *MACHINE_FIGURES,
     )
-    return (
-        [name for name in main if name in system.figure_names()],
-        [],
-        [limit for limit in limits if limit == ("pause", "stale")],
-    )
+    names = [name for name in main if name in system.figure_names()]
+    return names, [limit for limit in limits if limit == ("pause", "stale")]
 
 
 def _verdicts(requirements: Iterable[Requirement], measured: Measurement) -> dict[Requirement, bool]:
@@ -233,7 +229,8 @@ def _verdicts(requirements: Iterable[Requirement], measured: Measurement) -> dic
 
 def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment, has_screen: bool) -> None:
     system, required = deployment.system, figures_of(found.pending)
-    names, cases, limits = _plan(system, found.detail)
+    names, limits = _plan(system, found.detail)
+    cases = system.cases() if found.detail == "full" else []
     on_screen = {name: () for name in names if not deployment.is_unknown(name)}
     wanted = on_screen | figures_of([*found.pending, *found.on_guesses])
     limits = [limit for limit in limits if not deployment.is_unknown(FigureName("survives", limit[0]))]

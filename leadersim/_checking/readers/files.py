@@ -113,13 +113,8 @@ class InputFile:
     @cached_property
     def is_script(self) -> bool:
         """Whether it is code that was found in a directory, and so is not read."""
-        # In a configuration, a first line with `#!` is a comment.
-        has_shebang = self._content.startswith("#!") and self.path.suffix not in (
-            ".yaml",
-            ".yml",
-            ".hcl",
-            ".cfg",
-        )
+        is_configuration = self.path.suffix in (".yaml", ".yml", ".hcl", ".cfg")  # in which `#!` is a comment
+        has_shebang = self._content.startswith("#!") and not is_configuration
         return not self.is_named and (has_shebang or bool(_SCRIPT.fullmatch(self.path.name)))
 
     @property

@@ -248,9 +248,8 @@ def _consul_server(
     if address := _last(documents, "advertise_addr") or _last(documents, "bind_addr"):
         draft.addresses = hosts_in(address.node)
     alone = _last(documents, "bootstrap")
-    if (
-        alone and value_of(alone, "flag") and expected and (expected.node.count or 0) > 1
-    ):  # agent/config/builder.go
+    expects_others = expected and (expected.node.count or 0) > 1
+    if alone and value_of(alone, "flag") and expects_others:  # agent/config/builder.go
         draft.refuse(
             "invalid", "bootstrap and bootstrap_expect exclude each other; remove bootstrap", alone.location
         )

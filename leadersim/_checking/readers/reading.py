@@ -152,7 +152,7 @@ def _elections(matches: Matches, project: Project, options: Options) -> Iterator
             if each.code != "entry-overridden" or (each.location, each.fields["key"]) not in used
         ]
         if election in seen:  # several overlays may leave a base as it is
-            seen[seen.index(election)].paths += election.paths
+            seen[seen.index(election)].paths.extend(election.paths)  # the list of the one that was yielded
         else:
             seen.append(election)
             notes = [f"this is what {draft.document.overlay} builds"] if draft.document.overlay else []
@@ -250,7 +250,9 @@ def _not_used(file: InputFile, useful: set[str], matches: Matches, is_required: 
     elif file.errors:
         location, reason = file.errors[0].args
     elif file.name not in useful:
-        code, reason = code if is_required else "file-without-election", _nothing_in(file, matches)
+        reason = _nothing_in(file, matches)
+        if not is_required:
+            code = "file-without-election"
     else:
         return None
     return FileFinding(code, {"reason": f"{reason}."}, location=location)

@@ -27,6 +27,7 @@ _IMAGES = {
 }
 _IN_SCRIPT = "this script may configure an election; pass the file that it writes, or name the script"
 _NOT_UNDERSTOOD = "this has settings of an election in a form that is not read; pass the file that results"
+_NOT_CONFIGURED = "this runs an image of {}, but its election is not configured in the files beside it"
 _RELEASES = ("HelmRelease", "HelmChart", "HelmChartConfig", "Application", "ApplicationSet")
 """The resources with which Flux, k3s and Argo CD install charts."""
 
@@ -62,17 +63,13 @@ def _may_hide_election(broken: InputFile) -> bool:
 
 def servers(processes: Iterable[ConfiguredProcess], drafts: list[Draft]) -> Iterator[Draft]:
     """Yield a draft for the first container of each product of which the deployment shows no election."""
-    missing = [system for system in _IMAGES if all(draft.system != system for draft in drafts)]
-    for system in missing:
-        hosts = (each for each in processes if not (each.workload and each.workload.is_job))
-        named = (
-            each for each in hosts if re.fullmatch(_IMAGES[system], re.split("[:@]", basename(each.image))[0])
-        )
-        if process := next(named, None):
-            reason = (
-                f"this runs an image of {system}, but its election is not configured in the files beside it"
-            )
-            yield Draft.of("", process).refuse("skipped", reason)
+    seen = {draft.system for draft in drafts}
+    for process in (each for each in processes if not (each.workload and each.workload.is_job)):
+        image = re.split("[:@]", basename(process.image))[0]
+        for system, pattern in _IMAGES.items():
+            if system not in seen and re.fullmatch(pattern, image):
+                seen.add(system)
+                yield Draft.of("", process).refuse("skipped", _NOT_CONFIGURED.format(system))
 
 
 def _lack(reference: ConfigNode) -> str:

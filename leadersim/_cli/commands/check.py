@@ -56,7 +56,10 @@ def _duration(text: str) -> int:
     "--before", metavar="FILE", multiple=True, help="Compare with this earlier file. May be repeated."
 )
 @click.option(
-    "--members", type=click.IntRange(1, 1000), metavar="N", help="Number of replicas or voting servers."
+    "--members",
+    type=click.IntRange(1, 1000),
+    metavar="N",
+    help="Number of replicas or voting servers that run, if the files do not say.",
 )
 @click.option("--rtt", type=_duration, metavar="TIME", help="Round-trip time between nodes. Default: 1ms.")
 @click.option("--fsync", type=_duration, metavar="TIME", help="99th percentile of fsync times. Default: 8ms.")
