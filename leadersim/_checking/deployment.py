@@ -17,6 +17,7 @@ from leadersim._checking.election import (
     translated,
 )
 from leadersim._checking.systems.base import LIMITS, MACHINE_FAILURES, PERIODS_MAX, FigureName, System
+from leadersim._checking.systems.coordination import OF_ENSEMBLE
 from leadersim._checking.systems.database import DatabaseSystem
 from leadersim._checking.systems.kubernetes import Kubernetes
 from leadersim._checking.systems.registry import system_of
@@ -25,8 +26,6 @@ from protocols.api import Remark
 from sim.errors import ScenarioError
 
 MEMBERS_MAX = 15
-_OF_SOME_SERVERS = ("zone_partition", "coordinator_failover")
-"""The faults whose outcome depends on how many servers the coordinator has."""
 _BEHIND_MACHINE_FAILURES = ("members", "replicas", "servers", "shared_machines", "min_replicas_to_write")
 """The keys that can be guessed, and decide how many machines may fail."""
 
@@ -78,9 +77,7 @@ class Deployment:
             keys.update(_BEHIND_MACHINE_FAILURES)
         if not all(figure.group in LIMITS for figure in figures):
             keys.add("members")  # with too few, there is no failover at all
-        if FigureName("outage", "any") in figures or any(
-            each.subject in _OF_SOME_SERVERS for each in figures
-        ):
+        if FigureName("outage", "any") in figures or any(each.subject in OF_ENSEMBLE for each in figures):
             keys.add("servers")
         return tuple(key for key in self.guessed if key in keys)
 

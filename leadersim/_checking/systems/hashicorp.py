@@ -98,7 +98,8 @@ class VaultOnConsul(LeaseSystem):
         machine fails its health check sooner. Clock drift is left out, because the holder has no deadline.
         The election among Consul's servers is checked from their own file.
         """
-        return self.faults_named("process_killed", *OF_LEADER, *OF_ENSEMBLE, *OF_COORDINATOR)
+        partial = OF_ENSEMBLE if self.servers >= 3 else ()  # fewer have no minority, and no failover
+        return self.faults_named("process_killed", *OF_LEADER, *partial, *OF_COORDINATOR)
 
     @property
     def failing_nodes(self) -> tuple[tuple[str, ...], tuple[str, ...]]:

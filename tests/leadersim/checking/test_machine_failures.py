@@ -135,3 +135,10 @@ def test_a_size_without_a_failover_fails_no_requirement_if_it_is_a_guess(run: Ru
     required = (".", "--require=failover_time.p50 < 60s")
 
     assert (run(*required)[0], run(*required, "--members=1")[0]) == (3, 1)
+
+
+@pytest.mark.parametrize(("servers", "has_minority"), [(1, False), (2, False), (3, True)])
+def test_vault_is_partitioned_with_a_minority_only_if_consul_has_one(
+    servers: int, has_minority: bool
+) -> None:
+    assert ("zone_partition" in replace(VAULT, servers=servers).faults) == has_minority
