@@ -689,7 +689,7 @@ file-without-election:
 election-disappeared:
   severity: error
   title: elections that have disappeared
-  one: The election {name} ({system}) is no longer found in {file}.
+  one: The election {name} is no longer found in {file}.
   about: >-
     The inventory lists an election that the files no longer have. It was deleted or excluded, or the setting that
     showed it is gone. If that is intended, run the check with --write-inventory.
@@ -705,8 +705,9 @@ election-shrank:
   title: elections that have shrunk
   one: The number of {key} in {file} has fallen from {before} to {now}.
   about: >-
-    Fewer members, replicas or servers of the coordinator than in the inventory may tolerate fewer failures. If
-    that is intended, run the check with --write-inventory.
+    Fewer members, replicas or servers of the coordinator than in the inventory may tolerate fewer failures. The
+    definitions are the files or containers that configure a member; they count even if the list of peers is
+    unchanged. If that is intended, run the check with --write-inventory.
 size-no-longer-known:
   severity: error
   title: sizes that the files no longer give
@@ -996,6 +997,13 @@ no-spare-voter:
   about: >-
     A voter that does not run counts as one that has failed, so the next failure leaves no quorum. Sentinel
     forgets other sentinels only on `SENTINEL RESET`.
+no-candidate:
+  severity: error
+  title: no standby that may be promoted
+  one: No standby may be promoted, so there is no failover. Allow that for one of them, or add another.
+  about: >-
+    Patroni never promotes a member with the tag `nofailover` or a `failover_priority` of 0, and Sentinel none with
+    a `replica-priority` of 0. If that standby only serves reads or backups, ignore this code in the project file.
 two-voters:
   severity: error
   title: two voters
@@ -1093,6 +1101,11 @@ guessed-timers:
   about: >-
     Most controllers set their timers in code. The real failover can take several times as long as with the usual
     values. In Go, search for LeaseDuration; a manager of controller-runtime without it has 15s, 10s and 2s.
+guessed-size:
+  severity: detail
+  title: guessed sizes
+  one: The files do not give the number of {keys:or}. State what is guessed in the project file.
+  about: No rule and no inventory can tell that a number is too small while it is a guess.
 absent-voters:
   severity: warning
   title: voters that do not run

@@ -64,10 +64,11 @@ class Deployment:
 
     @property
     def is_whole(self) -> bool:
-        """Whether `system` has exactly the members that run, so that it shows how many of them may fail."""
+        """Whether `system` has exactly the members that run and may lead, as counting failures needs."""
         election = self.election
         is_capped = any(count.number > MEMBERS_MAX for count in election.numbers.values())
-        return not (is_capped or election.size.absent or (election.servers and election.servers.absent))
+        has_absent = election.size.absent or (election.servers and election.servers.absent)
+        return not (is_capped or has_absent or election.barred)
 
     def guesses_behind(self, *figures: FigureName) -> tuple[str, ...]:
         """Return the guessed keys on which some figures depend."""
@@ -176,6 +177,8 @@ def _validated(deployment: Deployment) -> Deployment:
     for size, whose in ((election.size, "its"), (election.servers, "its coordinator's")):
         if size and size.absent:
             return replace(deployment, skip_reason=f"some of {whose} voters do not run; start or remove them")
+    if election.has_no_candidate:
+        return replace(deployment, skip_reason="no standby may be promoted")
     if not system.can_fail_over:
         return deployment
     if lack := system.unavailable():

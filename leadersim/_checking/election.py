@@ -268,6 +268,8 @@ class ConfiguredElection:
         only_timer: The key of the timer to which the program keeps the others in proportion, if it does.
         is_lease_fixed: Whether the program is known to have no setting for its lease duration.
         qualified_name: `path:name`, if an election of another system or status has the same name.
+        barred: How many of the database servers are known never to be promoted.
+        definitions: How many files or containers configure a member. It is 0 for a file that was skipped.
         paths: The kustomizations that build it, or else its file, as the project file writes them.
     """
 
@@ -286,6 +288,8 @@ class ConfiguredElection:
     findings: list[FileFinding] = field(default_factory=list)
     options: Options = Options()
     qualified_name: str = ""
+    barred: int = 0
+    definitions: int = 0
     paths: list[str] = field(default_factory=list, compare=False)
     only_timer: str = ""
     is_lease_fixed: bool = False
@@ -324,6 +328,13 @@ class ConfiguredElection:
     def is_replicated(self) -> bool:
         """Whether the files or the options show several members, even if they do not show how many."""
         return self.size.running.number > 1 and any(each.number > 1 for each in self.counts)
+
+    @property
+    def has_no_candidate(self) -> bool:
+        """Whether there are standbys, but at most one of all database servers may be promoted."""
+        count = self.numbers.get("replicas", self.size.running)
+        servers = count.number + 1 if self.system == "sentinel" else count.number
+        return not count.is_guess and servers > 1 and servers - self.barred <= 1
 
     @property
     def numbers(self) -> dict[str, Count]:

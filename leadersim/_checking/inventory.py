@@ -39,7 +39,8 @@ class Entry(BaseModel):
         system: The product, if it is known.
         status: Only an election that is `ok` was checked.
         reason: Why it was not checked. It is for the reader, and is not compared.
-        counts: The numbers of running members, replicas and coordinator's servers that the files give.
+        counts: The numbers of running members, replicas and coordinator's servers that the files give, and
+            that of the files or containers that define a member.
         settings: The timers and other settings, as the project file would write them.
         guessed: The counts and settings that the files do not give.
         findings: The codes of the accepted findings, each as often as it occurs.
@@ -194,6 +195,9 @@ def _present(files: ParsedFiles, found: Iterable[Assessment]) -> list[_Present]:
         settings = each.deployment.settings if each.deployment else {}
         counts = election.numbers | {"members": election.size.running}
         counts.pop("shared_machines", None)  # of which fewer are no loss
+        numbers = {key: count.number for key, count in counts.items() if not count.is_guess}
+        if election.definitions:
+            numbers["definitions"] = election.definitions
         for path in election.paths:
             entry = Entry(
                 file=path,
@@ -201,7 +205,7 @@ def _present(files: ParsedFiles, found: Iterable[Assessment]) -> list[_Present]:
                 system=election.system,
                 status=election.status,
                 reason="" if each.deployment else election.findings[0].text,
-                counts={key: count.number for key, count in counts.items() if not count.is_guess},
+                counts=numbers,
                 settings={key: written(key, setting).strip('"') for key, setting in sorted(settings.items())},
                 guessed=sorted(each.deployment.guessed if each.deployment else ()),
                 findings=_codes(findings),
@@ -260,10 +264,10 @@ def _pairs(entries: list[Entry], present: list[_Present]) -> list[tuple[Entry | 
 
 def _losses(old: Entry, new: _Present | None, inventory: Location) -> Iterator[FileFinding]:
     """Yield a finding if an election has disappeared, can no longer be checked, or has shrunk."""
-    if not old.system or old.status == "disabled":  # it was not known to be an election
+    if not old.counts or old.status == "disabled":  # it was not known to be an election
         return
     if new is None:
-        fields = {"system": old.system, "name": old.name, "file": old.file}
+        fields = {"name": old.name, "file": old.file}
         yield FileFinding("election-disappeared", fields, location=inventory)
         return
     entry = new.entry
@@ -277,6 +281,7 @@ def _losses(old: Entry, new: _Present | None, inventory: Location) -> Iterator[F
             code = "size-no-longer-known" if now is None else "election-shrank"
             counts = {"file": entry.file, "key": key, "before": before, "now": now}
             yield FileFinding(code, counts, location=new.location, election=entry.name)
+            return
 
 
 def _gained(old: Entry | None, new: _Present) -> list[FileFinding]:

@@ -27,12 +27,16 @@ def lint(deployment: Deployment) -> list[FileFinding]:
 
 
 def _not_simulated(deployment: Deployment) -> Iterator[FileFinding]:
-    if deployment.skip_reason and not deployment.election.size.absent:  # which `_voters` reports
+    if deployment.election.has_no_candidate:
+        yield deployment.finding("no-candidate")
+    elif deployment.skip_reason and not deployment.election.size.absent:  # which `_voters` reports
         yield deployment.finding("not-simulated", reason=deployment.skip_reason)
 
 
 def _guesses(deployment: Deployment) -> Iterator[FileFinding]:
-    """Report guessed timers. Other guesses are named beside the figures that rest on them."""
+    """Report guessed timers and sizes. Other guesses are named beside the figures that rest on them."""
+    if sizes := [key for key in deployment.guessed if key in ("members", "replicas", "servers")]:
+        yield deployment.finding("guessed-size", keys=sizes, missing=tuple(sizes))
     if timers := [key for key in deployment.guessed if key in deployment.system.timers]:
         yield deployment.finding("guessed-timers", keys=timers, missing=deployment.guessed)
 

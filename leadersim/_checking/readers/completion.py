@@ -36,9 +36,7 @@ def clusters(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -> lis
         elif (first.values, first.status) != (draft.values, draft.status):
             first.refusals.clear()
             first.refuse("unresolved", "a script starts it in several ways; write one plain command")
-    firsts = [members[0] for members in found.values()]
-    for members in found.values():
-        count_processes(members, firsts, processes)
+    count_processes(list(found.values()), processes)
     link(list(found.values()), processes)
     return list(found.values())
 
@@ -82,6 +80,8 @@ def completed(
         ConfiguredElection(**{each.name: getattr(draft, each.name) for each in fields(ConfiguredElection)}),
         name=first.name,
         location=first.location,
+        barred=draft.barred if first.system == "sentinel" else sum(each.barred for each in members),
+        definitions=len(members) if first.system or first.process else 0,
         paths=first.selectors[:1],
         findings=[replace(each, election=first.name) for each in draft.findings],
         options=joined(top, *(statement.facts.options for statement in statements), given),
@@ -117,6 +117,13 @@ def _state_counts(draft: Draft, statements: list[Statement], given: Options) -> 
         if stated is None or key not in draft.numbers:
             continue
         used = draft.numbers[key]
+        # The files of several members show that many. Only the project file can say that some are unused.
+        shown = next(
+            (each for each in counts if each.source == "guess" and each.number > stated.number), None
+        )
+        if shown and used.is_guess and not stated.location:
+            _report_overridden(draft, key, stated, shown)
+            continue
         counts.append(stated)
         # Fewer voters may run than the files list. That is a mistake in the cluster, which the rules report.
         if key == "members":

@@ -42,13 +42,15 @@ _CONFIGURATION = re.compile(
     r"(?s).*\.(ya?ml|json|hcl|conf|cfg|env|service|properties|j2|tpl|tmpl|template|erb|dynamic(\.\w+)?)"
     r"|[a-z][\w-]*|Procfile|Kustomization"
 )
-_SCRIPT = re.compile(r"(?s).*\.(sh|bash|tf|nomad|jinja2?|ctmpl)|(Docker|Container|Vagrant)file.*")
+_SCRIPT = re.compile(
+    r"(?s).*\.(sh|bash|tf|nomad|jinja2?|ctmpl|pp|rb|sls|nix|jsonnet)|(Docker|Container|Vagrant)file.*"
+)
 """The files that are only searched for signs of an election, unless they are named."""
 _SIGNS = {
     "etcd": r"initial[_-]cluster\b(?!-)",
     "zookeeper": r"ticktime|zoo_servers",
     "consul": r"bootstrap.expect|raft_multiplier",
-    "vault": r"storage\W+(raft|consul)\b",
+    "vault": r"(storage|backend)\W+(raft|consul)\b",
     "patroni": r"loop_wait|patroni_scope",
     "sentinel": r"sentinel monitor",
     "kubernetes": r"--(enable-)?leader-elect",

@@ -137,13 +137,15 @@ def _vault(document: ConfigDocument) -> Iterator[Draft]:
     key, kind = written[0]
     block = document.root.all(key, kind)[0]
     draft = Draft.of("vault", document, at=block.location)
-    owner = document.outer[0][1] if document.outer else ConfigNode()
-    if owner["kind"].text == "Vault" and owner["spec"]["size"]:  # the operator of Bank-Vaults
+    owner = next((node for _, node in document.outer if node["kind"].text == "Vault"), ConfigNode())
+    if owner["spec"]["size"]:  # the operator of Bank-Vaults
         draft.count(owner["spec"]["size"].count, "workload")
     else:
         draft.count(replicas(document.outer), "workload")
     if kind == "raft":
-        draft.count(len(block.all("retry_join")) or None, "minimum")
+        joined = len(block.all("retry_join"))
+        if joined:  # an even number suggests that a server lists only the others
+            draft.count(joined if joined % 2 else joined + 1, "minimum")
         yield _read(draft, [document], key, kind)
     elif kind == "consul":
         yield _vault_on_consul(draft, document, key)
@@ -156,6 +158,8 @@ def _vault(document: ConfigDocument) -> Iterator[Draft]:
 def _vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> Draft:
     """Read the options of the lock. The optional settings are those of Consul's servers."""
     draft.variant, draft.endpoints = "vault", hosts_in(*document.root.all(key, "consul", "address"))
+    draft.addresses = hosts_in(*(document.root.all("cluster_addr") or document.root.all("api_addr")))
+    draft.member_name = "".join(draft.addresses)
     draft.cluster = draft.members, key, document.owner, _folder(document)
     usual, template = lock.ConsulLockParameters(), _template(document)
     for name in ("session_ttl", "lock_wait_time"):

@@ -278,9 +278,11 @@ def _completed(
             "invalid" if isinstance(error, Rejected) else "unsupported", str(error), next(unread, None)
         )
     draft.notes += written.pop("notices")
+    tags = written.get("tags", {})
     for tag in ("nofailover", "nosync"):
-        if member and written.get("tags", {}).get(tag):
+        if member and tags.get(tag):
             draft.report("member-tagged", member["tags"][tag].location, tag=tag)
+    draft.barred = int(tags.get("nofailover", tags.get("failover_priority", 1) <= 0))
     draft.config = json.dumps(
         {key: value for key, value in written.items() if key not in STORES}, sort_keys=True
     )

@@ -26,19 +26,25 @@ _ENDPOINTS = re.compile(r"(PATRONI_)?(ETCD3?|ZOOKEEPER|CONSUL)_(HOSTS?|URL)")  #
 _LOCAL = re.compile(r"localhost|127\.[0-9.]+|0\.0\.0\.0|::1?")
 
 
-def count_processes(members: list[Draft], drafts: list[Draft], processes: list[ConfiguredProcess]) -> None:
-    """Give each member the processes and hosts of its cluster, and all that is said about their number.
+def count_processes(clusters: list[list[Draft]], processes: list[ConfiguredProcess]) -> None:
+    """Give each member the processes and hosts of its cluster, and all that is said about their number."""
+    clusters = [members for members in clusters if members[0].system != "kubernetes"]  # each is one workload
+    for members in clusters:
+        first = members[0]
+        first.counts = [count for member in members for count in member.counts]
+        first.addresses = [host for member in members for host in member.addresses]
+        first.peers = max((member.peers for member in members), key=lambda peers: len(_remote(peers)))
+        hosts = [each for each in processes if any(each.hosts(member.source) for member in members)]
+        # The file may be built into the image. Its list of peers then still leads to the containers.
+        hosts = hosts or [each for each in processes if _reached([each], first.peers)]
+        first.processes = [host for host in hosts if first.system in host.name] or hosts
+    for members in clusters:
+        _count(members, [first for first, *_ in clusters])
 
-    `drafts` has one member of each cluster of the deployment.
-    """
-    first = members[0]
-    if first.system == "kubernetes":  # each workload is an election of its own
-        return
-    hosts = [each for each in processes if any(each.hosts(member.source) for member in members)]
-    first.processes = hosts = [host for host in hosts if first.system in host.name] or hosts
-    first.counts = [count for member in members for count in member.counts]
-    first.addresses = [host for member in members for host in member.addresses]
-    first.peers = max((member.peers for member in members), key=lambda peers: len(_remote(peers)))
+
+def _count(members: list[Draft], drafts: list[Draft]) -> None:
+    """Count the processes of a cluster. `drafts` has one member of each cluster of the deployment."""
+    first, hosts = members[0], members[0].processes
     if len(names := {member.member_name for member in members} - {""}) > 1:
         first.count(len(names), "guess")
     number = running(hosts)
@@ -72,7 +78,10 @@ def _may_run_elsewhere(draft: Draft, number: int, drafts: list[Draft]) -> bool:
     if number == 1 and remote != reached:
         return True
     others = (each for each in drafts if each is not draft and each.system == draft.system)
-    return any(each.members in (draft.members, None) for each in others)
+    # One that runs the same peers is an alternative to this one, and does not complete it.
+    return any(
+        each.members in (draft.members, None) and not _reached(each.processes, reached) for each in others
+    )
 
 
 def _is_in_compose(draft: Draft) -> bool:
@@ -177,17 +186,17 @@ def shared_machines(draft: Draft, candidates: int, servers: int) -> Count:
     found = draft.shared_machines or (used and shared_pods(draft.processes, used.processes))
     if found:
         return Count(min(found.number, most), found.source)
-    if draft.variant in ("consul", "vault"):
-        return Count(0, "guess")  # the address is that of an agent, which every machine has
-    own, theirs = _remote(draft.addresses), _remote([*draft.peers, *draft.endpoints])
+    # The endpoint of Consul is an agent, which every machine has.
+    endpoints = [] if draft.variant in ("consul", "vault") else draft.endpoints
+    own, theirs = _remote(draft.addresses), _remote([*draft.peers, *endpoints])
     if used and not own & theirs:
-        theirs = _remote(used.peers) or theirs
+        theirs = _remote(used.peers) or _remote(used.addresses) or theirs
     both = own & theirs
     if len(theirs) >= servers:
         most = min(most, candidates - len(own - theirs))
     if len(both) >= most:
         return Count(min(len(both), candidates, servers), "peers")
-    is_beside = theirs and any(map(_LOCAL.fullmatch, draft.endpoints))
+    is_beside = theirs and any(map(_LOCAL.fullmatch, endpoints))
     return Count(most if both or is_beside else 0, "guess")
 
 

@@ -95,12 +95,12 @@ def _matches(files: dict[Path, InputFile], project: Project) -> tuple[Matches, s
         drafts += kubernetes.other_workloads(started, drafts)
         drafts += unread.resources(documents, [each for each in drafts if not each.is_latent])
         contributed.update(_contributions(drafts, documents, started))
-        drafts += unread.servers(started, drafts)
         for draft in drafts:
             if draft.document.skip_reason and not draft.is_latent:
                 draft.refusals, draft.verify = [], None
                 draft.refuse("skipped", draft.document.skip_reason)
         found += clusters(drafts, started)
+        found += ([draft] for draft in unread.servers(started, drafts))
         if not all(draft.is_latent for draft in drafts):
             # Any Kubernetes object may have contributed, as a role, a ConfigMap or a replica count.
             useful |= {each.location.file for each in documents if each.used or each.root["kind"]}

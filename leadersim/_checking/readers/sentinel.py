@@ -234,6 +234,7 @@ def _of_statements(
         draft = Draft.of("sentinel", document, name, lines[0][0].location)
         is_embedded = document.outer or document.syntax == "tree"
         draft.cluster = (master, document.owner, document.namespace, document.path) if is_embedded else master
+        draft.member_name = "" if is_embedded else document.path
         entries: dict[str, ConfigEntry] = {}
         for option, _, *arguments in lines:
             word = _normal(option.text)
@@ -380,6 +381,8 @@ def _read(
     _persistence(
         draft, server, replace(PERSISTENCE, value=defaults.get("persistence", 0)).as_guess(not servers)
     )
+    priority = server.get("replica-priority")
+    draft.barred = 1 if priority and priority.node.text == "0" else 0
     for name, stock in _NOT_SIMULATED.items():
         if name in server and server[name].node.text != stock:
             draft.report("setting-not-simulated", server[name].location, setting=name, value=stock)

@@ -18,16 +18,17 @@ from leadersim._checking.readers.processes import ConfiguredProcess, basename
 
 _IMAGES = {
     "etcd": "etcd",
-    "zookeeper": ".*zookeeper",
+    "zookeeper": "zookeeper",
     "consul": "consul",
     "nomad": "nomad",
     "vault": "vault|openbao",
-    "patroni": ".*patroni|spilo.*",
-    "sentinel": "(redis|valkey)-sentinel",
+    "patroni": "patroni|spilo.*",
+    "sentinel": "sentinel",
 }
+_IMAGE = "(.*[-_])?({})([-_](server|cluster|node))?"
 _IN_SCRIPT = "this script may configure an election; pass the file that it writes, or name the script"
 _NOT_UNDERSTOOD = "this has settings of an election in a form that is not read; pass the file that results"
-_NOT_CONFIGURED = "this runs an image of {}, but its election is not configured in the files beside it"
+_NOT_CONFIGURED = "this runs an image of {}, but no configuration of an election was found for it"
 _RELEASES = ("HelmRelease", "HelmChart", "HelmChartConfig", "Application", "ApplicationSet")
 """The resources with which Flux, k3s and Argo CD install charts."""
 
@@ -62,14 +63,16 @@ def _may_hide_election(broken: InputFile) -> bool:
 
 
 def servers(processes: Iterable[ConfiguredProcess], drafts: list[Draft]) -> Iterator[Draft]:
-    """Yield a draft for the first container of each product of which the deployment shows no election."""
-    seen = {draft.system for draft in drafts}
+    """Yield a draft for the first container of each product in each file that runs no election of it."""
+    seen = {(each.location.file, draft.system) for draft in drafts for each in (draft, *draft.processes)}
     for process in (each for each in processes if not (each.workload and each.workload.is_job)):
         image = re.split("[:@]", basename(process.image))[0]
-        for system, pattern in _IMAGES.items():
-            if system not in seen and re.fullmatch(pattern, image):
-                seen.add(system)
-                yield Draft.of("", process).refuse("skipped", _NOT_CONFIGURED.format(system))
+        for system, name in _IMAGES.items():
+            if (process.location.file, system) not in seen and re.fullmatch(_IMAGE.format(name), image):
+                seen.add((process.location.file, system))
+                draft = Draft.of("", process).refuse("skipped", _NOT_CONFIGURED.format(system))
+                draft.count(process.replicas, "workload")
+                yield draft
 
 
 def _lack(reference: ConfigNode) -> str:

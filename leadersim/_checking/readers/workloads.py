@@ -91,9 +91,12 @@ class KubernetesWorkload:
 
     @property
     def may_write_leases(self) -> bool:
-        """Whether a role of its service account names Leases, and allows to change them."""
+        """Whether a role of its service account allows to change Leases, or is named after an election."""
         return any(
-            "leases" in (resource.text for resource in rule["resources"].items)
+            (
+                "leader" in role["metadata"]["name"].text
+                or "leases" in (each.text for each in rule["resources"].items)
+            )
             and any(verb.text in ("update", "patch", "*") for verb in rule["verbs"].items)
             for role in self._roles()
             for rule in role["rules"].items

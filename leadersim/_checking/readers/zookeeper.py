@@ -96,7 +96,8 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
             _count(draft, _servers(files[document]))
             yield draft.refuse("unresolved", "this file lists only the servers; pass zoo.cfg too")
     for process in processes:
-        if process.runs(r"(cp-|start-)?zookeeper") and not process.files(static):
+        is_server = process.runs(r"(cp-|start-)?zookeeper") or "ZOO_MY_ID" in process.variables
+        if is_server and not process.files(static):
             yield _of_container(process)
     yield from filter(
         None, (_of_values(document, trail) for document in documents for trail in document.trails)

@@ -86,7 +86,7 @@ class Vault(Consul):
 class VaultOnConsul(LeaseSystem):
     """The servers of Vault with Consul storage. The active one holds a lock in the servers of Consul."""
 
-    title, protocol, coordinator, member_noun = "Vault on Consul", "consul-lock", "Consul", "server"
+    title, protocol, coordinator, member_noun = "Vault on Consul", "consul-lock", "Consul", "member"
     timers = ("session_ttl",)
     concerns = (FigureName("survives", "pause"), FigureName("survives", "partition"))
 

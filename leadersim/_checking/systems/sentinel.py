@@ -81,7 +81,8 @@ class RedisSentinel(DatabaseSystem):
 
     def runs(self, case: FaultCase) -> int:
         """Return enough runs for a p99 of the failover time, if that is affordable."""
-        if case.fault != "machine_dead":
+        # Without a spare sentinel, a run that loses one has no failover, and goes on to its end.
+        if case.fault != "machine_dead" or (self.shared_machines and not self.spare):
             return 5
         return 300 if self.timeout_ns <= 60 * SECOND else 30
 

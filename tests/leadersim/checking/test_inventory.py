@@ -46,6 +46,9 @@ def changed(files: dict[str, str | None]) -> tuple[str, list[str]]:
 ELECTS = deployment("--leader-elect", replicas=3)
 PROJECT = {
     "etcd/etcd.yml": etcd(5),
+    "pair/a.yml": etcd(9),
+    "pair/b.yml": etcd(9),
+    "db/compose.yml": "services:\n  db: {image: shop/patroni}",
     "test/etcd.yml": etcd(2),  # an error that is accepted
     "shop/a.yml": ELECTS,
     "chart/a.yml": "kind: EtcdCluster\nspec: {size: 3}",
@@ -58,6 +61,8 @@ LOSSES: dict[str, tuple[dict[str, str | None], list[str]]] = {
     "fewer voters": ({"etcd/etcd.yml": etcd(3)}, ["election-shrank"]),
     "fewer replicas": ({"shop/a.yml": deployment("--leader-elect", replicas=2)}, ["election-shrank"]),
     "moved and smaller": ({"shop/a.yml": None, "b.yml": deployment("--leader-elect")}, ["election-shrank"]),
+    "a member's file": ({"pair/b.yml": None}, ["election-shrank"]),
+    "a server that is skipped": ({"db/compose.yml": "services: {}"}, ["election-disappeared"]),
     "no peers": ({"etcd/etcd.yml": "election-timeout: 1000"}, ["size-no-longer-known"]),
     "a variable": (
         {"etcd/etcd.yml": etcd(5, "election-timeout: $T")},
@@ -104,7 +109,7 @@ def test_skips_and_guesses_are_listed() -> None:
     entries = {each["file"]: each for each in json.loads(Path(FILE_NAME).read_text())["entries"]}
     assert entries["chart/a.yml"]["status"] == "skipped"
     assert "lease_duration" in entries["shop/a.yml"]["guessed"]
-    assert entries["etcd/etcd.yml"]["counts"] == {"members": 5}
+    assert entries["etcd/etcd.yml"]["counts"] == {"members": 5, "definitions": 1}
     assert entries["etcd/etcd.yml"]["settings"]["election_timeout"] == "1s"
 
 

@@ -117,7 +117,7 @@ def test_a_requirement_on_a_guessed_size_is_inconclusive(run: Run) -> None:
 
     assert (code, [each["code"] for each in json.loads(text)["findings"]]) == (
         3,
-        ["requirement-rests-on-guess"],
+        ["guessed-size", "requirement-rests-on-guess"],
     )
 
 

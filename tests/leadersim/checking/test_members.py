@@ -40,7 +40,7 @@ def deployed(files: Files, system: str = "", **options: Any) -> Deployment:
 
 def codes(deployment: Deployment) -> list[str]:
     found = (each.code for each in deployment.election.findings + lint(deployment))
-    return [code for code in found if code not in ("guessed-timers", "not-simulated")]
+    return [code for code in found if code not in ("guessed-timers", "guessed-size", "not-simulated")]
 
 
 def compose(**services: dict[str, Any]) -> Files:
@@ -309,3 +309,61 @@ def test_a_sentinel_shares_the_pod_of_its_server() -> None:
     deployment = deployed({"a.yaml": workload("redis", 3, *containers)})
 
     assert deployment.election.shared_machines == Count(3, "workload")
+
+
+def test_a_guessed_size_is_listed_with_its_key() -> None:
+    (finding,) = lint(deployed({"etcd.yml": "election-timeout: 1000"}))
+    assert (finding.code, finding.severity, finding.missing) == ("guessed-size", "detail", ("members",))
+
+
+def test_an_alternative_compose_file_does_not_supply_missing_members() -> None:
+    services = {name: etcd(*"abc") for name in "abc"}
+    write({"other.yml": compose(**services)["compose.yml"]} | compose(a=services["a"], b=services["b"]))
+    assert [each.size.absent for each in read(["."]).elections] == [1, 0]
+
+
+def test_the_peers_lead_to_a_workload_whose_file_is_in_its_image() -> None:
+    servers = "".join(f"server.{n}=zk-{n}.zk.shop.svc:2888:3888\n" for n in range(3))
+    pods = workload("zk", 1, {"name": "main", "image": "shop/coordination"})
+    assert codes(
+        deployed({"zoo.cfg": f"tickTime=2000\ninitLimit=10\nsyncLimit=5\n{servers}", "zk.yaml": pods})
+    ) == ["too-few-voters"]
+
+
+def test_the_files_of_two_sentinels_suggest_two() -> None:
+    found = deployed({f"{port}.conf": f"port {port}\nsentinel monitor m 10.0.0.1 6379 1" for port in (1, 2)})
+    assert found.election.size.known == Count(2, "guess")
+
+
+@pytest.mark.parametrize("tag", ["nofailover: true", "failover_priority: 0"])
+@pytest.mark.parametrize(("members", "is_reported"), [(2, True), (3, False)])
+def test_a_standby_that_is_never_promoted(tag: str, members: int, is_reported: bool) -> None:
+    files = {"a.yml": patroni("e"), "b.yml": patroni("e", "b") + f"tags: {{{tag}}}"}
+    found = deployed(files, members=members)
+    assert ("no-candidate" in codes(found), found.is_whole) == (is_reported, False)
+
+
+@pytest.mark.parametrize(("replicas", "is_reported"), [(1, True), (2, False)])
+def test_a_replica_without_priority(replicas: int, is_reported: bool) -> None:
+    files = {"sentinel.conf": "sentinel monitor m 10.0.0.1 6379 2", "redis.conf": "save 60 1\nappendonly no\nreplica-priority 0"}
+    assert ("no-candidate" in codes(deployed(files, replicas=replicas))) == is_reported
+
+
+def test_an_option_below_the_number_of_member_files_is_reported() -> None:
+    assert codes(deployed({f"{name}.yml": patroni("e", name) for name in "abc"}, members=2)) == [
+        "option-overridden"
+    ]
+
+
+def test_vault_shares_the_machines_that_its_addresses_show() -> None:
+    files = {}
+    for host in ("10.0.0.1", "10.0.0.2", "10.0.0.3"):
+        files[f"v{host}.hcl"] = f'storage "consul" {{}}\napi_addr = "https://{host}:8200"'
+        files[f"c{host}.hcl"] = f'server = true\nbootstrap_expect = 3\nbind_addr = "{host}"'
+    shared = deployed(files, "vault").election.shared_machines
+    assert shared == Count(3, "peers")
+
+
+def test_vault_counts_itself_beside_four_servers_to_join() -> None:
+    others = "retry_join {}\n" * 4
+    assert deployed({"v.hcl": f'storage "raft" {{\n{others}}}'}).election.size.known == Count(5, "guess")

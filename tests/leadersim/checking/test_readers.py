@@ -112,7 +112,7 @@ EXPECTED = {
         "sentinel 5 2 4000 25000 (1) 0? 10000? 0?", "sentinel - 1 (30000) (180000) (1) 0? 10000? 0?",
     ],
     "vault-consul.json": ["vault - 25000 20000"],
-    "vault-raft.hcl": ["vault 2+ (5)"],
+    "vault-raft.hcl": ["vault 3+ (5)"],
     "zoo.cfg": ["zookeeper 3 1500 12 4 (3000) 45000"],
     "zoo.cfg.dynamic.200000004": ["zookeeper 4 unresolved"],
 }  # fmt: skip
