@@ -26,7 +26,7 @@ from sim.trace.records import BoundMeasured, Logged, ProcessRaised, ProcessWaiti
 
 ANOMALY_CODES = {anomaly_metric(anomaly): code for anomaly, code in CODE_OF_ANOMALY.items()}
 """The metrics that count anomalies, the most severe first, each with the code of its finding."""
-_STUCK = ("convergence", "lasting_split")
+_STUCK = ("convergence", "progress", "lasting_split")
 """The liveness properties that a hosted program violates by waiting forever."""
 _PAUSES = ("pause", "freeze")
 _BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
@@ -78,7 +78,7 @@ def _violations(metrics: Metrics) -> Iterator[Finding]:
 
 
 def _exceptions(facts: Facts) -> Iterator[Finding]:
-    """Yield a finding for each distinct exception that a hosted program did not catch."""
+    """Yield a finding for each distinct exception that a hosted program did not catch, or has reported."""
     distinct = group_by(facts.of(ProcessRaised), attrgetter("exception", "traceback"))
     for (exception, traceback), records in distinct.items():
         first = records[0]
@@ -86,9 +86,12 @@ def _exceptions(facts: Facts) -> Iterator[Finding]:
         fields = {"exception": exception, "node": first.node, "count": len(records), "message": message}
         if first.fatal:
             metric = VIOLATION_PREFIX + "uncaught_exception"
-            yield Finding("uncaught-exception", fields, metric=metric, detail=traceback)
+            code = "programming-error" if first.caught else "uncaught-exception"
+            yield Finding(code, fields, metric=metric, detail=traceback)
         else:
-            yield Finding("program-exited", fields, detail=traceback)
+            yield Finding(
+                "exception-reported" if first.caught else "program-exited", fields, detail=traceback
+            )
 
 
 def _anomalies(metrics: Metrics) -> Iterator[Finding]:

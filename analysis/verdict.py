@@ -33,7 +33,7 @@ _REVEALED_BY: dict[str, tuple[str, ...]] = {
     "stale_write": ("stale_writes",),
     "fencing": ("stale_writes",),
     "election_safety": ("same_term",),
-    "convergence": ("recovery_timeouts", "not_recovered"),
+    **dict.fromkeys(("convergence", "progress"), ("recovery_timeouts", "not_recovered")),
     **dict.fromkeys(sorted(LOST_STATE), ("lost_writes",)),
 }  # fmt: skip
 """For each property, the metrics that reveal its violation, in addition to the counts of violations."""
@@ -48,6 +48,7 @@ _NAMED_BY = {
     "fault-missed": ("detail.missed_faults",),
 }
 """The metrics that measure a finding. A condition on one of them takes the place of the finding's verdict."""
+_NO_RECOVERY = (VIOLATION_PREFIX + "convergence", VIOLATION_PREFIX + "progress")
 _IMPLIED_BY = {
     "same-term": (VIOLATION_PREFIX + "election_safety",),
     "lost-write": ("lost_write_period", *(VIOLATION_PREFIX + name for name in sorted(LOST_STATE))),
@@ -57,9 +58,9 @@ _IMPLIED_BY = {
         VIOLATION_PREFIX + "election_safety",
         VIOLATION_PREFIX + "exclusive_leadership",
     ),
-    "recovery-overdue": ("not_recovered", VIOLATION_PREFIX + "convergence"),
-    "not-recovered": ("recovery_timeouts", VIOLATION_PREFIX + "convergence"),
-    "no-leader": ("recovery_timeouts", VIOLATION_PREFIX + "convergence"),
+    "recovery-overdue": ("not_recovered", *_NO_RECOVERY),
+    "not-recovered": ("recovery_timeouts", *_NO_RECOVERY),
+    "no-leader": ("recovery_timeouts", *_NO_RECOVERY),
     "liveness-not-checked": ("not_recovered",),  # `liveness:` may be there to show that there is no recovery
 }
 """Further metrics that allow a finding, if a condition demands that they are above zero."""

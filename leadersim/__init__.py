@@ -86,6 +86,7 @@ if TYPE_CHECKING:
     from leadersim.config import Scenario as Scenario
     from sim.hosted import leading as leading
     from sim.hosted import node as node
+    from sim.hosted import report_exception as report_exception
     from sim.hosted import servers as servers
     from sim.hosted import service as service
     from sim.hosted import synchronous as synchronous
@@ -135,7 +136,7 @@ _EXPORTS = {
         "runs",
         "failover_phases",
     ),
-    "leadersim._sim.hosted": ("service", "leading", "node", "servers", "synchronous"),
+    "leadersim._sim.hosted": ("service", "leading", "node", "report_exception", "servers", "synchronous"),
 }
 _HOMES = {name: module for module, names in _EXPORTS.items() for name in names}
 _SUBMODULES = ("config", "errors", "examples", "faults", "plots", "protocol", "testing")

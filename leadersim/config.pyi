@@ -609,7 +609,7 @@ class Initial(_Initial):
         """
 
 class Liveness(_Liveness):
-    def __init__(self, *, within: str, heal_at: str, settle: str | None = None, steady: str | None = None, crash: _triggerNodes | None = None, isolate: _triggerNodes | None = None) -> None:
+    def __init__(self, *, within: str, heal_at: str, settle: str | None = None, steady: str | None = None, crash: _triggerNodes | None = None, isolate: _triggerNodes | None = None, each_must_lead: bool | None = None) -> None:
         r"""A liveness check: all faults are healed, every process runs, and a leader must serve by a deadline.
 
         Args:
@@ -619,6 +619,7 @@ class Liveness(_Liveness):
             steady: after the deadline, how long the same leader must lead without interruption
             crash: nodes that are down during the check, such as minority
             isolate: nodes that are isolated during the check, such as leader
+            each_must_lead: kill each contender once it leads, and require that all have led by the deadline; the run then ends
         """
 
 class MustTolerate(_MustTolerate):
@@ -658,7 +659,7 @@ class Nodes(_Nodes):
         """
 
 class Trigger(_Trigger):
-    def __init__(self, *, event: Literal['leader_elected', 'leader_lost', 'leader_serves', 'service_leader_elected', 'service_leader_lost', 'crashed', 'restarted', 'paused', 'resumed', 'saving', 'saved', 'received', 'campaigned', 'vote_granted', 'vote_refused', 'acquiring', 'leader_known', 'term_seen', 'followed_by_quorum', 'appended', 'truncated', 'acknowledged', 'committed', 'applied', 'restored', 'membership', 'written', 'session_granted', 'session_opened', 'session_closed', 'znode_created', 'znode_removed', 'session_renewed', 'session_inherited', 'session_expired', 'condition_broken'], node: _triggerNodes | None = None, term: int | str | None = None, nth: int | None = None, record: str | None = None, message: str | None = None, lasting: str | None = None) -> None:
+    def __init__(self, *, event: Literal['leader_elected', 'leader_lost', 'leader_serves', 'service_leader_elected', 'service_leader_lost', 'crashed', 'restarted', 'paused', 'resumed', 'saving', 'saved', 'received', 'request_sent', 'campaigned', 'vote_granted', 'vote_refused', 'acquiring', 'leader_known', 'term_seen', 'followed_by_quorum', 'appended', 'truncated', 'acknowledged', 'committed', 'applied', 'restored', 'membership', 'written', 'session_granted', 'session_opened', 'session_closed', 'znode_created', 'znode_removed', 'session_renewed', 'session_inherited', 'session_expired', 'condition_broken'], node: _triggerNodes | None = None, term: int | str | None = None, nth: int | None = None, record: str | None = None, message: str | None = None, request: str | None = None, lasting: str | None = None) -> None:
         r"""An event in the run. Only events that match every given key count.
 
         Args:
@@ -668,6 +669,7 @@ class Trigger(_Trigger):
             nth: trigger on every nth matching event
             record: with saving and saved: only this record type, such as hard_state
             message: with received: only this message type, such as request_vote
+            request: with request_sent: only requests that begin like this, where * stands for any text
             lasting: with leader_elected and leader_serves: trigger once the node has led for this long
         """
 

@@ -26,6 +26,7 @@ from sim.faults.base import ActiveFault, Fault
 from sim.faults.disk_and_clock import ClockFault, DiskFault
 from sim.faults.network import Bridge, Cut, Degrade, Flap, Heal, Isolate, Partition, ResetConnections, Ring
 from sim.faults.process import Crash, Freeze, Pause, PowerOff, Restart, Slow, Stop
+from sim.faults.requests import Lose
 from sim.schema.base import Duration, PositiveDuration
 from sim.schema.selectors import Targets
 
@@ -44,6 +45,7 @@ __all__ = [
     "Freeze",
     "Heal",
     "Isolate",
+    "Lose",
     "Members",
     "Partition",
     "Pause",

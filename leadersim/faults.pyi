@@ -26,11 +26,12 @@ from sim.faults.process import PowerOff as _PowerOff
 from sim.faults.process import Restart as _Restart
 from sim.faults.process import Slow as _Slow
 from sim.faults.process import Stop as _Stop
+from sim.faults.requests import Lose as _Lose
 from sim.schema.base import Duration as Duration
 from sim.schema.base import PositiveDuration as PositiveDuration
 from sim.schema.selectors import Targets as Targets
 
-__all__ = ["ActiveFault", "Bridge", "Campaign", "ClockFault", "Crash", "Cut", "Degrade", "DiskFault", "Duration", "Fault", "Flap", "Freeze", "Heal", "Isolate", "Members", "Partition", "Pause", "PositiveDuration", "PowerOff", "ResetConnections", "Restart", "Ring", "Slow", "Stop", "Targets", "Transfer"]
+__all__ = ["ActiveFault", "Bridge", "Campaign", "ClockFault", "Crash", "Cut", "Degrade", "DiskFault", "Duration", "Fault", "Flap", "Freeze", "Heal", "Isolate", "Lose", "Members", "Partition", "Pause", "PositiveDuration", "PowerOff", "ResetConnections", "Restart", "Ring", "Slow", "Stop", "Targets", "Transfer"]
 
 _nodes: TypeAlias = Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'each contender', 'each server', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'that node', 'contenders', 'servers', 'clients', 'resources'] | str | Sequence[Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'each contender', 'each server', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'that node', 'contenders', 'servers', 'clients', 'resources'] | str]
 _faultRate: TypeAlias = str | Literal['machine-fails', 'rack-fails', 'rack-loses-packets', 'network-maintenance']
@@ -541,4 +542,26 @@ class Stop(_Stop):
             restart_after: time until the process restarts (default: it stays down)
             grace_period: time until a process that has not exited is killed
             process: the only program to hit, if a node runs several, such as patroni (default: all)
+        """
+
+class Lose(_Lose):
+    def __init__(self, lose: Literal['request', 'reply'], *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, isolate_for: str | None = None) -> None:
+        r"""Lose one request of a service, or its reply, by resetting its connection at both ends. The trigger `request_sent` selects the request. The program sees the same reset in both cases, so it cannot know whether the server has executed the request.
+
+        Args:
+            lose: request: it never reaches the server; reply: the server executes it, and answers in vain
+            at: once, at this time; with a range such as 20s..25s, each run draws the time
+            every: periodically, with this period
+            first: with `every`: the time of the first occurrence (default: one period)
+            jitter: with `every` or `when`: the maximum random delay of each occurrence
+            rate: at random, at this mean rate (a Poisson process)
+            seen: at random, at an observed rate, such as 4 in 18 months
+            from_: with `rate` or `seen`: the earliest time (default 0s)
+            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            when: when an event occurs
+            delay: with `when`: the time from the event to the fault
+            times: with `when`: the maximum number of occurrences (default 1)
+            stream: the number of its random stream (default: its index in the list)
+            description: your own name for the fault, which results then use
+            isolate_for: after the reset, the sender reaches no other node for this long
         """

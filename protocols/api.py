@@ -814,6 +814,7 @@ class ProtocolSpec:
         workload: For a protocol that issues its own writes, the workload that checks them. It replaces the
             scenario's workload, and its parameters are None.
         hosting: Executes the runs of a hosted program; `service` sets it. None for a state machine.
+        tolerates: For a service, the faults under which it promises at most one leader; see `service`.
         notices: A function from the parameters to what the user should know about them: one line for each
             value that the real program derives, rounds or caps. A line that holds for the defaults too should
             be a `Remark`.
@@ -855,6 +856,7 @@ class ProtocolSpec:
     not_modelled: tuple[tuple[str, str], ...] = ()
     restart: RestartPolicy = "systemd"
     rules: Callable[[Any, Environment], Iterable[BrokenRule]] = lambda parameters, environment: ()
+    tolerates: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         for declared in fields(self.parameters):

@@ -124,6 +124,14 @@ uncaught-exception:
   about: >-
     A hosted program raised an exception that points to a programming error, such as a TypeError, and
     nothing caught it. The traceback shows where.
+programming-error:
+  severity: error
+  title: programming errors that were caught
+  one: "The program on {node} caught an exception that points to a programming error: {message}"
+  many: "The program caught a programming error in {runs:,} of {total:,} runs: {message}"
+  about: >-
+    A hosted program passed a built-in exception other than OSError, such as a TypeError, to
+    `report_exception`. The traceback shows where it was raised.
 no-leader:
   severity: error
   title: no leader
@@ -263,6 +271,13 @@ too-few-cases:
   about: >-
     A bug that one test case in thirty shows can escape a search of fewer than 100. Most bugs are much rarer, so
     search for as long as you can afford.
+requests-not-covered:
+  severity: inconclusive
+  title: faults at requests that were not tried
+  one: The search found no bug, but judged only {tried:,} of the {planned:,} faults at the service's requests.
+  about: >-
+    A search of a service passes only if it has tried each fault at each distinct request. It reached its limit
+    first, or some test cases made a call that is not simulated. The list of what was skipped names those.
 search-interrupted:
   severity: inconclusive
   title: an interrupted search
@@ -525,6 +540,14 @@ program-exited:
   about: >-
     A hosted program exited, or did not catch an exception that its environment caused, such as a timeout.
     That does not fail the run, since many programs rely on being restarted.
+exception-reported:
+  severity: note
+  title: exceptions that were caught
+  one: "The program on {node} caught {count:exception|exceptions}: {message}"
+  many: "The program caught an exception in {runs:,} of {total:,} runs: {message}"
+  about: >-
+    A hosted program passed an OSError or a library's own exception to `report_exception`. That does not fail
+    the run, but may explain why the program is stuck.
 leader-never-served:
   severity: note
   title: leaders that never served

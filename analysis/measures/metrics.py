@@ -43,7 +43,7 @@ from sim.trace.run_data import Run
 from sim.workloads.registry import BUILT_IN, LOST_WRITE_PERIOD
 
 Value = float | int | None
-LIVENESS = frozenset({"convergence", "stability"})
+LIVENESS = frozenset({"convergence", "progress", "stability"})
 """The liveness properties. `detail.violations` does not count their violations."""
 
 

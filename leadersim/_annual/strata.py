@@ -55,7 +55,13 @@ AFTER_ANOMALIES = (
 """The figures that every incident has and that are less severe than anomalies, the most severe first."""
 _ABOUT_ONE_RUN = (*UNTESTED, "safety-not-guaranteed")
 """Warnings about what one run shows. The estimates over all incidents take their place."""
-VIOLATIONS = ("invariant-violated", "assumption-broken", "liveness-violated", "uncaught-exception")
+VIOLATIONS = (
+    "invariant-violated",
+    "assumption-broken",
+    "liveness-violated",
+    "uncaught-exception",
+    "programming-error",
+)
 """The codes of the findings for which an incident counts in the figure `violations`."""
 
 

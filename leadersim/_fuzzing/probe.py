@@ -20,7 +20,7 @@ from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.engine.watchdog import EndlessLoop, watched
 from sim.errors import CannotBeFenced
-from sim.faults.triggers import EVENTS
+from sim.faults.triggers import EVENTS, REQUEST_SENT
 from sim.run import build, quiet_collector
 from sim.trace.records import Led
 
@@ -118,7 +118,9 @@ def can_be_fenced(protocol: str, duration_ns: int) -> bool:
 
 Event = tuple[str, str]
 """A `when:` event and the name of its record or message class, or "" if it has none."""
-TRIGGERS = {kind: event for event, kind in EVENTS.items() if event not in ("saved", "session_granted")}
+TRIGGERS = {
+    kind: event for event, kind in EVENTS.items() if event not in ("saved", "session_granted", REQUEST_SENT)
+}
 """The `when:` event for each kind of event of a run.
 
 "saving" also stands for "saved", and "received" for "session_granted".

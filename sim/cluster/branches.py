@@ -65,7 +65,7 @@ class SharedStart:
             calls.extend(scheduled)
         self._cluster.adopt(original)
 
-    def _stop(self, index: int, node: str) -> None:
+    def _stop(self, index: int, *_: object) -> None:
         if index in self._ahead:
             self._cluster.stop("stop_when")
 

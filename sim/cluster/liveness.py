@@ -9,7 +9,9 @@ from protocols.quorum_rules import ClusterView
 from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults.network import around
+from sim.faults.wording import listed
 from sim.scenario.model import Liveness
+from sim.schema.quantities import written_duration
 from sim.schema.selectors import Nodes, Selector, SelectorContext, resolve, with_machines
 from sim.trace.records import GAVE_UP, Led, Served
 
@@ -32,7 +34,7 @@ class LivenessPhase:
         self._voters: dict[str, list[Nodes]] = {}
         self._joint_since: dict[str, int] = {}
         self._writers: set[tuple[str, int]] = set()  # the leaders that a store has served, with their terms
-        world.checks["convergence"] = False
+        world.checks["progress" if liveness.each_must_lead else "convergence"] = False
         if liveness.steady_ns is not None:
             world.checks["stability"] = False
         world.trace.listen("store_write", self._store_served)
@@ -61,6 +63,11 @@ class LivenessPhase:
                 node.start()
         if not self._can_recover():
             return
+        # The end of the run, which may be the same instant, must not come first.
+        within_ns = min(liveness.within_ns, world.scenario.duration_ns - 1 - world.now)
+        if liveness.each_must_lead:
+            yield from self._check_progress(within_ns)
+            return
         world.trace.listen("led", self._led)
         world.trace.listen("write_confirmed", self._serves)
         world.trace.listen("committed", lambda node, index, term: self._serves(node, term))
@@ -68,8 +75,7 @@ class LivenessPhase:
         world.trace.listen(
             "store_write", lambda _, node, term, accepted, fenced: self._serves(node, term, accepted)
         )
-        # The end of the run, which may be the same instant, must not come first.
-        yield world.kernel.timeout(min(liveness.within_ns, world.scenario.duration_ns - 1 - world.now))
+        yield world.kernel.timeout(within_ns)
         if not self._can_recover():
             return
         # Without clients, a leader commits only when it is elected, which may have been before healing.
@@ -86,6 +92,40 @@ class LivenessPhase:
         self._check_step_down()
         if liveness.steady_ns is not None:
             self._check_stability(world.now + liveness.steady_ns)
+
+    def _check_progress(self, within_ns: int) -> Steps:
+        """Kill each contender once it leads, until all have led or too few are left, and end the run.
+
+        One leader does not show that the others can still get the lock. Waiting for each to have its turn
+        would fail a lock that is not fair, and a leader that never resigns.
+        """
+        world, finished = self._world, self._world.kernel.event()
+
+        def waiting() -> Nodes:
+            return tuple(node for node in world.contenders if node not in self._unavailable)
+
+        def has_led(node: str) -> None:
+            if finished.triggered or node in self._unavailable:
+                return
+            self._unavailable += (node,)
+            if waiting() and self._can_recover():
+                world.nodes[node].crash()
+            else:
+                finished.succeed()
+
+        # The step in which a node begins to lead must finish first.
+        world.trace.listen("led", lambda node, term: world.kernel.call_at(world.now, has_led, node))
+        for node in self._leaders():
+            has_led(node)
+        yield finished | world.kernel.timeout(within_ns)
+        if not finished.triggered:
+            evidence = (
+                f"{listed(waiting())} did not lead within {written_duration(self._liveness.within_ns)}, "
+                "although all faults had ended and each leader was killed"
+            )
+            world.report("progress", waiting(), evidence)
+        world.checks["progress"] = True
+        world.stop("stop_when")
 
     def _can_recover(self) -> bool:
         """Return whether the protocol promises a leader without the nodes that are not healed.

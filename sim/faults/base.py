@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, get_args
 from pydantic import ConfigDict, Field, field_validator
 
 from sim.faults.rates import FaultRate
-from sim.faults.triggers import Trigger
+from sim.faults.triggers import Request, Trigger
 from sim.faults.wording import selected, were, with_article
 from sim.rng.distributions import Distribution
 from sim.schema.base import Context, Duration, Model, PositiveDuration, constructor, keys_of
@@ -455,6 +455,7 @@ class ActiveFault:
         groups: For each selector of the fault, the names of the nodes that it resolved to.
         held: The state behind `hold` and `replace`, shared by all faults of the run.
         end_all: A function that ends every active fault for which a given predicate is true.
+        request: The request that triggered it, with the event `request_sent`; otherwise None.
     """
 
     fault: Fault
@@ -464,6 +465,7 @@ class ActiveFault:
     groups: tuple[Nodes, ...]
     held: Held
     end_all: Callable[[Callable[[Fault], bool]], None]
+    request: Request | None = None
     _undo: list[Callable[[], Any]] = field(default_factory=list)
 
     @property
@@ -483,7 +485,9 @@ class ActiveFault:
 
     @property
     def targets(self) -> Nodes:
-        """The names of the nodes of all selectors, without duplicates."""
+        """The names of the nodes of all selectors, without duplicates, or else the sender of the request."""
+        if self.request is not None and not self.groups:
+            return (self.request.node,)
         return tuple(dict.fromkeys(node for group in self.groups for node in group))
 
     @property

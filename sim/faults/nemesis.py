@@ -12,6 +12,7 @@ from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults import Fault
 from sim.faults.base import ActiveFault, Held, TimeRange
+from sim.faults.triggers import Request
 from sim.rng.distributions import Distribution, Exponential
 from sim.rng.sampling import Sampler
 from sim.rng.streams import Stream
@@ -56,12 +57,13 @@ class Nemesis:
         remaining = fault.times or 1
         self._pending += remaining
 
-        def triggered(node: str) -> None:
+        def triggered(node: str, request: Request | None) -> None:
             nonlocal remaining
             if remaining > 0:
                 remaining -= 1
                 # Schedule a separate event, so that the step that caused the trigger finishes first.
-                self._env.call_at(self._world.now + (fault.delay or 0) + _jitter(fault, stream), begin, node)
+                at_ns = self._world.now + (fault.delay or 0) + _jitter(fault, stream)
+                self._env.call_at(at_ns, partial(begin, request=request), node)
 
         fault.when.watch(self._world, stream, triggered)
 
@@ -85,16 +87,20 @@ class Nemesis:
 
     # One occurrence ----------------------------------------------------------------------------
 
-    def _begin(self, index: int, fault: Fault, stream: Stream, event_node: str) -> None:
-        self._env.task(self._apply(index, fault, stream, event_node))
+    def _begin(
+        self, index: int, fault: Fault, stream: Stream, event_node: str, request: Request | None = None
+    ) -> None:
+        self._env.task(self._apply(index, fault, stream, event_node, request))
 
-    def _apply(self, index: int, fault: Fault, stream: Stream, event_node: str) -> Steps:
+    def _apply(
+        self, index: int, fault: Fault, stream: Stream, event_node: str, request: Request | None
+    ) -> Steps:
         """Start one occurrence of a fault, and end it after its duration."""
         world, heal_at_ns = self._world, self._heal_at_ns
         if world.now > self._scenario.duration_ns or (heal_at_ns is not None and world.now >= heal_at_ns):
             return
         groups = resolve_all(fault.selectors, SelectorContext(world, stream, event_node), fault.spreads_to)
-        on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all)
+        on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all, request)
         record = replace(fault.record(on), missed=on.missed, random=bool(fault.rate or fault.seen))
         self._world.trace.add_event(record)
         if fault.lasts and not record.at_once:

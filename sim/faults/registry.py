@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from protocols.registry import imported
-from sim.faults import admin, disk_and_clock, network, process
+from sim.faults import admin, disk_and_clock, network, process, requests
 from sim.faults.base import Fault
 
 
@@ -28,7 +28,7 @@ def _key_of(kind: type[Fault]) -> str:
 
 FAULTS: dict[str, type[Fault]] = {
     _key_of(kind): kind
-    for module in (process, admin, network, disk_and_clock)
+    for module in (process, admin, network, requests, disk_and_clock)
     for kind in vars(module).values()
     if isinstance(kind, type) and issubclass(kind, Fault) and kind.begin is not Fault.begin
 }

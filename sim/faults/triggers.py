@@ -9,6 +9,7 @@ import re
 from collections import defaultdict, deque
 from collections.abc import Callable
 from dataclasses import dataclass
+from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Annotated, Any, Self
 
 from pydantic import Field, model_validator
@@ -21,9 +22,11 @@ from sim.trace.expectation import OPERATORS
 from sim.trace.records import kind_of
 
 if TYPE_CHECKING:
+    from protocols.tcp import Connection
     from sim.engine.world import World
     from sim.rng.streams import Stream
 
+REQUEST_SENT = "request_sent"
 EVENTS: dict[str, str] = {
     "leader_elected": "led",  # a node starts to act as leader
     "leader_lost": "followed",  # it steps down, or crashes as leader
@@ -37,6 +40,7 @@ EVENTS: dict[str, str] = {
     "saving": "saving",  # a record was handed to the disk, and is not durable yet
     "saved": "saved",  # a record became durable
     "received": "received",  # a message from another node reached the process
+    REQUEST_SENT: REQUEST_SENT,  # a hosted program sends a request; see `sim.hosted.requests`
     **{kind: kind for kind in NOTES},  # what protocols report
 }
 """Maps each event name in a scenario to its kind in `sim.engine.recorder`."""
@@ -47,10 +51,35 @@ ClassName = Annotated[str, Field(pattern=r"^[a-z][a-z0-9_]*$")]
 _WITH_RECORD = ("saving", "saved")
 _MAY_LAST = ("leader_elected", "leader_serves")
 _WITHOUT_TERM = (
-    *("crashed", "restarted", "paused", "resumed", "received", *_WITH_RECORD),
+    *("crashed", "restarted", "paused", "resumed", "received", REQUEST_SENT, *_WITH_RECORD),
     *(kind for kind, values in NOTES.items() if "term" not in values),
 )
 _TERM = re.compile(r"(==|!=|<=|>=|<|>)?\s*(0|[1-9][0-9]{0,17})")
+
+
+@dataclass(eq=False, slots=True)
+class Request:
+    """A request that a hosted program is sending. It is the value of the event `request_sent`."""
+
+    node: str
+    connection: Connection  # the sender's end
+    text: str  # as a full trace shows it
+    sent_ns: int
+    answered_ns: int | None = None
+    instead_of_reply: Callable[[], Any] | None = None  # if set, it is called, and the reply is dropped
+
+    def let_reply_pass(self) -> None:
+        """Have the program get the reply after all."""
+        self.instead_of_reply = None
+
+
+def begins_like(text: str, pattern: str) -> bool:
+    """Return whether a request begins with a pattern, in which only `*` is special.
+
+    >>> begins_like("GET /jobs/7?watch=1", "GET /jobs/*?"), begins_like("GET /jobs/70", "GET /jobs/*?")
+    (True, False)
+    """
+    return fnmatchcase(text, re.sub(r"[\[?]", r"[\g<0>]", pattern) + "*")
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +122,10 @@ class Trigger(Model):
     message: ClassName | None = Field(
         None, description="with received: only this message type, such as request_vote"
     )
+    request: Annotated[str, Field(min_length=1, max_length=200)] | None = Field(
+        None,
+        description="with request_sent: only requests that begin like this, where * stands for any text",
+    )
     lasting: PositiveDuration | None = Field(
         None,
         description="with leader_elected and leader_serves: trigger once the node has led for this long",
@@ -107,6 +140,8 @@ class Trigger(Model):
             errors.append((("record",), f"only {' and '.join(_WITH_RECORD)} have a record, not {self.event}"))
         if self.message is not None and self.event != "received":
             errors.append((("message",), f"only received has a message, not {self.event}"))
+        if self.request is not None and self.event != REQUEST_SENT:
+            errors.append((("request",), f"only {REQUEST_SENT} has a request, not {self.event}"))
         if self.term is not None and self.event in _WITHOUT_TERM:
             errors.append((("term",), f"the event {self.event} has no term"))
         if self.lasting is not None and self.event not in _MAY_LAST:
@@ -123,27 +158,27 @@ class Trigger(Model):
 
     # At run time --------------------------------------------------------------------------------
 
-    def watch(self, world: World, stream: Stream, callback: Callable[[str], None]) -> None:
-        """Call `callback(node)` whenever the trigger fires.
+    def watch(self, world: World, stream: Stream, callback: Callable[[str, Request | None], None]) -> None:
+        """Call `callback(node, request)` whenever the trigger fires.
 
         Args:
             world: The running simulation.
             stream: The source of randomness for random selectors.
-            callback: Called with the name of the node at which the event occurred.
+            callback: Called with the name of the node at which the event occurred, and its request if any.
         """
         seen = 0
 
-        def count(node: str) -> None:
+        def count(node: str, request: Request | None = None) -> None:
             nonlocal seen
             seen += 1
             if seen % self.nth == 0:
-                callback(node)
+                callback(node, request)
 
         def happened(node: str, *values: Any) -> None:
             if not self._matches(node, values, world, stream):
                 return
             if self.lasting is None:
-                count(node)
+                count(node, values[0] if self.event == REQUEST_SENT else None)
             else:
                 _if_still_leader(world, node, values[0], self.lasting, count)
 
@@ -159,6 +194,8 @@ class Trigger(Model):
             return False
         if self.term is not None and not self.term.holds(values[self._term_position]):
             return False
+        if self.request is not None:
+            return begins_like(values[0].text, self.request)
         named = self.record or self.message
         return named is None or kind_of(type(values[0])) == named
 

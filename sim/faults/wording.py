@@ -38,7 +38,9 @@ def in_words(value: Any) -> str:
     if isinstance(value, Mapping) and "uniform" in value:
         return " to ".join(map(in_words, value["uniform"]))
     if isinstance(value, Mapping):
-        return ", ".join(f"{in_words(key)} {in_words(part)}" for key, part in value.items())
+        # The underscores of a request are part of it.
+        parts = {key: part if key == "request" else in_words(part) for key, part in value.items()}
+        return ", ".join(f"{in_words(key)} {part}" for key, part in parts.items())
     if isinstance(value, list | tuple):
         return ", ".join(map(in_words, value))
     return str(value).replace("_", " ")

@@ -4,13 +4,14 @@
 `fork_server` runs each simulation in a fresh process. In it, `process` adapts a program to the protocol
 interface, `scheduler` runs its threads, `isolation` keeps it apart from the others, `uncaught` records its
 exceptions, `conditions` asks whether it leads, `writes` and `origins` follow its leader-only calls and
-requests, and `waiting` finds where it is stuck. `stdlib_patches`, `threads`,
+requests, `requests` lets faults strike single requests, and `waiting` finds where it is stuck.
+`stdlib_patches`, `threads`,
 `signals`, `sockets` (on `network`), `tls` and `files` replace parts of the standard library.
 
 The rule for all of them is to behave as CPython on Linux does, or to refuse the call. The tests compare
 programs that run both as a real process and hosted.
 """
 
-from sim.hosted.api import leading, node, service, synchronous
+from sim.hosted.api import leading, node, report_exception, service, synchronous
 
-__all__ = ["leading", "node", "service", "synchronous"]
+__all__ = ["leading", "node", "report_exception", "service", "synchronous"]

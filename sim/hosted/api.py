@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, cast
 from protocols.api import SECOND, EmptyStorage, Group, Process, ProtocolSpec, Role, parameter
 from sim.errors import NotSimulated, UserError
 from sim.hosted import fork_server
-from sim.hosted.servers import Ensemble
+from sim.hosted.servers.registry import Ensemble, kind_of
 from sim.workloads.hosted_writes import own_writes
 from sim.workloads.registry import WorkloadSpec
 
@@ -28,6 +28,7 @@ _ABOUT_CALLS = (
     "delay; list the server to have the real requests checked. Calls that repeat a job without overlapping "
     "are not detected"
 )
+_TOLERABLE = ("reset", "partition", "pause", "restart")
 _settings: dict[tuple[str, str], type] = {}
 """The settings dataclass of each `main`, by its module and qualified name."""
 
@@ -78,6 +79,9 @@ def service(
     servers: Mapping[str, Main | Ensemble] | None = None,
     writes: Iterable[str] = (),
     isolate: Iterable[str] = (),
+    *,
+    lease: float = 10.0,
+    tolerates: Iterable[str] | None = None,
 ) -> ProtocolSpec:
     """Wrap an unmodified Python service as a protocol that scenarios can run.
 
@@ -99,13 +103,22 @@ def service(
         isolate: Packages that each copy must import afresh although they are shared by default. Only
             packages with extension modules, redis, kazoo, kubernetes and what these import are shared. List
             one if the service keeps its own state in that package's globals, or patches it.
+        lease: The seconds after which the lock or session of a silent holder expires. It scales the faults of
+            `fuzz`, and the time that a recovery may take. `fuzz` uses a longer one if it measures that.
+        tolerates: The faults under which the service promises at most one leader, besides crashes of its
+            own copies: "reset" of a connection, "partition", "pause", and "restart" of a server. By default
+            "reset", unless a server is PostgreSQL, and "restart", if all servers keep their locks (etcd,
+            Kubernetes and ZooKeeper). Servers in `writes` do not count. A program that calls
+            `leading(until=...)` also promises "partition" and "pause". A restart includes a reset and a
+            partition. After any other fault, two leaders are beyond the assumptions of the service.
 
     Returns:
         The specification of the protocol.
 
     Raises:
         UserError: The platform is not Linux, greenlet is not installed, `main` or a server cannot be imported
-            by name, an argument of `main` has no supported default, or `writes` names an unknown server.
+            by name, an argument of `main` has no supported default, `writes` names an unknown server,
+            `lease` is not a number from 0.001 to 3600, or `tolerates` names an unknown fault.
         NotSimulated: gevent or eventlet has patched the standard library.
 
     Example:
@@ -137,6 +150,8 @@ def service(
             raise UserError(f"{function.__qualname__}: {reason}")
     _refuse_monkey_patching(main)
     placement, listed = _Placement(dict(servers or {})), tuple(writes)
+    tolerated = placement.tolerated(listed) if tolerates is None else tuple(tolerates)
+    _check_promises(lease, tolerated)
     if fork_server.inside:
         from sim.hosted import isolation
 
@@ -172,11 +187,20 @@ def service(
         notices=lambda parameters: [_ABOUT_CALLS] if any(":" in name for name in listed) else [],
         exclusive_leadership=True,
         guarantees=("uncaught_exception",),
-        times_ns=(SECOND // 10, 10 * SECOND),
+        times_ns=(round(lease * SECOND / 100), round(lease * SECOND)),
         restart="kubelet",
         workload=placement.workload(listed) if listed else None,
         hosting=fork_server.run_service,
+        tolerates=tolerated,
     )
+
+
+def _check_promises(lease: float, tolerated: tuple[str, ...]) -> None:
+    if not isinstance(lease, int | float) or not 0.001 <= lease <= 3600:
+        raise UserError(f"lease: found {lease!r}, expected a number of seconds from 0.001 to 3600")
+    for name in tolerated:
+        if name not in _TOLERABLE:
+            raise UserError(f"tolerates: found {name!r}, expected a list of some of {', '.join(_TOLERABLE)}")
 
 
 def _refuse_monkey_patching(main: Main) -> None:
@@ -205,10 +229,7 @@ class _Placement:
     @property
     def api_server(self) -> str | None:
         """The host name of the Kubernetes API server, if there is one."""
-        names = (
-            name for name, server in self.programs.items() if server.__module__.endswith(".kubernetes_port")
-        )
-        return next(names, None)
+        return next((name for name, server in self.programs.items() if kind_of(server) == "kubernetes"), None)
 
     def of(self, nodes: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
         """Divide `nodes` among the servers, and return the nodes of each server by its name."""
@@ -226,6 +247,13 @@ class _Placement:
             if name not in nodes:
                 raise UserError(f"writes: {name!r} is neither `module:function` nor a key of `servers`")
         return own_writes(len(hosts) < len(writes), tuple(node for name in hosts for node in nodes[name]))
+
+    def tolerated(self, writes: tuple[str, ...]) -> tuple[str, ...]:
+        """Return the faults that do not free a lock on these servers, apart from those in `writes`."""
+        kinds = {kind_of(server) for name, server in self.programs.items() if name not in writes}
+        if "postgres" in kinds:  # an advisory lock ends with its connection
+            return ()
+        return ("reset", "restart") if kinds <= {"ensemble", "kubernetes"} else ("reset",)
 
     def storage(self) -> Any:
         """Return a disk image that works for every server: only an `Ensemble` saves records."""
@@ -296,6 +324,39 @@ def node() -> str:
     """
     name: str = _program().id
     return name
+
+
+def report_exception(error: BaseException) -> None:
+    """Record an exception that the service has caught, so that results show and judge it.
+
+    As with an uncaught one, a built-in exception other than OSError is a programming error, and fails the
+    run. Any other is only listed. The program continues in both cases.
+
+    Args:
+        error: The exception, with its traceback.
+
+    Raises:
+        UserError: The caller is not a service in a simulation.
+        TypeError: The argument is not an exception.
+
+    Example:
+        A worker that survives the exceptions of its lock:
+
+        >>> from leadersim import report_exception
+        >>> def work(lock, job):
+        ...     while True:
+        ...         try:
+        ...             with lock:
+        ...                 job()
+        ...         except Exception as error:
+        ...             report_exception(error)
+    """
+    if not isinstance(error, BaseException):
+        raise TypeError(f"report_exception() needs an exception, not {error!r}")
+    _program()
+    from sim.hosted import uncaught
+
+    uncaught.report(error, caught=True)
 
 
 async def synchronous(function: Callable[..., Any], *arguments: Any) -> Any:

@@ -1,6 +1,7 @@
 """Describes the bytes of a TCP write as a programmer would: a Redis command, SQL, or an HTTP request.
 
-Each write is recognised without knowing the protocol of its connection, so this is only for display.
+Each write is recognised without knowing the protocol of its connection, so this is only for display,
+and for choosing where a fault strikes.
 """
 
 from __future__ import annotations
@@ -32,6 +33,16 @@ def describe(data: bytes, statements: dict[bytes, str] | None = None) -> str:
     )
     text = " ".join(text.split())
     return text if len(text) <= MAX_LENGTH else f"{text[: MAX_LENGTH - 3]}..."
+
+
+def is_complete(data: bytes) -> bool:
+    """Return whether a write is known to be a whole request, and not the rest of an earlier one."""
+    return bool((data.startswith(b"*") and _redis(data)) or _zookeeper(data))
+
+
+def may_answer(data: bytes, request: bytes) -> bool:
+    """Return whether data from a server can be the reply to a request. ZooKeeper's repeats its `xid`."""
+    return not _zookeeper(request) or data[4:8] == request[4:8]
 
 
 def _text(data: bytes) -> str:
@@ -125,6 +136,8 @@ def _zookeeper(data: bytes) -> str:
     name, path = _OPERATIONS.get(int.from_bytes(data[8:12])), data[16 : 16 + int.from_bytes(data[12:16])]
     if data[4:8] == b"\xff\xff\xff\xfe":
         return "ping"
+    if data[4:8] == b"\0\0\0\0" and data[28:32] == b"\0\0\0\x10":  # the version, and the size of a password
+        return "connect"
     if name and path[:1] == b"/":
         return f"{name} {_text(path)}"
     return ""

@@ -294,7 +294,7 @@ def _run_once(channel: Connection) -> NoReturn:
         outcome = _outcome(channel.recv())
         channel.send((outcome, STARTUP_COST + EVENT_COST * run_limits.events(), run_limits.cpu_s()))
         code = 0
-    except (BrokenPipeError, EOFError):
+    except (ConnectionError, EOFError):
         code = EXIT_DISCONNECTED
     except BaseException:
         traceback.print_exc(file=sys.__stderr__)

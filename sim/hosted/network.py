@@ -12,9 +12,11 @@ from typing import TYPE_CHECKING, Any
 
 from protocols.api import MS, SECOND, Handler, NodeId, message
 from protocols.tcp import SEND_BUFFER, Connection, Connections, Timeouts
+from sim.faults.triggers import REQUEST_SENT
 from sim.hosted import stdlib_patches
 from sim.hosted.describe import describe
 from sim.hosted.origins import Origins
+from sim.hosted.requests import PendingRequests
 from sim.hosted.scheduler import Program
 from sim.workloads.hosted_writes import Origin
 
@@ -112,6 +114,7 @@ class SocketEndpoint:
         self.connection: Connection | None = None
         self.inbox = bytearray()
         self.origins = Origins()
+        self.requests: PendingRequests | None = None  # only if something listens to them
         self.datagrams: deque[tuple[bytes, Any]] = deque()
         self.backlog: deque[SocketEndpoint] = deque()
         self.other: SocketEndpoint | None = None  # the other end of a socket pair or pipe
@@ -128,6 +131,9 @@ class SocketEndpoint:
         """Attach this endpoint to `connection`."""
         self.connection, connection.owner = connection, self
         self.port, self.peer, self.peer_port = port, connection.peer, peer_port
+        node = self.stack.host._node
+        if connection.opener and node.trace.listeners.get(REQUEST_SENT):
+            self.requests = PendingRequests(node, connection)
         self.apply_options()
 
     def apply_options(self) -> None:
@@ -165,6 +171,8 @@ class SocketEndpoint:
         elif connection is not None:
             if stack.digest is not None:
                 stack.digest.add((zlib.crc32(data),))
+            if self.requests is not None:
+                self.requests.sending(data)
             origin = stack.on_send(connection.peer)
             if stack.traced:
                 connection.send_now(
@@ -292,6 +300,9 @@ class _SocketConnections(Connections):
         listener.backlog.append(accepted)
 
     def _buffer(self, connection: Connection, packet: Data) -> None:
+        requests = connection.owner.requests
+        if requests is not None and not requests.receives(packet.data):
+            return
         connection.owner.inbox += packet.data
         if packet.origin is not None:
             connection.owner.origins.arrived(packet.origin, packet.data)

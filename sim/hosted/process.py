@@ -226,6 +226,11 @@ class HostedProcess:
         self._conditions = Conditions(*functions)
         HostedProcess.uses_leading = True
 
+    @property
+    def has_deadline(self) -> bool:
+        """Whether the program has stated when its leadership ends; see `sim.cluster.promises`."""
+        return self._conditions is not None and self._conditions.until is not None
+
     def _belief(self) -> Belief | None:
         """Return the program's belief that it leads, or None.
 

@@ -142,7 +142,8 @@ def short_path(file: str) -> str:
 
 
 @cache
-def _is_library(file: str) -> bool:
+def is_library(file: str) -> bool:
+    """Return whether a source file belongs to an installed package other than the simulator."""
     is_installed = file.startswith(_PACKAGES) or "/site-packages/" in file
     return is_installed and not file.startswith(_SIMULATOR)  # which may be there too
 
@@ -150,7 +151,7 @@ def _is_library(file: str) -> bool:
 @cache
 def is_users(file: str) -> bool:
     """Return whether a source file belongs neither to Python, nor to a library, nor to the simulator."""
-    return not (_is_library(file) or file.startswith((*_SIMULATOR, "<", *_STANDARD)))
+    return not (is_library(file) or file.startswith((*_SIMULATOR, "<", *_STANDARD)))
 
 
 def frames_from(frame: FrameType | None) -> Iterator[FrameType]:
@@ -173,7 +174,7 @@ def place_of(frames: Iterable[FrameType]) -> str:
     locations: list[str] = []
     for frame in frames:
         code = frame.f_code
-        if (is_last := is_users(code.co_filename)) or (not locations and _is_library(code.co_filename)):
+        if (is_last := is_users(code.co_filename)) or (not locations and is_library(code.co_filename)):
             locations.append(f"{short_path(code.co_filename)}:{frame.f_lineno} in {code.co_name}")
         if is_last:
             break

@@ -31,11 +31,11 @@ def is_fatal(error: BaseException) -> bool:
     return type(error).__module__ == "builtins" and not deliberate
 
 
-def report(error: BaseException, frames: Any = None) -> None:
+def report(error: BaseException, frames: Any = None, caught: bool = False) -> None:
     """Record an exception of the current program. `frames` replace those of its traceback."""
     if isinstance(error, BaseExceptionGroup):
         for member in error.exceptions:
-            report(member)
+            report(member, caught=caught)
         return
     if isinstance(error, Unavailable):
         stdlib_patches.abort(str(error))
@@ -53,7 +53,7 @@ def report(error: BaseException, frames: Any = None) -> None:
         ]
         text = sys.intern("".join(traceback.format_list(shown)))
         place = "{}:{} in {}".format(*shown[-1]) if shown else "its start"
-        record = ProcessRaised(node.now, node.name, name, message, text, is_fatal(error))
+        record = ProcessRaised(node.now, node.name, name, message, text, is_fatal(error), place, caught)
         node.trace.happened(record, name, place, record.fatal)
 
 

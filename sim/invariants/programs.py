@@ -6,7 +6,7 @@ from sim.invariants.base import Invariant
 
 
 class UncaughtException(Invariant):
-    """No thread or task of a hosted program ends with a built-in exception other than OSError.
+    """No thread or task of a hosted program ends with or reports a built-in exception other than OSError.
 
     Such an exception is a programming error. A library's own exception, an `OSError` or an explicit exit is
     not, because that is how many programs give up the leadership (docs/service.md).
@@ -21,4 +21,4 @@ class UncaughtException(Invariant):
     def process_raised(self, node: str, exception: str, place: str, fatal: bool) -> None:
         """Report the first fatal exception of each class and place."""
         if fatal:
-            self.violated((exception, place), (node,), f"{node} did not catch {exception} at {place}")
+            self.violated((exception, place), (node,), f"{node} raised {exception} at {place}")

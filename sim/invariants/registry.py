@@ -49,6 +49,7 @@ OPT_IN: tuple[type[Invariant], ...] = (
 
 CHECKED_ELSEWHERE = {
     "convergence": "A leader is serving soon after all faults are healed (`liveness`).",
+    "progress": "Every contender can still become leader after all faults (`liveness: each_must_lead`).",
     "lasting_split": "No split brain remains long after all faults are healed.",
     "left_behind": "Every member has all committed entries long after all faults are healed.",
     "unfinished_change": "No membership change is still in progress long after all faults are healed.",
@@ -67,6 +68,7 @@ OF_OWN_WRITES = ("exclusive_work", "leader_writes")
 """The properties that are checked only for a service with `writes`."""
 OF_LIVENESS = {
     **dict.fromkeys(("convergence", "lasting_split", "left_behind", "unfinished_change"), "within"),
+    "progress": "each_must_lead",
     "step_down": "isolate",
     "stability": "steady",
 }

@@ -156,6 +156,8 @@ def _why_unchecked(name: str, context: Context) -> str:
         return f"{spec.name} has no replicated log"
     if name in OF_LIVENESS and not (isinstance(liveness, Mapping) and OF_LIVENESS[name] in liveness):
         return f"it has no `liveness` with `{OF_LIVENESS[name]}`"
+    if OF_LIVENESS.get(name) == "within" and isinstance(liveness, Mapping) and liveness.get("each_must_lead"):
+        return "`liveness.each_must_lead` checks `progress` instead"
     return ""
 
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Annotated, Any, Literal, NamedTuple
+from typing import Annotated, Any, Literal, NamedTuple, Self
 
-from pydantic import ConfigDict, Field, PrivateAttr, ValidationInfo, field_validator
+from pydantic import ConfigDict, Field, PrivateAttr, ValidationInfo, field_validator, model_validator
 from pydantic.json_schema import GenerateJsonSchema
 from pydantic_core import core_schema
 
@@ -18,7 +18,7 @@ from sim.scenario.expectations import Expect, Preconditions, expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.names import GivenNames, Machines
 from sim.scenario.notices import of_workload
-from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
+from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound, validation_error
 from sim.schema.links import Network
 from sim.schema.quantities import written_duration
 from sim.schema.selectors import TriggerTargets
@@ -59,6 +59,19 @@ class Liveness(Model):
     isolate: TriggerTargets | None = Field(
         None, description="nodes that are isolated during the check, such as leader"
     )
+    each_must_lead: bool = Field(
+        False,
+        description="kill each contender once it leads, and require that all have led by the deadline; "
+        "the run then ends",
+    )
+
+    @model_validator(mode="after")
+    def _has_one_aim(self) -> Self:
+        if self.each_must_lead and self.steady_ns is not None:
+            raise validation_error(
+                [(("steady",), "no leader stays with each_must_lead; leave one of them out")]
+            )
+        return self
 
 
 class Initial(Model):
@@ -295,6 +308,7 @@ class Scenario(Model):
         if (protocol := info.data.get("protocol")) is not None:
             validation.check_admin_commands(value, protocol, info.context)
             validation.check_connection_resets(value, protocol)
+            validation.check_requests(value, protocol)
             validation.check_daemons(value, protocol, info.context)
             class_names = {
                 (index, *keys): name

@@ -18,6 +18,7 @@ from sim.faults.admin import supports
 from sim.faults.base import Fault
 from sim.faults.network import ResetConnections
 from sim.faults.process import ProcessFault
+from sim.faults.triggers import REQUEST_SENT
 from sim.scenario.components import Component
 from sim.schema.base import Context, collect_errors, nearest, validation_error
 from sim.schema.selectors import ROLE_OF_WORD, Selector, static_nodes
@@ -132,6 +133,20 @@ def check_connection_resets(faults: tuple[Fault, ...], protocol: Component) -> N
     ]
     if errors:
         raise validation_error(errors)
+
+
+def check_requests(faults: tuple[Fault, ...], protocol: Component) -> None:
+    """Reject the trigger `request_sent` for a protocol that is a model.
+
+    Raises:
+        ValidationError: With the path of the first such trigger.
+    """
+    for index, fault in enumerate(faults):
+        if fault.when is not None and fault.when.event == REQUEST_SENT and not protocol.spec.is_hosted:
+            text = (
+                f"only a hosted program has this event; for the messages of {protocol.name}, use `received`"
+            )
+            raise validation_error([((index, "when", "event"), text)])
 
 
 def check_daemons(faults: tuple[Fault, ...], protocol: Component, context: Context) -> None:

@@ -29,6 +29,15 @@ class Ensemble:
 _NAMES = ("etcd", "kubernetes", "postgres", "redis", "zookeeper")
 
 
+def kind_of(server: Any) -> str:
+    """Return "ensemble", the name of another server in `leadersim.servers`, or "" for one of the user's."""
+    if isinstance(server, Ensemble):
+        return "ensemble"
+    if server.__module__ == __name__:  # a placeholder
+        return str(server.__qualname__)
+    return next((name for name in _NAMES if server.__module__.startswith(f"{__package__}.{name}_port")), "")
+
+
 def server_named(name: str) -> Any:
     """Return a server. Outside the fork server it is a placeholder, which avoids importing its libraries."""
     if name not in _NAMES:

@@ -56,3 +56,10 @@ def test_explain_shows_the_statements_of_a_hosted_program() -> None:
     chain = chain_of(scenario(row, crash, 8) | {"seed": 1}, FailureSignature("exclusive_leadership"))
 
     assert any("SELECT pg_advisory_lock(1)" in step.fields.get("label", "") for step in chain)
+
+
+def test_zookeeper_s_request_to_connect_is_named() -> None:
+    """It has a version, a zxid, a timeout, a session, a password of 16 bytes and a flag."""
+    body = bytes(12) + (10_000).to_bytes(4) + bytes(8) + (16).to_bytes(4) + bytes(17)
+
+    assert describe(len(body).to_bytes(4) + body) == "connect"

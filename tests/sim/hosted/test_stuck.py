@@ -9,6 +9,7 @@ import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -17,7 +18,7 @@ from redis import Redis
 import leadersim
 from leadersim import leading, servers, service
 from leadersim._diagnosis.failure import FailureSignature, full_trace
-from sim.hosted import fork_server
+from sim.hosted import fork_server, waiting
 from sim.trace.records import ProcessWaiting
 from tests.sim.hosted.test_locks import scenario
 from tests.support.answers import finding_of
@@ -107,3 +108,14 @@ def test_explain_does_not_show_the_output_of_the_program(
 
     leadersim.run(case(), trace="full")
     assert "chatter" in capfd.readouterr().err
+
+
+def test_a_place_is_in_the_library_that_the_program_has_called() -> None:
+    def frame(folder: str, module: str, line: int) -> Any:
+        code = SimpleNamespace(co_filename=f"{folder}{module.replace('.', '/')}.py", co_name="f")
+        return SimpleNamespace(f_code=code, f_lineno=line, f_globals={"__name__": module})
+
+    installed = [("retry", 1), ("lock.driver", 2), ("lock", 3)]
+    stack = [*(frame("/site-packages/", *each) for each in installed), frame("", "mine", 4)]
+
+    assert waiting.place_in_client(stack) == "lock/driver.py:2 in f, for mine.py:4 in f"

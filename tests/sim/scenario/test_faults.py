@@ -184,7 +184,7 @@ def test_names(written: str, expected: Selector) -> None:
     assert faults(f"at: 1s, crash: {written}")[0].selectors == (expected,)
 
 
-@pytest.mark.parametrize("event", sorted(EVENTS))
+@pytest.mark.parametrize("event", sorted(EVENTS.keys() - {"request_sent"}))  # which needs a hosted program
 def test_events(event: str) -> None:
     """The engine's own events and every kind that protocols may note can trigger."""
     check(faults(f"when: {{event: {event}}}, crash: that node")[0], {"when.event": event})
