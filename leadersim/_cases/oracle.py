@@ -28,8 +28,10 @@ from sim.cluster.cluster import Cluster
 from sim.cluster.end_of_run import longest_timer
 from sim.engine.run_limits import EVENTS_MAX
 from sim.run import EXCEPTION, Attempt, attempt, attempt_twice, not_deterministic
+from sim.scenario.expectations import SAFETY, SAFETY_CONDITIONS
 from sim.schema.quantities import duration, written_duration
 from sim.schema.times import time_in
+from sim.trace.expectation import VIOLATION_PREFIX
 from sim.trace.records import Violated
 
 STEPS = (2_500, 7_500, 20_000)
@@ -110,6 +112,22 @@ def first_finding(outcome: Attempt) -> CaseFinding | None:
     if isinstance(decision, linearizability.Conflict):
         return CaseFinding(linearizability.PROPERTY, decision.evidence, decision.at_ns)
     return None
+
+
+def only_guarantees(ignore: Iterable[str], violated: str = "") -> str | dict[str, Any]:
+    """Return the `expect:` under which a run fails only for a violated guarantee that is not ignored.
+
+    The property `violated` is checked even if a run would not check it otherwise.
+    """
+    allowed = {
+        VIOLATION_PREFIX + name: ">= 0"
+        for name in ignore
+        if name not in (EXCEPTION, linearizability.PROPERTY)
+    }
+    metric = linearizability.METRIC if violated == linearizability.PROPERTY else VIOLATION_PREFIX + violated
+    if violated == linearizability.PROPERTY or metric in SAFETY_CONDITIONS:  # `safety` would not check it
+        return {**SAFETY_CONDITIONS, **allowed, metric: 0}
+    return {**SAFETY_CONDITIONS, **allowed} if allowed else SAFETY
 
 
 def step_budget(case: Case) -> int:

@@ -5,9 +5,12 @@
 
 - A list of steps tests safety. `step_cases` draws its `random_parameters`, `scheduler` chooses each step, and
   `step_shrink` reduces a counterexample. `leadersim._steps` judges and draws it.
-- A scenario also tests liveness, wall clocks and hosted programs. `generate` builds it from
+- A scenario also tests liveness, wall clocks and Patroni. `generate` builds it from
   `random_parameters`, `random_faults` and `targeted_faults`, scaled by the measurements of `probe`. `oracle`
   judges it, and `shrink` reduces a counterexample.
+- A user's service has a search of its own, because its runs are expensive and its bugs come in groups.
+  `service_cases` puts a fault at each request, `service_search` groups the failures by cause, and
+  `service_screen` shows them.
 
 `oracle` and `shrink` are in `leadersim._cases`, because `leadersim._diagnosis`, which explains why a
 counterexample fails, needs them too. tests/mutants/corpus.md measures which bugs the fuzzer finds.

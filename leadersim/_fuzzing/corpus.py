@@ -200,7 +200,7 @@ def _blames_the_protocol(scenario: Scenario) -> bool:
     if workload.name == "database-primary":
         return (keeps_log(spec) or spec.replication) and not workload.parameters.external
     is_generated = workload.name in ("external-store", "distributed-lock")
-    return is_generated and (workload.parameters.fenced or spec.is_hosted)
+    return is_generated and (workload.parameters.fenced or (spec.is_hosted and not spec.is_service))
 
 
 def _is_quiescent(scenario: Scenario) -> bool:

@@ -9,17 +9,18 @@ from pathlib import Path
 from typing import Any
 
 from analysis.answers import Finding
-from analysis.linearizability import METRIC, PROPERTY
 from analysis.measures.metrics import LIVENESS
 from leadersim._arguments import checked
 from leadersim._cases import shrink
 from leadersim._cases.complexity import complexity
 from leadersim._cases.oracle import (
     DEADLINE_FACTOR,
+    CaseFinding,
     check_case,
     check_replay,
     judge,
     may_need_more_time,
+    only_guarantees,
     step_budget,
     with_extended_deadline,
 )
@@ -35,6 +36,7 @@ from leadersim._fuzzing.search import (
     SearchLimits,
     first_case,
 )
+from leadersim._fuzzing.service_search import ServiceSearch
 from leadersim._fuzzing.step_cases import StepCases, explore, is_asynchronous
 from leadersim._fuzzing.step_shrink import shrink_steps
 from leadersim._loading import from_dict
@@ -50,11 +52,9 @@ from sim.files import check_writable
 from sim.invariants import PROPERTIES
 from sim.invariants.registry import OF_LOGS
 from sim.run import EXCEPTION, not_deterministic
-from sim.scenario.expectations import SAFETY, SAFETY_CONDITIONS
 from sim.schema.base import nearest
 from sim.steps.execution import Execution
 from sim.steps.file import has_steps
-from sim.trace.expectation import VIOLATION_PREFIX
 
 SHRINK_S = 16.0
 """The shrinking budget, in seconds of `work_s`. With many clients the real CPU time is higher."""
@@ -86,6 +86,10 @@ def fuzz(
     first limit reached. The same seed and the same files give the same sequence of test cases for any number
     of jobs.
 
+    A `service` is searched differently. One run is recorded, and is repeated with each fault at each of its
+    distinct requests. Random scenarios follow. The search goes on after a counterexample, and
+    `FuzzResult.failures` has one for each cause.
+
     Args:
         protocol: The name of a registered protocol, or "module:SPEC" for your own.
         corpus: A folder in which counterexamples are kept. The next search runs them first.
@@ -101,7 +105,8 @@ def fuzz(
         ignore: Names of properties whose violations are not reported, or "exception" for exceptions in the
             protocol. `leadersim show properties` lists the properties. A test case continues after an ignored
             violation, but not after an exception.
-        out: The file to which a counterexample is written. By default none is.
+        out: The file to which a counterexample is written. By default none is. Further failures of a
+            service are written beside it, with a number in their names.
         jobs: The number of processes that run test cases.
         scheduler: The address or scheduler file of a Dask cluster to use instead of local processes.
 
@@ -146,6 +151,7 @@ class FuzzCampaign:
     scenario: dict[str, Any] = field(default_factory=dict)
     on_found: Callable[[Counterexample], None] = lambda found: None
     report_s: float = inf
+    _service: ServiceSearch | None = None
     _stayed_large: bool = False
     _loops: dict[tuple[str, str], int] = field(default_factory=dict)
 
@@ -164,9 +170,12 @@ class FuzzCampaign:
                 corpus.skip(
                     name, "This guarantee is about a replicated log, but the storage of no role has a `log`."
                 )
-        search = FuzzSearch(target, self.first, self.stats, corpus)
         if self.corpus:
             check_writable(self.corpus / "case.yaml")
+        if spec.is_service:
+            self._search_service(corpus, limits, jobs, scheduler)
+            return
+        search = FuzzSearch(target, self.first, self.stats, corpus)
         try:
             with pool_for(scheduler, jobs, uses=target.protocol) as pool, remembering(self._loops):
                 found = search.run(limits, pool)
@@ -180,11 +189,27 @@ class FuzzCampaign:
                 "larger than it needs to be. Raise --for, or use --cases."
             )
         finally:
-            if self.counterexample and self.counterexample.source not in corpus.counterexamples():
-                try:
-                    corpus.save(self.scenario)
-                except UserError as error:  # the result must still be reported
-                    self.skipped.append(f"saving the corpus: {error}")
+            if self.counterexample:
+                self._keep(corpus, self.scenario, self.counterexample.source)
+
+    def _search_service(
+        self, corpus: Corpus, limits: SearchLimits, jobs: int | None, scheduler: str | None
+    ) -> None:
+        with pool_for(scheduler, jobs, uses=self.target.protocol) as pool:
+            self._service = ServiceSearch(self.target, self.first, self.stats, corpus, limits, pool)
+            try:
+                self._service.run()
+            finally:
+                for failure in self._service.failures:
+                    self._keep(corpus, failure.scenario, failure.source)
+
+    def _keep(self, corpus: Corpus, scenario: dict[str, Any], source: Path | None) -> None:
+        """Save a counterexample in the corpus, unless it was read from there."""
+        try:
+            if source not in corpus.counterexamples():
+                corpus.save(scenario)
+        except UserError as error:  # the result must still be reported
+            self.skipped.append(f"saving the corpus: {error}")
 
     def _shrink(self, found: Counterexample) -> None:
         cases = StepCases(self.target.protocol, self.target.keep, self.target.ignore)
@@ -248,6 +273,8 @@ class FuzzCampaign:
 
     def result(self) -> FuzzResult:
         """Return what has been found so far. A counterexample is run again, to see how its scenario fails."""
+        if self._service is not None:
+            return self._result_of(self._service)
         found, skipped = self.counterexample, tuple(self.skipped)
         findings: tuple[Finding, ...] = ()
         replayed = None
@@ -277,6 +304,27 @@ class FuzzCampaign:
             self.scenario,
             findings,
             replayed,
+        )
+
+    def _result_of(self, search: ServiceSearch) -> FuzzResult:
+        """Return the result for a service. Its first failure is the counterexample."""
+        found, scenario = None, {}
+        for first in search.failures[:1]:
+            violation, scenario = first.violation, first.scenario
+            finding = CaseFinding(violation.property, violation.evidence, violation.at_ns)
+            found = Counterexample(case=scenario, source=first.source, number=first.number, finding=finding)
+        return FuzzResult(
+            self.target,
+            self.first,
+            self.corpus,
+            self.scenarios,
+            self.stats,
+            tuple(self.skipped),
+            found,
+            scenario,
+            tuple(failure.findings[0] for failure in search.failures),
+            failures=tuple(search.failures),
+            coverage=search.coverage,
         )
 
 
@@ -388,13 +436,7 @@ def annotate(
     It is judged like a test case, so neither split brain, an end without a leader nor an ignored violation
     fails it.
     """
-    allowed = [VIOLATION_PREFIX + name for name in ignore if name not in (EXCEPTION, PROPERTY)]
-    expect: str | dict[str, Any] = SAFETY
-    metric = METRIC if violated == PROPERTY else VIOLATION_PREFIX + violated
-    if violated == PROPERTY or metric in SAFETY_CONDITIONS:  # `safety` would not check it
-        expect = {**SAFETY_CONDITIONS, **dict.fromkeys(allowed, ">= 0"), metric: 0}
-    elif allowed:
-        expect = {**SAFETY_CONDITIONS, **dict.fromkeys(allowed, ">= 0")}
+    expect = only_guarantees(ignore, violated)
     return {**case, "description": f"{violated} is violated: {evidence}", "expect": expect}
 
 

@@ -285,7 +285,7 @@ class CaseGenerator:
     @cached_property
     def _has_workload(self) -> bool:
         """False for a protocol without fencing tokens, whose late writes any external store would accept."""
-        if self._log or self.spec.is_hosted or self.spec.replication:
+        if self._log or self.spec.replication:
             return True
         return can_be_fenced(self.name, 50 * sum(timeouts_of(self.spec, self.sampler.default)))
 
@@ -371,13 +371,12 @@ class CaseGenerator:
         if self.spec.replication:
             return {"name": "database-primary", "rate": rate, "loyal": loyal}
         if not self._log:
-            has_tokens = not self.spec.is_hosted
             # Releasing the lock after each job gives about seven times as many leaderships.
-            if has_tokens and not quiescent and rng.chance(0.3):
+            if not quiescent and rng.chance(0.3):
                 held, long = us(gap_ns), us(2 * gap_ns)
                 lock = {"hold": [held, held], "gap": held, "notification_timeout": long, "fenced": True}
                 return {"name": "distributed-lock", **lock}
-            return {"name": "external-store", "rate": rate, "fenced": has_tokens}
+            return {"name": "external-store", "rate": rate, "fenced": True}
         return {
             "name": "database-primary",
             "rate": rate,

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import os
+import re
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from contextlib import suppress
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -24,10 +27,12 @@ from analysis.answers import (
 from analysis.formatting import counted, listed
 from analysis.verdict import decide
 from leadersim._fuzzing.search import Counterexample, FuzzStats, FuzzTarget
+from leadersim._fuzzing.service_screen import covered, failure_sections, not_failures
+from leadersim._fuzzing.service_search import Coverage, Failure
 from leadersim._replay_command import quoted
 from leadersim._steps.replay import Replay
 from sim.errors import UserError
-from sim.files import write_text
+from sim.files import read_file, write_text
 from sim.run import EXCEPTION
 from sim.schema.yaml_document import to_yaml
 from sim.steps.file import has_steps
@@ -68,6 +73,13 @@ class FuzzResult(Displayed):
             did not make it small. It is empty without a counterexample.
         replay: The `Replay` of a counterexample that is a list of steps, and otherwise None.
         file: The file `out` if the scenario was saved there, or None.
+        failures: For a service, an entry for each distinct cause of failure. It has the `cause` with its
+            `property`, the `scenario` that shows it, its `findings`, the number of test `cases`, and the
+            `file` or None. The first is also the `counterexample`, and `findings` has one for each.
+        coverage: For a service, the number of distinct `requests`, of the faults at them that were `planned`
+            and `tried`, and of `random` scenarios. `unpromised` counts the test cases with violations that
+            break no promise, and `exceptions` those with other exceptions than programming errors.
+            None for a model.
 
     Example:
         >>> import leadersim
@@ -87,6 +99,8 @@ class FuzzResult(Displayed):
     findings: tuple[Finding, ...]
     replay: Replay | None = None
     file: Path | None = None
+    failures: tuple[Failure, ...] = ()
+    coverage: Coverage | None = None
 
     @property
     def protocol(self) -> str:
@@ -98,7 +112,8 @@ class FuzzResult(Displayed):
         """The verdict: "fail" with a counterexample, and otherwise "inconclusive" or "pass".
 
         A search passes only if it reached its limit, ran at least 100 test cases and saw an election, and ran
-        every scenario that it was given and every counterexample in its corpus.
+        every scenario that it was given and every counterexample in its corpus. For a service that sends
+        requests, having tried every fault at each of them takes the place of the 100 test cases.
         """
         is_safe, is_thorough = self.counterexample is None, None if self._inconclusive_reason else True
         return decide([is_safe, is_thorough])
@@ -116,7 +131,12 @@ class FuzzResult(Displayed):
             return Finding("search-interrupted", {"cases": stats.cases})
         if stats.unconfirmed:
             return Finding("deadline-unconfirmed")
-        if stats.cases < CASES_MIN:
+        if self.coverage and self.coverage.planned:
+            if self.coverage.tried < self.coverage.planned:
+                return Finding(
+                    "requests-not-covered", {"tried": self.coverage.tried, "planned": self.coverage.planned}
+                )
+        elif stats.cases < CASES_MIN:
             return Finding("too-few-cases", {"cases": stats.cases, "needed": CASES_MIN})
         if not stats.elections:
             return Finding("no-election-in-search")
@@ -139,6 +159,7 @@ class FuzzResult(Displayed):
         Returns:
             A dict with the `status`, the `counterexample` or None, the counts of the search, the files that
             were `skipped`, the command to `continue`, the `findings`, and under `text` what the screen shows.
+            A service also has its `failures` and its `coverage`.
         """
         stats, found = self.stats, self.counterexample
         reported = found and {
@@ -158,6 +179,34 @@ class FuzzResult(Displayed):
             "cpu_s": round(stats.cpu_s, 1),
             "continue": self.command,
             **self._answer().as_dict(),
+            **self._of_a_service(),
+        }
+
+    def _of_a_service(self) -> dict[str, Any]:
+        """Return the further keys of `as_dict` for a service."""
+        coverage = self.coverage
+        if coverage is None:
+            return {}
+        failures = [
+            {
+                **asdict(each.cause),
+                "cases": each.cases,
+                "file": each.file and str(each.file),
+                "scenario": each.scenario,
+            }
+            for each in self.failures
+        ]
+        unpromised = [
+            {"property": property, "reason": reason, "cases": cases}
+            for (property, reason), cases in coverage.unpromised.items()
+        ]
+        counts = {
+            name: getattr(coverage, name) for name in ("lease_s", "requests", "planned", "tried", "random")
+        }
+        return {
+            "failures": failures,
+            "coverage": counts | {"unpromised": unpromised, "exceptions": dict(coverage.exceptions)},
+            "findings": [finding.as_dict() for finding in self._findings],
         }
 
     def __bool__(self) -> bool:
@@ -177,18 +226,35 @@ class FuzzResult(Displayed):
             raise UserError(f"{path} was not written: there is no counterexample")
         write_text(Path(path), to_yaml(self.scenario))
 
-    def _saved(self, path: Path | str) -> FuzzResult:
-        """Write the counterexample, and return the result with that `file`."""
-        self.write(path)
-        return replace(self, file=Path(path))
+    def _saved(self, path: Path | str | None) -> FuzzResult:
+        """Write the counterexamples, and return the result with their files. Only `path` is overwritten."""
+        named = Path(path or f"fuzz-{re.sub('[^a-z0-9]+', '-', self.protocol.lower())}.yaml")
+        file = named if path else _free_path(named, self.scenario)
+        self.write(file)
+        failures = [replace(failure, file=file) for failure in self.failures]
+        for failure in failures[1:]:
+            failure.file = _free_path(named, failure.scenario)
+            write_text(failure.file, to_yaml(failure.scenario))
+        return replace(self, file=file, failures=tuple(failures))
 
     # The answer ---------------------------------------------------------------------------------
 
     def _answer(self) -> Answer:
+        apart = list(not_failures(self.coverage)) if self.coverage else []
+        findings = self._findings
         if self.counterexample is None:
-            blocks = list(self._skipped())
+            blocks = [*apart, *self._skipped()]
             conclusion = self._nothing_found()
             steps = [Step("continue", command=self.command)]
+            if self.coverage and not (self.ok or self.coverage.random):  # it would start all over
+                steps = [Step("next", "Repeat the search with a higher --for or --cases.")]
+        elif self.failures:
+            blocks = [*failure_sections(self.failures), *apart, *self._skipped()]
+            findings = ()  # the sections show them
+            text = f"{self.protocol} broke a promise; found {counted(len(self.failures), 'counterexample')}."
+            conclusion, steps = Conclusion("fail", LABELS["fail"], text), self._next_steps()
+            if not self.stats.elections:
+                steps.insert(0, Step("fix", "No copy ever led. Does `main` reach its call of `leading`?"))
         else:
             blocks = [*self._shown_counterexample(), *self._skipped()]
             conclusion = Conclusion(
@@ -196,11 +262,16 @@ class FuzzResult(Displayed):
             )
             steps = self._next_steps()
         title = f"Fuzzing {self.protocol}"
-        findings = self.findings or tuple(filter(None, [conclusion.finding]))
         return Answer(title, list(self._scope()), (), blocks, findings, conclusion, steps)
+
+    @property
+    def _findings(self) -> tuple[Finding, ...]:
+        return self.findings or tuple(filter(None, [self._inconclusive_reason]))
 
     def _scope(self) -> Iterator[Paragraph]:
         yield Paragraph(str(self.stats), minor=True)
+        if self.coverage is not None:
+            yield covered(self.coverage)
         if self.target.ignore:
             yield Paragraph(f"Ignored: {listed(self.target.ignore)}.", minor=True)
         if EXCEPTION in self.target.ignore:
@@ -213,6 +284,11 @@ class FuzzResult(Displayed):
             f"No counterexample was found in {counted(self.stats.cases, 'test case')}. "
             f"Only the guarantees of {self.protocol} were checked, within its fault model."
         )
+        if self.coverage is not None:
+            text = (
+                "No test case broke a promise: progress after the faults, no programming error, and one "
+                "leader under the faults that the service tolerates. Only the calls that it made were tested."
+            )
         return Conclusion("pass", LABELS["pass"], text)
 
     @staticmethod
@@ -266,3 +342,16 @@ class FuzzResult(Displayed):
             text = f"These are the first {LINES} of {len(self.skipped):,}. --json lists all."
             blocks.append(Paragraph(text, minor=True))
         yield Section("Skipped", blocks)
+
+
+def _free_path(wanted: Path, scenario: dict[str, Any]) -> Path:
+    """Return a path at which no other counterexample is overwritten, since it may be a regression test."""
+    content = to_yaml(scenario).encode()
+    path, number = wanted, 1
+    while os.path.lexists(path):
+        with suppress(OSError):
+            if read_file(path, len(content)) == content:
+                break
+        number += 1
+        path = wanted.with_stem(f"{wanted.stem}-{number}")
+    return path

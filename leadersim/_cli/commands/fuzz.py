@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import os
-import re
 import sys
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -29,7 +26,6 @@ from leadersim._cli.output.console import (
 )
 from leadersim._cli.output.progress import Line
 from sim.errors import UserError, user_places
-from sim.files import read_file
 
 if TYPE_CHECKING:
     from leadersim._fuzzing import FuzzResult
@@ -100,6 +96,9 @@ def fuzz(
 
     The first counterexample is shrunk and saved as a step file or a scenario, on which `leadersim run` fails.
     A search of fewer than 100 test cases that finds none is inconclusive.
+
+    A service first gets each fault at each of its distinct requests, and is inconclusive until all were
+    tried. Its search goes on after a counterexample, and saves one for each cause.
     """
     from analysis.answers import Step
     from leadersim._fuzzing.fuzzer import FuzzCampaign, fuzz_target
@@ -130,16 +129,16 @@ def fuzz(
         stopped, codes = str(lost), [Exit.INCOMPLETE]
     result = campaign.result()
     if result:
-        if stopped:
+        if stopped and campaign.counterexample:
             stopped += " while shrinking: the counterexample fails, but is larger than it needs to be"
-        result = _saved(result, out or _default_path(result))
+        result = _saved(result, out)
     if stopped:
         warn(stopped)
     if as_json:
         sys.stdout.write(json_of(result.as_dict() | {"stopped": stopped or None}))
     elif not (quiet and result.ok) or result.skipped:
         answer = result._answer()
-        if result and stopped:
+        if campaign.counterexample and stopped:
             answer = replace(answer, steps=[*answer.steps, Step("shrink", command=result.command)])
         sys.stdout.write(rendered(answer))
     return worst([*codes, OF_VERDICT[result.status]])
@@ -151,23 +150,7 @@ def _announce(line: Line, quiet: bool, found: Counterexample) -> None:
             warn(f"Shrinking a counterexample: {found.finding.evidence}")
 
 
-def _default_path(result: FuzzResult) -> Path:
-    """Return a path at which no other counterexample is overwritten, since it may be a regression test."""
-    from sim.schema.yaml_document import to_yaml
-
-    stem = f"fuzz-{re.sub('[^a-z0-9]+', '-', result.protocol.lower())}"
-    content = to_yaml(result.scenario).encode()
-    path, number = Path(f"{stem}.yaml"), 1
-    while os.path.lexists(path):
-        with suppress(OSError):
-            if read_file(path, len(content)) == content:
-                break
-        number += 1
-        path = Path(f"{stem}-{number}.yaml")
-    return path
-
-
-def _saved(result: FuzzResult, path: Path) -> FuzzResult:
+def _saved(result: FuzzResult, path: Path | None) -> FuzzResult:
     try:
         return result._saved(path)
     except UserError as error:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -13,13 +14,13 @@ from leadersim._cases.shrink import shrink
 from leadersim._cli.output.console import find_modules_here
 from leadersim._diagnosis.ablation import diagnose
 from leadersim._diagnosis.failure import FailureSignature
-from leadersim._fuzzing.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits
-from leadersim._sweeps.pools import Pool
 from sim.engine.run_limits import RunLimits, work_s
 from sim.errors import UserError
+from sim.schema.yaml_document import to_yaml
+from tests.sim.hosted import test_requests
 from tests.sim.hosted.test_locks import CUT, scenario
 
-TWO = FailureSignature("exclusive_leadership")
+TWO = FailureSignature("exclusive_leadership", beyond_assumptions=True)
 
 
 @pytest.mark.slow
@@ -48,19 +49,81 @@ def test_shrinking_a_service_ends_with_its_budget() -> None:
     assert 1 < len(tried) < 12
 
 
-@pytest.mark.slow
-def test_fuzz_finds_split_brain_and_its_scenario_fails_in_a_run() -> None:
-    """Redis forgets the lock in a crash, and a lease ends while its holder is cut off."""
-    stats = FuzzStats()
-    found = FuzzSearch(FuzzTarget("tests.sim.hosted.lock:THREAD"), 0, stats).run(
-        SearchLimits(cases=10), Pool()
-    )
+def search(name: str, **options: Any) -> leadersim.FuzzResult:
+    """Search a service of `planted.py`. Two test cases precede the faults at its requests."""
+    return leadersim.fuzz(f"tests.sim.hosted.planted:{name}", **options)
 
-    assert found is not None
-    assert found.finding.property == "exclusive_leadership"
-    assert stats.cpu_s > 0.1
-    broken = {each.property for each in leadersim.run(found.case, seed=found.number).violations}
-    assert "exclusive_leadership" in broken
+
+@pytest.mark.slow
+def test_the_search_goes_on_and_saves_a_failing_scenario_for_each_cause(tmp_path: Path) -> None:
+    result = search("TWO_BUGS", cases=10, out=tmp_path / "bug.yaml", corpus=tmp_path / "corpus")
+
+    assert {(each.cause.property, each.cause.command) for each in result.failures} == {
+        ("uncaught_exception", ""),
+        ("progress", "SETNX lock"),
+        ("progress", "EXPIRE lock"),
+    }
+    for failure in result.failures:
+        assert failure.file is not None
+        replayed = leadersim.run(leadersim.load(failure.file, trusted=[result.protocol])).verdict
+        assert failure.cause.property in replayed.unexpected
+        assert failure.findings[0] in replayed.findings
+    assert len(result.as_dict()["failures"]) == len({each.file for each in result.failures}) == 3
+
+    again = search("TWO_BUGS", cases=3, corpus=tmp_path / "corpus")
+    assert {each.cause for each in again.failures} == {each.cause for each in result.failures}
+    assert len([*(tmp_path / "corpus").iterdir()]) == 3
+
+
+@pytest.mark.slow
+def test_two_leaders_after_a_reset_fail_unless_they_are_ignored() -> None:
+    assert {each.cause.property for each in search("HOPEFUL", cases=4).failures} == {"exclusive_leadership"}
+    assert not search("HOPEFUL", cases=4, ignore=["exclusive_leadership"])
+
+
+@pytest.mark.slow
+def test_a_search_passes_once_it_has_tried_every_fault_at_every_request() -> None:
+    """The lock has one command, which it sends while another copy leads and while none does."""
+    short, whole = search("CORRECT", cases=2 + 7), search("CORRECT", cases=2 + 8)
+
+    assert whole.coverage is not None
+    assert (whole.coverage.requests, whole.coverage.planned, whole.status) == (2, 8, "pass")
+    (reason,) = short.as_dict()["findings"]
+    assert (short.status, reason["fields"]) == ("inconclusive", {"tried": 7, "planned": 8})
+
+
+@pytest.mark.slow
+def test_what_no_lease_prevents_is_listed_apart(tmp_path: Path) -> None:
+    (tmp_path / "pause.yaml").write_text(
+        to_yaml(test_requests.scenario("WITHOUT_DEADLINE", test_requests.PAUSE))
+    )
+    result = search("WITHOUT_DEADLINE", cases=13, start_with=tmp_path)
+
+    assert result.coverage is not None
+    assert result.coverage.random
+    assert result.ok
+    assert {property for property, _ in result.coverage.unpromised} == {"exclusive_leadership"}
+
+
+def test_a_service_that_fails_without_faults_is_searched_no_further() -> None:
+    result = search("WITHOUT_EXPIRY", cases=5)
+
+    assert (result.stats.cases, result.scenario["faults"], result.status) == (1, [], "fail")
+
+
+def test_a_lease_that_is_longer_than_declared_is_measured() -> None:
+    """A waiter tries every 1.3 s, so it takes over up to that long after the expiry."""
+    coverage = search("UNDERSTATED", cases=1).coverage
+
+    assert coverage is not None
+    assert 1 <= coverage.lease_s <= 4
+
+
+@pytest.mark.slow
+def test_a_call_that_is_not_simulated_ends_only_its_test_case() -> None:
+    result = search("ALERTING", cases=5)
+
+    assert (result.stats.cases, len(result.skipped), result.status) == (5, 3, "inconclusive")
 
 
 def test_refused_run_is_counted_in_real_time() -> None:

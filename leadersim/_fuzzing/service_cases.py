@@ -1,0 +1,183 @@
+"""The test cases of a hosted service: runs to record, one fault at each request, and random faults.
+
+SQLite tests its handling of I/O errors in this way, and Filibuster the calls between microservices
+(Meiklejohn et al., SoCC 2021). Five of the first six bugs that it found in lock libraries need only a reset.
+A reset shortly after the reply, a late request, a late reply and a restart of the server were tried at each
+request too, and found nothing more.
+
+No test case has a workload: a store without fencing accepts the late write of any deposed leader.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from math import ceil
+from typing import Any
+
+from leadersim._cases.editing import Case
+from leadersim._cases.oracle import only_guarantees
+from leadersim._fuzzing.generate import case_name
+from leadersim._fuzzing.random_faults import FaultContext, Fragment, any_fault, log_uniform
+from leadersim._fuzzing.search import FuzzTarget
+from protocols import registry
+from protocols.api import MS, SECOND, Assumptions
+from sim.faults.triggers import REQUEST_SENT, begins_like
+from sim.hosted.requests import RecordedRequest
+from sim.rng.streams import Seed, Stream
+from sim.schema.quantities import written_duration
+
+LATENCY_NS = 2 * MS
+RESTART_NS = 5 * SECOND
+"""When a process is started again. The kubelet's back-off of up to five minutes would outlast a deadline."""
+TARGETS = ("leader", "leader", "leader", "a follower", "a follower", "a server")
+_VARYING = re.compile(r"[0-9a-f-]{16,}|(?<![a-z])-?\d+|(?<=\bn)\d+|\d{3,}")
+"""Identities, numbers and the number of a node, but not the version in `/v1/`."""
+
+
+def command_of(text: str) -> str:
+    """Return the first words of a request, with `*` for what differs between its repetitions.
+
+    >>> command_of("create /job/0f3a9c41d2e87b65__lock__0000000002"), command_of("SET leader 8f3a9c41 NX")
+    ('create /job/*__lock__*', 'SET leader')
+    """
+    words = text.removesuffix("...").split()
+    if text.startswith("EVALSHA"):  # the hash is the name of the script
+        return " ".join(words[:2])
+    count = 4 if text.lower().startswith(("select", "begin")) else 2
+    return _VARYING.sub("*", " ".join(words[:count]))[:100]
+
+
+def distinct(requests: Sequence[RecordedRequest]) -> list[RecordedRequest]:
+    """Return the first request of each role, command and stack. A client may send all from one line."""
+    first: dict[Any, RecordedRequest] = {}
+    for request in requests:
+        first.setdefault((request.role, command_of(request.text), request.stack), request)
+    return list(first.values())
+
+
+def whole_seconds(ns: float) -> int:
+    """Round nanoseconds up to whole seconds, which keeps the scenario files readable."""
+    return ceil(ns / SECOND) * SECOND
+
+
+class _Context(FaultContext):
+    def duration(self, rng: Stream) -> str:
+        """Return a twentieth of the lease to three leases, in whole milliseconds."""
+        return written_duration(ceil(self.timeouts[0] * log_uniform(rng, 0.05, 3) / MS) * MS)
+
+
+@dataclass(frozen=True, slots=True)
+class ServiceCases:
+    """Builds the test cases of a service. All durations follow from its lease."""
+
+    target: FuzzTarget
+    seed: int
+    lease_ns: int
+
+    def without_faults(self) -> Case:
+        """Return the case that measures the lease, and so must allow for a much longer one."""
+        return self._case([], self.crash_ns, patience=6)
+
+    def to_record(self) -> Case:
+        """Return the case whose requests get faults. After its crash, a copy takes over the old lock."""
+        return self._case([self._crash], self._recorded_ns)
+
+    def at_requests(self, recorded: Sequence[RecordedRequest]) -> tuple[int, list[Case]]:
+        """Return the number of distinct requests in the run of `to_record`, and the cases for them."""
+        chosen = distinct([each for each in recorded if each.role and each.sent_ns < self._recorded_ns])
+        # The first isolation outlasts the lease. The second may end while the holder still works.
+        long_ns, short_ns = (whole_seconds(leases * self.lease_ns) for leases in (1.6, 0.6))
+        faults = [("reply", 0), ("request", 0), ("reply", long_ns), ("reply", short_ns)]
+        cases = (self._at(each, recorded, *fault) for fault in faults for each in chosen)
+        return len(chosen), [case for case in cases if case is not None]
+
+    def _at(
+        self, request: RecordedRequest, recorded: Sequence[RecordedRequest], lose: str, isolation_ns: int
+    ) -> Case | None:
+        """Return the case with a fault at a request, or None if it would lose a reply that never comes."""
+        at_ns = request.sent_ns if lose == "request" else request.answered_ns
+        if at_ns is None:
+            return None
+        pattern = command_of(request.text)
+        nth = [each for each in recorded if begins_like(each.text, pattern)].index(request) + 1
+        fault = {
+            "when": {"event": REQUEST_SENT, "request": pattern, "nth": nth},
+            "lose": lose,
+        }
+        if isolation_ns:
+            fault["isolate_for"] = written_duration(isolation_ns)
+        earlier = [self._crash] if at_ns >= self.crash_ns else []
+        case = self._case([*earlier, fault], whole_seconds(at_ns + isolation_ns + MS))
+        return case | {"preconditions": ["detail.missed_faults == 0"]}
+
+    def random(self, number: int, at_requests: Sequence[Case]) -> Case:
+        """Return a case with up to three faults at random times, and often one at a request."""
+        rng, span_ns = Seed(number).stream("service"), 3 * self.lease_ns
+        context = _Context(
+            [self.lease_ns],
+            LATENCY_NS,
+            span_ns,
+            self.lease_ns / 2,
+            Assumptions(),
+            (),
+            (),
+            True,
+            uses_tcp=True,
+        )
+        faults = [rng.choice(at_requests)["faults"][-1]] if at_requests and rng.chance(0.3) else []
+        for _ in range(rng.choice((1, 1, 2, 3))):
+            # Use a time range: the loader rejects faults at fixed times that contradict each other.
+            at_ns = rng.randrange(0, span_ns // MS + 1) * MS
+            timing = {"at": f"{written_duration(at_ns)}..{written_duration(at_ns + MS)}"}
+            faults.append(timing | any_fault(rng, context, rng.choice(TARGETS)))
+        # After a long partition, TCP and clients have backed off.
+        case = self._case(faults, span_ns + 2 * self.lease_ns + SECOND, patience=2, all_nodes=rng.chance(0.5))
+        return case | {"seed": number}
+
+    @property
+    def crash_ns(self) -> int:
+        """The time until which nothing disturbs the runs of `without_faults` and `to_record`."""
+        return whole_seconds(2 * self.lease_ns)
+
+    @property
+    def _recorded_ns(self) -> int:
+        return 2 * self.crash_ns
+
+    @property
+    def _crash(self) -> Fragment:
+        return {
+            "at": written_duration(self.crash_ns),
+            "crash": "contenders",
+            "restart_after": written_duration(RESTART_NS),
+        }
+
+    def _case(
+        self, faults: list[Fragment], heal_at_ns: int, patience: int = 1, all_nodes: bool = False
+    ) -> Case:
+        """Return a scenario in which every copy must get the lock after these faults."""
+        spec = registry.get(self.target.protocol)
+        nodes = spec.parameters().nodes
+        # Two copies compete for a lock as three do, at a lower cost. Peers may need a majority.
+        if len(spec.roles) > 1 and not all_nodes and "nodes" not in self.target.keep:
+            nodes = 2
+        # The program runs undisturbed for one lease first, since killing it would hide a damaged lock object.
+        phases_ns = {
+            "heal_at": heal_at_ns,
+            "settle": self.lease_ns,
+            "within": patience * (2 * nodes * self.lease_ns + 20 * SECOND),
+        }
+        return {
+            "schema": 2,
+            "name": case_name(spec, is_shrunk=True),
+            "seed": self.seed,
+            "duration": written_duration(sum(phases_ns.values()) + SECOND),
+            "protocol": {"name": self.target.protocol, "nodes": nodes},
+            "network": {"latency": written_duration(LATENCY_NS)},
+            "nodes": {"restart": written_duration(RESTART_NS)},
+            "faults": faults,
+            "liveness": {key: written_duration(ns) for key, ns in phases_ns.items()}
+            | {"each_must_lead": True},
+            "expect": only_guarantees(self.target.ignore),
+        }

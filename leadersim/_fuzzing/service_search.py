@@ -1,0 +1,326 @@
+"""The search of a hosted service: runs its test cases, and groups the failures by their cause.
+
+The search judges nothing itself. A test case fails if the verdict of its run does, so `run`, `explain` and
+pytest agree with it. Results are taken in the order of the cases, whatever the number of workers.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from contextlib import closing, suppress
+from dataclasses import dataclass, field, replace
+from itertools import count, pairwise
+from pathlib import Path
+from typing import Any
+
+from analysis.answers import Finding
+from analysis.measures.metrics import Metrics
+from analysis.verdict import Verdict, judge
+from leadersim._cases.editing import Case, without_faults
+from leadersim._cases.oracle import only_guarantees
+from leadersim._fuzzing.corpus import Corpus
+from leadersim._fuzzing.search import FuzzStats, FuzzTarget, SearchLimits
+from leadersim._fuzzing.service_cases import ServiceCases, whole_seconds
+from leadersim._loading import from_dict
+from leadersim._sweeps.pools import Pool
+from protocols import registry
+from protocols.api import SECOND
+from sim.engine.run_limits import OutOfTime, cpu_s, time_limit
+from sim.errors import UserError
+from sim.faults.requests import Lose
+from sim.faults.triggers import begins_like
+from sim.hosted.requests import RecordedRequest, record_requests
+from sim.run import not_deterministic, simulate
+from sim.trace.expectation import VIOLATION_PREFIX
+from sim.trace.records import Crashed, FaultStarted, Led, ProcessRaised, ProcessWaiting, Record, Violated
+
+SHOWN_BEFORE, SHOWN_AFTER = 2, 3
+"""How many requests of the same node are kept on either side of the one that a fault has struck."""
+
+
+@dataclass(frozen=True, slots=True)
+class Cause:
+    """What failures must have in common to count as one.
+
+    Attributes:
+        property: The violated property.
+        places: The exception and its line, or the lines at which the stuck processes wait.
+        command: The request that the fault has struck, or "". Two bugs may end at the same line.
+    """
+
+    property: str
+    places: tuple[str, ...] = ()
+    command: str = ""
+
+    def ends_like(self, other: Cause) -> bool:
+        """Return whether two failures violate the same property at the same place."""
+        if self.property == other.property == "progress":  # further processes may wait behind a stuck one
+            return self.places == other.places or not set(self.places).isdisjoint(other.places)
+        return (self.property, self.places) == (other.property, other.places)
+
+
+@dataclass(frozen=True, slots=True)
+class CaseRun:
+    """A test case that was run. If it could not be run to its end, it has a `problem` and no `verdict`."""
+
+    case: Case
+    verdict: Verdict | None = None
+    records: list[Record] = field(default_factory=list)
+    requests: list[RecordedRequest] = field(default_factory=list)
+    problem: str = ""
+    cpu_s: float = 0.0
+
+    def of(self, kind: type) -> list[Any]:
+        """Return the records of one class."""
+        return [record for record in self.records if type(record) is kind]
+
+    @property
+    def command(self) -> str:
+        """The pattern of the request that a fault strikes, or ""."""
+        return next(
+            (fault["when"].get("request", "") for fault in self.case["faults"] if Lose.name in fault), ""
+        )
+
+    def struck(self) -> RecordedRequest | None:
+        """Return the first request that a fault has struck, if the requests were recorded."""
+        faults = {(each.at_ns, *each.targets) for each in self.of(FaultStarted) if each.action == Lose.name}
+        sent_then = (each for each in self.requests if (each.sent_ns, each.node) in faults)
+        return next((each for each in sent_then if begins_like(each.text, self.command)), None)
+
+    def causes(self) -> dict[Cause, Violated]:
+        """Return the causes for which the run fails, each with its first violation."""
+        causes: dict[Cause, Violated] = {}
+        # Each violation of `uncaught_exception` reports the next new pair of a class and a place.
+        errors = iter(dict.fromkeys((r.exception, r.place) for r in self.of(ProcessRaised) if r.fatal))
+        for violation in self.of(Violated):
+            if self.verdict is None or violation.property not in self.verdict.unexpected:
+                continue
+            cause = Cause(violation.property, command=self.command)
+            if violation.property == "uncaught_exception":
+                cause = Cause(violation.property, next(errors))
+            elif violation.property == "progress":
+                places = {place for record in self.of(ProcessWaiting) for place in record.places}
+                cause = replace(cause, places=tuple(sorted(places)))
+            causes.setdefault(cause, violation)
+        return causes
+
+
+def run_case(case: Case, with_requests: bool = False) -> CaseRun:
+    """Run a test case, and judge it as `leadersim run` does."""
+    scenario, started_s = from_dict(case), cpu_s()
+    if with_requests:
+        run, requests = record_requests(scenario, case["seed"])
+    else:
+        run, requests = simulate(scenario, case["seed"], digest=False), []
+    verdict = judge(Metrics(run), scenario.preconditions, scenario.expect)
+    return CaseRun(case, verdict, run.records, requests, cpu_s=cpu_s() - started_s)
+
+
+def try_case(job: tuple[Case, bool, float]) -> CaseRun:
+    """Run a test case within some CPU seconds, in a worker. What cannot be simulated ends only this case."""
+    (case, with_requests, limit_s), started_s = job, cpu_s()
+    try:
+        with time_limit(limit_s):
+            return run_case(case, with_requests)
+    except OutOfTime:
+        problem = "The time ran out before it ended."
+    except UserError as error:
+        problem = str(error)
+    return CaseRun(case, problem=problem, cpu_s=cpu_s() - started_s)
+
+
+@dataclass(slots=True)
+class Failure:
+    """The test cases that fail for one cause. `FuzzResult.failures` has these.
+
+    Attributes:
+        cause: The violated `property`, the `places` in the code, and the `command` that the fault struck.
+        violation: The record of the violation in `scenario`.
+        number: The number of the first of these test cases.
+        scenario: That test case without the faults that it does not need, as a mapping for `leadersim.run`.
+        findings: Those findings of its run that report the violation, followed by its other exceptions.
+        requests: The requests of the same node around the one that the fault struck.
+        struck: That request, or None.
+        source: The file from which the test case was read, or None.
+        cases: The number of these test cases.
+        file: The file to which `scenario` was written, or None.
+    """
+
+    cause: Cause
+    violation: Violated
+    number: int
+    scenario: dict[str, Any]
+    findings: tuple[Finding, ...]
+    requests: tuple[RecordedRequest, ...] = ()
+    struck: RecordedRequest | None = None
+    source: Path | None = None
+    cases: int = 1
+    file: Path | None = None
+
+
+@dataclass(slots=True)
+class Coverage:
+    """What the search of a service has tried, and what it saw that is no failure.
+
+    Attributes:
+        lease_s: The lease by which the faults were scaled, in seconds.
+        requests: The number of distinct requests, or None if the search ended before it had recorded them.
+        planned: The number of faults at these requests.
+        tried: How many of them were run and judged.
+        random: The number of random scenarios that were run and judged.
+        unpromised: The number of test cases by a violated property and the reason why it was not promised.
+        exceptions: The number of test cases by the class of an exception that is no programming error.
+    """
+
+    lease_s: float = 0.0
+    requests: int | None = None
+    planned: int = 0
+    tried: int = 0
+    random: int = 0
+    unpromised: Counter[tuple[str, str]] = field(default_factory=Counter)
+    exceptions: Counter[str] = field(default_factory=Counter)
+
+
+@dataclass(slots=True)
+class ServiceSearch:
+    """One search. Its `failures`, `coverage` and `stats` are valid at all times."""
+
+    target: FuzzTarget
+    first: int
+    stats: FuzzStats
+    corpus: Corpus
+    limits: SearchLimits
+    pool: Pool
+    failures: list[Failure] = field(default_factory=list)
+    coverage: Coverage = field(default_factory=Coverage)
+    _is_random: bool = False  # whether the random scenarios have begun
+
+    def run(self) -> None:
+        """Run the user's files, the faults at requests and random scenarios, until a limit is reached."""
+        finished, expect = set(), only_guarantees(self.target.ignore)
+        for trial in self.corpus.own():
+            if list(self._judged([trial.case | {"expect": expect}], trial.source)) and trial.source:
+                finished.add(trial.source)
+        with suppress(OutOfTime):
+            self._search()
+        self.corpus.skip_rest(finished)
+        self.stats.missed = [path for path in self.corpus.required() if path not in finished]
+        self.stats.is_finished = True
+
+    def _search(self) -> None:
+        if self._is_over:
+            return
+        coverage = self.coverage
+        cases = ServiceCases(self.target, self.first, max(registry.get(self.target.protocol).times_ns))
+        # If this case fails or is refused, so would be every other.
+        with time_limit(self._allowed_s):
+            plain = run_case(cases.without_faults(), with_requests=True)
+        if not self._take(plain) or plain.causes():
+            return
+        undisturbed_ns = cases.crash_ns
+        cases = replace(cases, lease_ns=max(cases.lease_ns, _longest_takeover_ns(plain)))
+        coverage.lease_s = cases.lease_ns / SECOND
+        # If the crash fails too, the requests that precede it can still be tested.
+        recorded = [each for each in plain.requests if each.sent_ns < undisturbed_ns]
+        for ran in self._judged([cases.to_record()], with_requests=True):
+            if not ran.causes():
+                recorded = ran.requests
+        coverage.requests, planned = cases.at_requests(recorded)
+        coverage.planned = len(planned)
+        for _ in self._judged(planned):
+            coverage.tried += 1
+        self._is_random = True
+        for _ in self._judged(cases.random(number, planned) for number in count(self.first)):
+            coverage.random += 1
+
+    @property
+    def _allowed_s(self) -> float:
+        """The CPU seconds that a test case may use if it begins now."""
+        return self.limits.budget_s - self.stats.cpu_s / self.pool.workers + self.limits.overtime_s
+
+    @property
+    def _is_over(self) -> bool:
+        is_late = self.stats.cpu_s >= self.limits.budget_s * self.pool.workers
+        return is_late or self.stats.cases == self.limits.cases
+
+    def _judged(
+        self, cases: Iterable[Case], source: Path | None = None, with_requests: bool = False
+    ) -> Iterator[CaseRun]:
+        """Run test cases until a limit is reached, and yield those that have passed or failed."""
+        jobs = ((case, with_requests, self._allowed_s) for case in cases)
+        with closing(self.pool.map(try_case, jobs)) as results:
+            while not self._is_over and (ran := next(results, None)):
+                if self._take(ran, source):
+                    yield ran
+
+    def _take(self, ran: CaseRun, source: Path | None = None) -> bool:
+        """Count a test case and its failures, and return whether it has passed or failed."""
+        number, stats, verdict = self.first + self.stats.cases, self.stats, ran.verdict
+        stats.cpu_s += ran.cpu_s
+        stats.cases += 1
+        stats.elections += len(ran.of(Led))
+        if verdict is None or not (verdict.ok or ran.causes()):
+            problem = ran.problem if verdict is None else verdict.findings[0].text
+            self.corpus.skip(source or f"test case {number}", problem)
+            return False
+        excused = (
+            r for r in verdict.violations if r.property not in (*verdict.unexpected, *self.target.ignore)
+        )
+        self.coverage.unpromised.update({(r.property, r.broken_assumption): 1 for r in excused})
+        self.coverage.exceptions.update({r.exception: 1 for r in ran.of(ProcessRaised) if not r.fatal})
+        for cause in ran.causes():
+            self._add(ran, cause, number, source)
+        return True
+
+    def _add(self, ran: CaseRun, cause: Cause, number: int, source: Path | None) -> None:
+        """Count a failure under its cause, and examine the first of each."""
+        for known in self.failures:
+            # With several faults at once, the request that one of them has struck says little.
+            if known.cause.ends_like(cause) and (self._is_random or known.cause.command == cause.command):
+                known.cases += 1
+                return
+        started_s = cpu_s()
+        with suppress(OutOfTime), time_limit(self.limits.overtime_s):
+            ran, cause = _reduced(ran.case, cause, shrinks=source is None)
+        self.failures.append(_failure(ran, cause, number, source))
+        self.stats.cpu_s += cpu_s() - started_s
+
+
+def _longest_takeover_ns(ran: CaseRun) -> int:
+    """Return the longest wait for a leader after the start or after one was killed, in whole seconds."""
+    start, *later = ran.records
+    events = [start, *(r for r in later if type(r) is Led or (type(r) is Crashed and r.cause == "crash"))]
+    waits_ns = (after.at_ns - before.at_ns for before, after in pairwise(events) if type(before) is not Led)
+    return whole_seconds(max(waits_ns, default=0))
+
+
+def _reduced(case: Case, cause: Cause, shrinks: bool) -> tuple[CaseRun, Cause]:
+    """Replay a failing case with its requests and, if it `shrinks`, without its needless faults."""
+    ran = run_case(case, with_requests=True)
+    if cause not in ran.causes():
+        raise not_deterministic(case["protocol"]["name"], case["seed"])
+    for index in reversed(range(len(case["faults"]) if shrinks else 0)):
+        with suppress(UserError):
+            simpler = run_case(without_faults(ran.case, index), with_requests=True)
+            for other in simpler.causes():
+                if (other.property, other.places) == (cause.property, cause.places):
+                    ran, cause = simpler, other
+    return ran, cause
+
+
+def _failure(ran: CaseRun, cause: Cause, number: int, source: Path | None) -> Failure:
+    assert ran.verdict is not None
+    violation, metric = ran.causes()[cause], VIOLATION_PREFIX + cause.property
+    findings = [each for each in ran.verdict.findings if each.metric == metric]
+    if cause.property == "uncaught_exception":
+        tracebacks = {r.traceback for r in ran.of(ProcessRaised) if (r.exception, r.place) == cause.places}
+        findings = [each for each in findings if each.detail in tracebacks][:1]
+    else:
+        findings += [each for each in ran.verdict.findings if "exception" in each.fields]
+    scenario = ran.case | {"description": f"{cause.property} is violated: {violation.evidence}"}
+    struck, around = ran.struck(), []
+    if struck is not None:
+        own = [each for each in ran.requests if each.node == struck.node]
+        around = own[max(0, own.index(struck) - SHOWN_BEFORE) : own.index(struck) + 1 + SHOWN_AFTER]
+    return Failure(cause, violation, number, scenario, tuple(findings), tuple(around), struck, source)
