@@ -345,7 +345,8 @@ def test_a_standby_that_is_never_promoted(tag: str, members: int, is_reported: b
 
 @pytest.mark.parametrize(("replicas", "is_reported"), [(1, True), (2, False)])
 def test_a_replica_without_priority(replicas: int, is_reported: bool) -> None:
-    files = {"sentinel.conf": "sentinel monitor m 10.0.0.1 6379 2", "redis.conf": "save 60 1\nappendonly no\nreplica-priority 0"}
+    server = "appendonly no\nreplica-priority 0"
+    files = {"sentinel.conf": "sentinel monitor m 10.0.0.1 6379 2", "redis.conf": server}
     assert ("no-candidate" in codes(deployed(files, replicas=replicas))) == is_reported
 
 
