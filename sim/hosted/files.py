@@ -21,6 +21,7 @@ import stat
 import weakref
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import cache
 from itertools import count
 from typing import TYPE_CHECKING, Any, NoReturn
 
@@ -147,6 +148,7 @@ class Files:
         self._context = stdlib_patches.current
         self.system: FileSystem = self._context.state.get(FileSystem) or FileSystem()
         self._cwd, self._umask = _START_FOLDER, 0o022
+        self._real_path = cache(os.path.realpath)  # a program can neither make nor change a real link
         self._open: dict[int, tuple[str, Inode | None, int]] = {}  # path, inode, and the real inode's number
         self.objects: weakref.WeakKeyDictionary[Any, None] = weakref.WeakKeyDictionary()  # open for writing
 
@@ -159,7 +161,7 @@ class Files:
             _fail(errno.ENOENT, path)
         start = self._cwd if dir_fd is None else self._descriptor(dir_fd)[0]
         folder, name = os.path.split(os.path.normpath(os.path.join(start, name)))
-        return os.path.join(os.path.realpath(folder), name)
+        return os.path.join(self._real_path(folder), name)
 
     def _descriptor(self, fd: int) -> tuple[str, Inode | None]:
         """Return the path of a descriptor and its inode in the overlay, or "" if it was opened otherwise."""

@@ -30,6 +30,7 @@ from typing import Any, Generic, NoReturn, TypeVar, cast
 
 from protocols import registry
 from protocols.api import ProtocolSpec
+from sim import accuracy
 from sim.engine import run_limits
 from sim.engine.forks import die_with
 from sim.engine.run_limits import OutOfTime
@@ -251,6 +252,8 @@ def _import(channel: Connection) -> None:
         uncaught,
     )
 
+    accuracy.general()  # reads a large YAML file, which each fork would otherwise parse again
+    accuracy.of_protocols()
     channel.recv()  # the class of the scenarios, which each fork would otherwise import again
     sys.path[:], environment = channel.recv()
     os.environ.update(environment | FIXED_ENVIRONMENT)
@@ -279,11 +282,16 @@ def _import(channel: Connection) -> None:
 
 
 def _cache_code(modules: Iterable[Any]) -> None:
-    """Keep the bytecode of these modules, which each process imports again."""
+    """Keep the bytecode of these modules and of those imported later, since each process imports its own."""
     loaders = (getattr(module, "__dict__", {}).get("__loader__") for module in modules)
     codes = {each.path: each.get_code(each.name) for each in loaders if isinstance(each, SourceFileLoader)}
     get_code = SourceFileLoader.get_code
-    get_cached_code = lambda self, name: codes.get(self.path) or get_code(self, name)  # noqa: E731
+
+    def get_cached_code(loader: SourceFileLoader, name: str) -> Any:
+        if loader.path not in codes:
+            codes[loader.path] = get_code(loader, name)
+        return codes[loader.path]
+
     setattr(SourceFileLoader, "get_code", get_cached_code)  # noqa: B010
 
 

@@ -26,7 +26,7 @@ from collections.abc import Callable, Iterable
 from copy import copy
 from importlib import import_module
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
-from itertools import count, filterfalse
+from itertools import count, filterfalse, repeat
 from operator import getitem, setitem
 from pathlib import Path
 from types import FunctionType, ModuleType
@@ -189,6 +189,7 @@ class Namespace:
     def __init__(self, environment: dict[str, str]) -> None:
         self.modules: dict[str, ModuleType] = {}
         self.exported: set[bytes] = set()  # the environment variables that it has changed
+        self._packages: dict[str, list[str]] = {}  # the names in `modules`, by top-level package
         self._count = -1
         self._values = [make(value) for (_, _, make), value in zip(_GLOBALS, self._initial, strict=True)]
         # `os.environ` and `os.environb` are views of one dictionary.
@@ -217,9 +218,12 @@ class Namespace:
             self.modules = {
                 name: sys.modules[name] for name in names if _is_isolated(name, sys.modules[name])
             }
-        for name in self.modules:
-            if not _is_shared.get(_top(name)):
-                sys.modules.pop(name, None)
+            self._packages = {}
+            for name in self.modules:
+                self._packages.setdefault(_top(name), []).append(name)
+        for package, own_names in self._packages.items():
+            if not _is_shared.get(package):  # another process may have made it shared since
+                deque(map(sys.modules.pop, own_names, repeat(None)), 0)
 
 
 def _export(variables: set[bytes]) -> None:

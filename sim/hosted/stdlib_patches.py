@@ -367,18 +367,20 @@ def _patch_identity() -> None:
 
 
 _hashes: dict[int, tuple[int, Any]] = {}
-"""The hash of each object, by its `id`, and a weak reference that removes the entry when it dies."""
+"""The hash of each object, by its `_address`, and a weak reference that removes the entry when it dies."""
+_address = object.__hash__
+"""Tells living objects apart like `id`, which is slower because each of its calls runs the audit hook."""
 _next_hash = count().__next__
 
 
 def _stable_hash(obj: Any) -> int:
     """Return a hash that numbers objects in the order of first use, instead of depending on their address."""
-    known = _hashes.get(id(obj))
+    known = _hashes.get(_address(obj))
     return _remember(obj, _next_hash()) if known is None else known[0]
 
 
 def _remember(obj: Any, hashed: int) -> int:
-    address = id(obj)
+    address = _address(obj)
     try:
         _hashes[address] = hashed, weakref.ref(obj, lambda _: _hashes.pop(address, None))
     except TypeError:  # objects with `__slots__` may not support weak references

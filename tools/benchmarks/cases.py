@@ -497,9 +497,24 @@ def hosted(rounds: int) -> Iterator[Measurement]:
     yield Measurement("hosted lock service / simloop", turns.ratio("hosted", "simloop"))
 
 
+def hosted_libraries(rounds: int) -> Iterator[Measurement]:
+    """Three copies of a service that uses a real library, whose leader crashes: a short run and a long."""
+
+    def runs(module: str, duration: str, seeds: int) -> Callable[[], object]:
+        protocol, crash = {"name": f"tools.gallery.hardened.{module}:SPEC"}, {"at": "5s", "crash": "leader"}
+        loaded = from_dict(scenario(duration, protocol=protocol, faults=[crash]))
+        return lambda: [simulate(loaded, seed) for seed in range(seeds)]
+
+    for library, module in ("kazoo", "kazoo_election"), ("redis-py", "redis_threads"):
+        variants = {"short": runs(module, "30s", 10), "long": runs(module, "10min", 1)}
+        turns = Turns(variants, rounds, cpu_with_fork_servers)
+        yield Measurement(f"hosted {library}, 30 s, ms of CPU", 100 * turns.median("short"))
+        yield Measurement(f"hosted {library}, 10 min, ms of CPU", 1000 * turns.median("long"))
+
+
 # An earlier commit ---------------------------------------------------------------------------------
 
 CASES: tuple[Callable[[int], Iterator[Measurement]], ...] = (
-    kernel, writes, heartbeats, trials, calls, services, hosted, memory, command_line, check, drags,
-    sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask,
+    kernel, writes, heartbeats, trials, calls, services, hosted, hosted_libraries, memory, command_line,
+    check, drags, sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask,
 )  # fmt: skip
