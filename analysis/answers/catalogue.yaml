@@ -1431,6 +1431,15 @@ large-counterexample:
   about: >-
     After shrinking, the counterexample still has more than 25 steps or more than 30 values. It does fail,
     and can be kept as a regression test. A search with another --seed may find a simpler one.
+counterexample-not-shrunk:
+  severity: warning
+  title: a counterexample that was not shrunk
+  one: >-
+    This counterexample was not fully shrunk, so much of it may have no part in the failure. To shrink it,
+    repeat the search with a longer --for, or with --cases.
+  about: >-
+    The time ran out, or the search was interrupted, before shrinking had finished. The counterexample is the
+    simplest failing case that had been found by then. With --cases alone, shrinking has no time limit.
 exception-after-violation:
   severity: error
   title: an exception after the violation

@@ -154,6 +154,7 @@ class FuzzCampaign:
     _service: ServiceSearch | None = None
     _stayed_large: bool = False
     _loops: dict[tuple[str, str], int] = field(default_factory=dict)
+    _is_shrunk: bool = False
 
     def __post_init__(self) -> None:
         if self.first > FIRST_MAX:
@@ -184,10 +185,7 @@ class FuzzCampaign:
                     self._shrink(found)
                     self.report_s += max(0, time_left_s())
         except OutOfTime:
-            self.skipped.append(
-                "The time ran out while the counterexample was being replayed and shrunk, so it may be "
-                "larger than it needs to be. Raise --for, or use --cases."
-            )
+            pass  # the result says that the counterexample is not shrunk
         finally:
             if self.counterexample:
                 self._keep(corpus, self.scenario, self.counterexample.source)
@@ -222,6 +220,7 @@ class FuzzCampaign:
                 self._shrink_steps(found, cases)
             else:
                 self._shrink_scenario(found)
+            self._is_shrunk = True
         except UserError:  # it cannot be replayed
             self.counterexample, self.scenario = None, {}
             raise
@@ -291,7 +290,9 @@ class FuzzCampaign:
                 skipped += (
                     "The time ran out in the last replay, so the failure is described as it was first found.",
                 )
-            if self._stayed_large:
+            if not self._is_shrunk:
+                findings += (Finding("counterexample-not-shrunk"),)
+            elif self._stayed_large:
                 findings += (Finding("large-counterexample"),)
         return FuzzResult(
             self.target,

@@ -69,8 +69,9 @@ class FuzzResult(Displayed):
             shrinking, and a `finding` with the violated `property`, the `evidence` and the time `at_ns`.
         scenario: The shrunk counterexample, as the mapping of a scenario for `leadersim.run` or, if it has
             the key "steps", of a step file for `leadersim.replay`. It is empty without a counterexample.
-        findings: How it fails, with the violation first. The last is "large-counterexample" if shrinking
-            did not make it small. It is empty without a counterexample.
+        findings: How it fails, with the violation first. The last is "counterexample-not-shrunk" if
+            shrinking was cut short, and "large-counterexample" if shrinking did not make it small. It is
+            empty without a counterexample.
         replay: The `Replay` of a counterexample that is a list of steps, and otherwise None.
         file: The file `out` if the scenario was saved there, or None.
         failures: For a service, an entry for each distinct cause of failure. It has the `cause` with its

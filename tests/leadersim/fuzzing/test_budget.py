@@ -89,5 +89,5 @@ def test_a_counterexample_is_announced_and_saved_without_time_to_shrink_it(
     assert status(["fuzz", f"{looping.__name__}:IN_CONSTRUCTOR", "--jobs", "1", "--out", str(out)]) == 1
     said = capsys.readouterr()
     assert _loop("IN_CONSTRUCTOR") in said.err
-    assert "Skipped" in said.out
+    assert "[counterexample-not-shrunk]" in said.out
     assert "(not shrunk)" in out.read_text()
