@@ -1,13 +1,16 @@
 """Generation of new test cases: a protocol and a number determine a scenario.
 
 Every test case stays within the protocol's fault model, so any violation is a bug. All durations scale with
-the protocol's own timeouts and its measured failover time (see `probe`). There are three kinds of case:
+the protocol's own timeouts and its measured failover time (see `probe`). There are four kinds of case:
 
 - Opening cases, the first three of a seed, use default settings. No node dies, the leader dies, or a minority
   with the leader dies. They expose a protocol that never elects, or that needs every node; with random
   settings, the oracle would blame the settings for that.
 - Random cases, a quarter of all, have faults at random times (`random_faults`).
 - Targeted cases have churn and event-triggered faults (`targeted_faults`).
+- Split cases have a good network, clocks at the limits of their drift, and one recurring partition through
+  all roles. They find bugs that need these and the settings to work together. In the other cases that is a
+  coincidence, and further faults keep the sides of a partition from electing anybody.
 
 Lost disks and nodes with different settings are not generated, because no shipped protocol claims to tolerate
 them. Both were tried in 200 cases on each of six correct protocols. One emptied disk raised 124 false alarms.
@@ -34,9 +37,17 @@ from leadersim._fuzzing.random_faults import (
     us,
 )
 from leadersim._fuzzing.random_parameters import ParameterSampler, timeouts_of
-from leadersim._fuzzing.targeted_faults import bad_network, churn, lost_replies, targeted_faults
+from leadersim._fuzzing.targeted_faults import (
+    bad_network,
+    churn,
+    lost_replies,
+    recurring_split,
+    targeted_faults,
+)
 from protocols import registry
 from protocols.api import Assumptions, ProtocolSpec, fields_of_kind
+from protocols.lease.base import PPM
+from protocols.testing import group_of
 from sim.cluster.fault_model import strictest_assumptions
 from sim.rng.streams import Seed, Stream
 from sim.schema.quantities import duration
@@ -54,6 +65,8 @@ QUIESCENT_FRACTION = 0.3
 """The fraction of random cases that have at most one fault and check that the leader then stays."""
 FAILOVERS_PER_CASE = 40
 """The duration of a targeted case without a liveness check, in failover times."""
+FAILOVERS_PER_SPLIT_CASE = 15
+"""The duration of a split case. After a few splits, other settings are more promising than another split."""
 ATTEMPTS = 4
 """How often settings are sampled in search of some with which a failover succeeds."""
 DEFAULT_DRIFT_PPM = 9000
@@ -122,6 +135,18 @@ class CaseGenerator:
             return self._targeted(rng, number, self._group(number // GROUP_SIZE))
         is_opening = number % CASES_PER_SEED < len(OPENING_CASES)
         return self._random_case(rng, number, is_opening, is_opening or rng.chance(QUIESCENT_FRACTION))
+
+    def split_case(self, number: int) -> dict[str, Any]:
+        """Return split case `number`. These are numbered apart from the others, and need `max(STEPS)`."""
+        rng = Seed(number).stream(f"{self.stream_name} split")
+        config = self._sample_config(rng, False, True, None)
+        failover = config.probed.failover_ns or rng.choice(sorted(config.timeouts)[-3:])
+        span = FAILOVERS_PER_SPLIT_CASE * failover
+        case = self._header(number, span) | self._cluster(rng, config, failover, 0, True)
+        if not self._log:  # the invariants need no clients to see two leaders
+            case.pop("workload", None)
+        split = recurring_split(rng, self._context(config, failover, span))
+        return case | {"clocks": self._opposed_clocks(rng, config), "faults": [split]}
 
     def _random_case(self, rng: Stream, number: int, is_opening: bool, quiescent: bool) -> Fragment:
         """Return a test case with faults at random times, or one of the `OPENING_CASES`."""
@@ -304,9 +329,17 @@ class CaseGenerator:
 
     def _fault_model(self, rng: Stream, parameters: Any) -> Assumptions:
         """Return the protocol's assumptions, usually tightened by those of its conditional guarantees."""
+        tolerates = self.spec.assumed(parameters)
         if rng.chance(0.7):
-            return strictest_assumptions(self.spec, parameters)
-        return self.spec.assumed(parameters)
+            tolerates = strictest_assumptions(self.spec, parameters)
+        # Drift adds up in the wall clock, and nothing counts once its error has passed the bound.
+        if tolerates.clock_error_ns is not None and rng.chance(0.75):
+            longest_run_ns = 2 * FAILOVERS_PER_CASE * max(timeouts_of(self.spec, parameters))
+            ppm = tolerates.clock_error_ns // 2 * PPM // longest_run_ns  # the other half is for offsets
+            return replace(
+                tolerates, clock_rate_ppm=min(ppm, largest_drift_ppm(tolerates, DEFAULT_DRIFT_PPM))
+            )
+        return tolerates
 
     def _victims(self, tolerates: Assumptions) -> tuple[str, ...]:
         """Return the only nodes that may crash, or () if any number may be down at once."""
@@ -355,6 +388,15 @@ class CaseGenerator:
             return {}
         offset = {"uniform": [f"-{us(error * 0.4)}", us(error * 0.4)]} if error >= 10_000 else "0s"
         return {"drift": extreme if rng.chance(0.4) else between, "offset": offset}
+
+    def _opposed_clocks(self, rng: Stream, config: SampledConfig) -> Fragment:
+        """Return clocks that each run as fast or as slowly as the fault model allows."""
+        ppm = largest_drift_ppm(config.tolerates, DEFAULT_DRIFT_PPM)
+        slow, fast = f"-{ppm}ppm", f"{ppm}ppm"
+        if len(self.spec.roles) > 1 and rng.chance(0.6):  # a lease then outlasts its expiry at the servers
+            return {"drift": {"contenders": slow, "servers": fast}}
+        nodes = group_of(self.spec, config.parameters).contenders
+        return {"drift": {"all": fast, **{node: slow for node in nodes if rng.chance(0.5)}}}
 
     def _workload(
         self, rng: Stream, time_scale: float, latency: float, fsync: float, within: float, quiescent: bool

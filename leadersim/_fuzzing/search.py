@@ -18,6 +18,7 @@ from functools import lru_cache
 from itertools import count, islice
 from math import inf
 from pathlib import Path
+from typing import Literal
 from uuid import UUID, uuid4  # noqa: TID251  tells apart equal searches on the same workers
 
 from analysis.formatting import counted, format_duration
@@ -47,6 +48,8 @@ BATCH = 8
 """The smallest number of families in a batch. Batches grow with the search, to occupy more workers."""
 SHIPPED = 0.15
 """The fraction of families after the first batch that are shipped scenarios, while any are left."""
+SPLIT_PERIOD = 3
+"""A family of split cases follows one in this many families of other scenarios."""
 OVERTIME, OVERTIME_MIN_S = 0.4, 5.0
 """The fraction of its time limit, and the least CPU seconds, by which a search may finish what it began."""
 FIRST_MAX = 10**19
@@ -142,7 +145,7 @@ class Family:
         target: What is fuzzed.
         number: The number of the first case to generate.
         given: The test case to run instead, or None.
-        in_steps: Whether the generated cases are those of step search, and not scenarios.
+        kind: What is generated: ordinary scenarios, split cases, or the executions of step search.
         cases: The number of test cases after which the worker may stop.
         limits: Those of the search.
         search: Identifies the search, so that each worker can tell how long it has worked for it.
@@ -151,7 +154,7 @@ class Family:
     target: FuzzTarget
     number: int
     given: Trial | None = None
-    in_steps: bool = False
+    kind: Literal["scenarios", "splits", "steps"] = "scenarios"
     cases: int = GROUP_SIZE
     limits: SearchLimits = field(default_factory=SearchLimits)
     search: UUID | None = None
@@ -213,8 +216,10 @@ def run_family(family: Family) -> tuple[list[CaseOutcome], float, float]:
 
 def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
     target, numbers = family.target, range(family.number, family.number + GROUP_SIZE)
-    if family.in_steps:
+    if family.kind == "steps":
         yield from (_explore(target, worker.step_cases, number) for number in numbers)
+    elif family.kind == "splits":
+        yield from (_run(target, Trial(worker.scenarios.split_case(number))) for number in numbers)
     elif family.given is None:
         for case in map(worker.scenarios.case, numbers):
             yield _run(target, Trial(case, step_budget(case)))
@@ -325,14 +330,17 @@ class FuzzSearch:
             yield Family(target, self.first, trial)
         shipped = self.corpus.shipped(rng.copy())
         generated, executions = count(self.first, GROUP_SIZE), count(self.first, GROUP_SIZE)
-        groups = groups_per_scenario_group(registry.get(target.protocol))
+        spec, splits = registry.get(target.protocol), count(self.first, GROUP_SIZE)
+        groups = groups_per_scenario_group(spec)
         for index in count():
             if index >= BATCH and rng.chance(SHIPPED) and (scenario := next(shipped, None)):
                 yield Family(target, self.first, scenario)
             else:
                 yield Family(target, next(generated))
                 for number in islice(executions, groups):
-                    yield Family(target, number, in_steps=True)
+                    yield Family(target, number, kind="steps")
+                if index % SPLIT_PERIOD == 1 and not spec.is_hosted:  # splits need a probe's failover time
+                    yield Family(target, next(splits), kind="splits")
 
     def _take(self, outcome: CaseOutcome) -> Counterexample | None:
         """Count a test case, and return it if it is a counterexample."""

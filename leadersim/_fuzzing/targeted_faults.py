@@ -71,6 +71,21 @@ def _split(rng: Stream, context: FaultContext) -> Fragment:
     return {"partition": sides, "for": _around(context.failover_ns * log_uniform(rng, 1, 4))}
 
 
+def recurring_split(rng: Stream, context: FaultContext) -> Fragment:
+    """Return a recurring partition whose sides each have contenders and servers, as sites have."""
+    half = ["minority", "a server"]  # quorums are easiest to get wrong near a tie
+    servers = rng.choice((["minority"], half, half, ["majority"]))
+    if rng.chance(0.6):  # two sides compete to succeed the leader
+        sides = [["leader"], ["a follower", *servers], ["others"]]
+    else:
+        sides = [["leader", *servers], ["others"]]
+    lasts_ns = context.failover_ns * log_uniform(rng, 1.5, 4)
+    rest_ns = context.failover_ns * log_uniform(rng, 0.5, 3)
+    first_ns = context.failover_ns * log_uniform(rng, 0.3, 1)
+    timing = {"every": us(lasts_ns + rest_ns), "first": us(first_ns), "jitter": us(rest_ns / 2)}
+    return timing | {"partition": sides, "for": us(lasts_ns)}
+
+
 def lost_replies(rng: Stream, context: FaultContext) -> Fragment:
     """Return a fault that makes clients retry commands that have already been executed."""
     cut = {"from": "servers", "to": "a client"}

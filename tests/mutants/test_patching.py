@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.mutants.coincidences import COINCIDENCES
 from tests.mutants.patching import SourceMutant
 from tests.mutants.subtle import SUBTLE
 
@@ -37,7 +38,8 @@ def test_the_old_text_must_be_in_the_function_once(old: str, count: int) -> None
         pass
 
 
-@pytest.mark.parametrize("number", SUBTLE)
+@pytest.mark.parametrize("number", SUBTLE | COINCIDENCES)
 def test_a_subtle_mutant_still_applies(number: str) -> None:
-    wrong = SUBTLE[number]
-    assert wrong.compiled().co_code != wrong.function.__code__.co_code
+    wrong = (SUBTLE | COINCIDENCES)[number]
+    mutated, original = wrong.compiled(), wrong.function.__code__
+    assert (mutated.co_code, mutated.co_consts) != (original.co_code, original.co_consts)

@@ -16,6 +16,7 @@ from unittest.mock import patch
 from protocols import registry, zookeeper
 from protocols.zookeeper import election, history, recipes, server, service
 from tests.mutants import leases, raft, raft_switches, test_classic, test_etcd, test_zookeeper
+from tests.mutants.coincidences import COINCIDENCES
 from tests.mutants.held_out import HELD_OUT
 from tests.mutants.patching import PATCHES
 from tests.mutants.subtle import SUBTLE
@@ -113,7 +114,7 @@ def _patched() -> Iterator[CorpusEntry]:
 
 
 def _from_source() -> Iterator[CorpusEntry]:
-    for number, mutant in (HELD_OUT | SUBTLE).items():
+    for number, mutant in (HELD_OUT | SUBTLE | COINCIDENCES).items():
         yield CorpusEntry(number, mutant.protocol, mutant.defect, mutant.applied())
 
 

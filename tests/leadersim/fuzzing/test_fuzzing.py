@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Container
 from dataclasses import replace
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +14,16 @@ import pytest
 import leadersim
 from leadersim._cases.complexity import complexity
 from leadersim._cases.editing import put, walk, without, without_faults
-from leadersim._cases.oracle import CaseFinding, check_case, judge, step_budget, with_extended_deadline
+from leadersim._cases.oracle import (
+    STEPS,
+    CaseFinding,
+    Trial,
+    check_case,
+    judge,
+    run_trial,
+    step_budget,
+    with_extended_deadline,
+)
 from leadersim._cases.shrink import shrink
 from leadersim._cli import status
 from leadersim._fuzzing import fuzzer, search
@@ -30,6 +40,7 @@ from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.schema.quantities import duration
 from sim.trace.records import Crashed
+from tests.mutants.coincidences import COINCIDENCES
 from tests.support.faults import scenario
 from tests.support.paths import ROOT
 from tools.corpus import alarms
@@ -166,6 +177,33 @@ def test_cases_are_valid_and_follow_from_their_number(protocol: str) -> None:
     for number in (4, 11):  # a random case, and a targeted one in the middle of its group
         assert cases[number] == CaseGenerator(protocol).case(number)
     assert cases[1] != cases[2]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("number", ["T01", "T03", "T04"])
+def test_a_split_case_finds_a_bug_that_needs_settings_clocks_and_a_partition(number: str) -> None:
+    """At least one split case in ten shows these bugs, and the correct protocol passes that case."""
+    mutant = COINCIDENCES[number]
+    cases = map(CaseGenerator(mutant.protocol).split_case, range(60))
+    with mutant.applied():
+        failing = next(case for case in cases if judge(case, steps=max(STEPS)))
+
+    assert judge(failing, steps=max(STEPS)) is None
+
+
+def test_a_search_has_split_cases_among_its_first() -> None:
+    planned = search.FuzzSearch(search.FuzzTarget("redlock"), 0, search.FuzzStats())._families()
+
+    assert {family.kind for family in islice(planned, search.BATCH)} == {"scenarios", "splits", "steps"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("protocol", ["redlock", "database-row"])
+def test_drift_leaves_most_cases_within_a_bound_on_the_error_of_wall_clocks(protocol: str) -> None:
+    """A case that has left the fault model can show no bug."""
+    cases = map(CaseGenerator(protocol).split_case, range(20))
+
+    assert sum(bool(run_trial(Trial(case)).broken_assumption) for case in cases) < 10
 
 
 @pytest.fixture(scope="module")

@@ -1,0 +1,51 @@
+"""Mutants that do harm only if the settings, the clocks and a partition all work together.
+
+The fuzzer's split cases were designed on T01. The others were fixed before that, as a held-out test.
+"""
+
+from __future__ import annotations
+
+from protocols.etcd.parameters import EtcdParameters
+from protocols.lease.lock_server import LockServerParameters
+from protocols.lease.redlock import RedlockContender
+from protocols.sentinel.sentinel import Sentinel
+from protocols.zookeeper.client import ZooKeeperClient
+from tests.mutants.patching import SourceMutant
+
+COINCIDENCES = {
+    "T01": SourceMutant(
+        "redis-sentinel",
+        "A sentinel wins the failover with `quorum` votes, without a majority.",
+        Sentinel._is_elected,
+        "max(self.parameters.quorum, self.parameters.sentinels // 2 + 1)",
+        "self.parameters.quorum",
+    ),
+    "T02": SourceMutant(
+        "etcd-election",
+        "A session allows for a slow clock of its client, but not for a fast clock of the server.",
+        vars(EtcdParameters)["validity"].fget,
+        "shortened(self.granted(self.ttl), self.rate_bound)",
+        "int(self.granted(self.ttl) * (1 - self.rate_bound))",
+    ),
+    "T03": SourceMutant(
+        "redlock",
+        "Half of the nodes, rounded down, extend a lock.",
+        RedlockContender.renew,
+        "self.parameters.majority",
+        "max(1, len(self.servers) // 2)",
+    ),
+    "T04": SourceMutant(
+        "zookeeper-election",
+        "A client waits for seven eighths of its session timeout, which is too long if both clocks drift.",
+        vars(ZooKeeperClient)["read_timeout"].fget,
+        "* 2 // 3",
+        "* 7 // 8",
+    ),
+    "T05": SourceMutant(
+        "lock-server",
+        "A lease allows for a slow clock of its holder, but not for a fast clock of the server.",
+        vars(LockServerParameters)["validity"].fget,
+        "shortened(self.ttl, self.rate_bound)",
+        "int(self.ttl * (1 - self.rate_bound))",
+    ),
+}
