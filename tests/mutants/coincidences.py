@@ -1,6 +1,7 @@
 """Mutants that do harm only if the settings, the clocks and a partition all work together.
 
-The fuzzer's split cases were designed on T01. The others were fixed before that, as a held-out test.
+The fuzzer's split cases were tuned on T01. T02 to T05 were written before them, although T03 then led to the
+limit on drift. T06 and T07 were written afterwards, and nothing was tuned on them.
 """
 
 from __future__ import annotations
@@ -8,6 +9,7 @@ from __future__ import annotations
 from protocols.etcd.parameters import EtcdParameters
 from protocols.lease.lock_server import LockServerParameters
 from protocols.lease.redlock import RedlockContender
+from protocols.raft.reads import Reads
 from protocols.sentinel.sentinel import Sentinel
 from protocols.zookeeper.client import ZooKeeperClient
 from tests.mutants.patching import SourceMutant
@@ -47,5 +49,19 @@ COINCIDENCES = {
         vars(LockServerParameters)["validity"].fget,
         "shortened(self.ttl, self.rate_bound)",
         "int(self.ttl * (1 - self.rate_bound))",
+    ),
+    "T06": SourceMutant(
+        "raft",
+        "A read lease allows for a slow clock of the leader, but not for fast clocks of the voters.",
+        Reads.__init__,
+        "parameters.clock_drift_bound",
+        "parameters.clock_drift_bound**0.5",
+    ),
+    "T07": SourceMutant(
+        "redis-sentinel",
+        "Exactly half of an even number of sentinels pass for a majority.",
+        Sentinel._is_elected,
+        "self.parameters.sentinels // 2 + 1",
+        "(self.parameters.sentinels + 1) // 2",
     ),
 }
