@@ -26,7 +26,7 @@ from collections.abc import Callable, Iterable
 from copy import copy
 from importlib import import_module
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
-from itertools import count, filterfalse, repeat
+from itertools import count, filterfalse
 from operator import getitem, setitem
 from pathlib import Path
 from types import FunctionType, ModuleType
@@ -223,7 +223,8 @@ class Namespace:
                 self._packages.setdefault(_top(name), []).append(name)
         for package, own_names in self._packages.items():
             if not _is_shared.get(package):  # another process may have made it shared since
-                deque(map(sys.modules.pop, own_names, repeat(None)), 0)
+                for name in own_names:
+                    sys.modules.pop(name, None)
 
 
 def _export(variables: set[bytes]) -> None:
