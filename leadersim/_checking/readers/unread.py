@@ -64,7 +64,8 @@ def _may_hide_election(broken: InputFile) -> bool:
 
 def servers(processes: Iterable[ConfiguredProcess], drafts: list[Draft]) -> Iterator[Draft]:
     """Yield a draft for the first container of each product in each file that runs no election of it."""
-    seen = {(each.location.file, draft.system) for draft in drafts for each in (draft, *draft.processes)}
+    seen = {(each.location.file, draft.system) for draft in drafts for each in draft.processes}
+    seen |= {(draft.location.file, draft.system) for draft in drafts}
     for process in (each for each in processes if not (each.workload and each.workload.is_job)):
         image = re.split("[:@]", basename(process.image))[0]
         for system, name in _IMAGES.items():
