@@ -723,6 +723,13 @@ election-no-longer-checked:
   about: >-
     A controller without its flag for leader election runs without one, and a value that has become a template
     hides any mistake. If the change is intended, run the check with --write-inventory.
+permission-lost:
+  severity: error
+  title: controllers that may no longer write their Lease
+  one: The files no longer give its service account a role that may update Leases, so no replica may be able to lead.
+  about: >-
+    The inventory records that a role and its binding allowed the election. If they are now kept elsewhere, run the
+    check with --write-inventory.
 election-shrank:
   severity: error
   title: elections that have shrunk
@@ -1020,6 +1027,11 @@ no-spare-voter:
   about: >-
     A voter that does not run counts as one that has failed, so the next failure leaves no quorum. Sentinel
     forgets other sentinels only on `SENTINEL RESET`.
+duplicate-member:
+  severity: error
+  title: members with the same identity
+  one: "{setting} is the same as that of {other}, so only one of them can be a member. Give each its own."
+  about: A cluster tells its members apart by their name or ID, and refuses or confuses a second one.
 no-candidate:
   severity: error
   title: no standby that may be promoted
@@ -1138,10 +1150,15 @@ absent-voters:
   about: >-
     A voter that does not run still counts for the majority, so fewer of the others may fail. Such a cluster is
     not simulated.
-voters-on-one-machine:
+single-endpoint:
   severity: warning
-  title: all voters on one machine
-  one: All {count} voters run on one machine, so they fail together. Give each a machine of its own.
+  title: members that all use one server
+  one: All members reach Consul through one of its servers, so none can lead while that is down. Give each an agent.
+  about: Vault talks only to its `address`, and does not try the other servers of Consul.
+members-on-one-machine:
+  severity: warning
+  title: all members on one machine
+  one: All {count} members run on one machine, so they fail together. Give each a machine of its own.
   about: >-
     The peers have the same host, or the pods are bound to one node. Clusters on localhost and in Compose files
     are taken to be tests, and are not reported.

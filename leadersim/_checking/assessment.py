@@ -181,7 +181,7 @@ def _why_not_simulated(deployment: Deployment, requirement: Requirement) -> File
     if not reason and requirement.figure not in system.figure_names():
         reason = f"This system has too few runs for that percentile; require {requirement.figure.group}.max."
     if requirement.figure.group == MACHINE_FAILURES and not deployment.is_whole:
-        reason = "Only some of the members are simulated, or some are never promoted."
+        reason = "The simulation lacks some of the members, or what was found about them."
     if reason:
         return deployment.finding("requirement-undecided", requirement=text, reason=reason)
     return None

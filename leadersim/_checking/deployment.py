@@ -26,6 +26,8 @@ from protocols.api import Remark
 from sim.errors import ScenarioError
 
 MEMBERS_MAX = 15
+_NOT_SIMULATED = ("members-on-one-machine", "single-endpoint", "duplicate-member")
+"""The findings about the members that the simulation does not reproduce."""
 _BEHIND_MACHINE_FAILURES = ("members", "replicas", "servers", "shared_machines", "min_replicas_to_write")
 """The keys that can be guessed, and decide how many machines may fail."""
 
@@ -68,7 +70,8 @@ class Deployment:
         election = self.election
         is_capped = any(count.number > MEMBERS_MAX for count in election.numbers.values())
         has_absent = election.size.absent or (election.servers and election.servers.absent)
-        return not (is_capped or has_absent or election.barred)
+        is_misplaced = any(each.code in _NOT_SIMULATED for each in election.findings)
+        return not (is_capped or has_absent or election.barred or is_misplaced)
 
     def guesses_behind(self, *figures: FigureName) -> tuple[str, ...]:
         """Return the guessed keys on which some figures depend."""

@@ -268,6 +268,7 @@ class ConfiguredElection:
         only_timer: The key of the timer to which the program keeps the others in proportion, if it does.
         is_lease_fixed: Whether the program is known to have no setting for its lease duration.
         qualified_name: `path:name`, if an election of another system or status has the same name.
+        may_write_leases: Whether the roles in the files allow a controller to change its Lease.
         barred: How many of the database servers are known never to be promoted.
         definitions: How many files or containers configure a member. It is 0 for a file that was skipped.
         paths: The kustomizations that build it, or else its file, as the project file writes them.
@@ -288,6 +289,7 @@ class ConfiguredElection:
     findings: list[FileFinding] = field(default_factory=list)
     options: Options = Options()
     qualified_name: str = ""
+    may_write_leases: bool = False
     barred: int = 0
     definitions: int = 0
     paths: list[str] = field(default_factory=list, compare=False)

@@ -41,6 +41,7 @@ class Entry(BaseModel):
         reason: Why it was not checked. It is for the reader, and is not compared.
         counts: The numbers of running members, replicas and coordinator's servers that the files give, and
             that of the files or containers that define a member.
+        may_write_leases: Whether the files give a controller the permission that its election needs.
         settings: The timers and other settings, as the project file would write them.
         guessed: The counts and settings that the files do not give.
         findings: The codes of the accepted findings, each as often as it occurs.
@@ -54,6 +55,7 @@ class Entry(BaseModel):
     status: Status | None = None
     reason: str = ""
     counts: dict[str, int] = {}
+    may_write_leases: bool = False
     settings: dict[str, str] = {}
     guessed: list[str] = []
     findings: list[str] = []
@@ -61,7 +63,15 @@ class Entry(BaseModel):
     @property
     def content(self) -> tuple[object, ...]:
         """All that is compared, apart from where the election is."""
-        return self.system, self.status, self.counts, self.settings, self.guessed, self.findings
+        return (
+            self.system,
+            self.status,
+            self.counts,
+            self.may_write_leases,
+            self.settings,
+            self.guessed,
+            self.findings,
+        )
 
 
 class Inventory(BaseModel):
@@ -206,6 +216,7 @@ def _present(files: ParsedFiles, found: Iterable[Assessment]) -> list[_Present]:
                 status=election.status,
                 reason="" if each.deployment else election.findings[0].text,
                 counts=numbers,
+                may_write_leases=election.may_write_leases,
                 settings={key: written(key, setting).strip('"') for key, setting in sorted(settings.items())},
                 guessed=sorted(each.deployment.guessed if each.deployment else ()),
                 findings=_codes(findings),
@@ -263,7 +274,7 @@ def _pairs(entries: list[Entry], present: list[_Present]) -> list[tuple[Entry | 
 
 
 def _losses(old: Entry, new: _Present | None, inventory: Location) -> Iterator[FileFinding]:
-    """Yield a finding if an election has disappeared, can no longer be checked, or has shrunk."""
+    """Yield a finding if an election has disappeared, can no longer be checked or lead, or has shrunk."""
     if not old.counts or old.status == "disabled":  # it was not known to be an election
         return
     if new is None:
@@ -275,6 +286,8 @@ def _losses(old: Entry, new: _Present | None, inventory: Location) -> Iterator[F
         fields = {"file": entry.file, "reason": entry.reason}
         yield FileFinding("election-no-longer-checked", fields, location=new.location, election=entry.name)
         return
+    if old.may_write_leases and not entry.may_write_leases:
+        yield FileFinding("permission-lost", location=new.location, election=entry.name)
     for key, before in old.counts.items():
         now = entry.counts.get(key)
         if (1 if now is None else now) < before:

@@ -132,7 +132,9 @@ def measure(
             reaches[name.subject, "survives"] = max(sizes_ns, default=0)
     searched = {key: reach for key, reach in reaches.items() if all(key[0] != case.fault for case in fixed)}
     counts_machines = any(name.group == MACHINE_FAILURES for name in figures)
-    first = system.cases()[:1] if searched or counts_machines else []  # a search needs a stable leader
+    first = system.cases()[:1] if searched else []
+    if counts_machines and not first:  # any case shows whether there is a stable leader
+        first = [min(system.cases(), key=system.runs)]
     samples = _samples(runner, system, [*first, *cases, *chain(*sources.values())])
     if any(len(sample.outcomes) < system.runs(case) for case, sample in samples.items()):
         return Measurement(system, is_stable=False)

@@ -126,9 +126,14 @@ class InputFile:
 
     @property
     def signs(self) -> list[str]:
-        """The systems of which it has a typical setting."""
+        """The systems whose elections it may configure."""
         text = _significant(self._content)
-        return [system for system, pattern in _SIGNS.items() if re.search(pattern, text)]
+        found = [system for system, pattern in _SIGNS.items() if re.search(pattern, text)]
+        # The values of a chart may set nothing but a size, and name the product only in their path or image.
+        if "apiversion" not in text and re.search(r"\n *replica(s|count): *[0-9]", text):
+            names = " ".join([self.whole.path.lower(), *re.findall(r"repository:(.*)", text)])
+            found += [system for system in _SIGNS if system != "kubernetes" and system in names]
+        return found
 
     @cached_property
     def whole(self) -> ConfigDocument:

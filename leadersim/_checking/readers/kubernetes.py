@@ -229,6 +229,7 @@ def _program(process: ConfiguredProcess) -> KnownProgram:
 def _draft(process: ConfiguredProcess) -> Draft:
     draft = Draft.of("kubernetes", process)
     draft.notes = list(process.notes)
+    draft.may_write_leases = bool(process.workload and process.workload.may_write_leases)
     is_default = process.workload and not process.workload.written_replicas
     draft.count(process.replicas, "initial" if is_default else "workload")
     return draft

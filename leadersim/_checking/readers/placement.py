@@ -9,8 +9,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 
+from analysis.grouping import group_by
 from leadersim._checking.election import Count
-from leadersim._checking.readers.draft import Draft, hosts_in
+from leadersim._checking.readers.documents import ConfigNode, printable
+from leadersim._checking.readers.draft import Draft, hosts_in, is_placeholder
 from leadersim._checking.readers.processes import ConfiguredProcess, running
 
 _COORDINATORS = {
@@ -23,21 +25,32 @@ _COORDINATORS = {
 }
 """The systems that may be the coordinator of each system and variant."""
 _ENDPOINTS = re.compile(r"(PATRONI_)?(ETCD3?|ZOOKEEPER|CONSUL)_(HOSTS?|URL)")  # Spilo's have no prefix
+_IDENTITIES = {
+    "etcd": ("ETCD_NAME",),
+    "zookeeper": ("ZOO_MY_ID", "ZOO_SERVER_ID", "ZOOKEEPER_SERVER_ID"),
+    "patroni": ("PATRONI_NAME",),
+}
+"""The variables that must differ between the members of a cluster."""
 _LOCAL = re.compile(r"localhost|127\.[0-9.]+|0\.0\.0\.0|::1?")
 
 
 def count_processes(clusters: list[list[Draft]], processes: list[ConfiguredProcess]) -> None:
     """Give each member the processes and hosts of its cluster, and all that is said about their number."""
-    clusters = [members for members in clusters if members[0].system != "kubernetes"]  # each is one workload
+    for first, *_ in clusters:
+        if first.system == "kubernetes" and first.process:  # each workload is an election of its own
+            first.processes = [first.process]
+            _report_one_machine(first)
+    clusters = [members for members in clusters if members[0].system != "kubernetes"]
     for members in clusters:
         first = members[0]
         first.counts = [count for member in members for count in member.counts]
         first.addresses = [host for member in members for host in member.addresses]
         first.peers = max((member.peers for member in members), key=lambda peers: len(_remote(peers)))
         hosts = [each for each in processes if any(each.hosts(member.source) for member in members)]
-        # The file may be built into the image. Its list of peers then still leads to the containers.
-        hosts = hosts or [each for each in processes if _reached([each], first.peers)]
-        first.processes = [host for host in hosts if first.system in host.name] or hosts
+        # The file may be built into the image. The hosts that it names then still lead to the containers.
+        named = first.addresses if first.system == "patroni" else first.peers
+        hosts = hosts or [each for each in processes if _reached([each], named)]
+        first.processes = _of_one_scope([host for host in hosts if first.system in host.name] or hosts)
     for members in clusters:
         _count(members, [first for first, *_ in clusters])
 
@@ -58,8 +71,33 @@ def _count(members: list[Draft], drafts: list[Draft]) -> None:
     for member in members[1:]:
         member.counts, member.processes = list(first.counts), hosts
         member.addresses, member.peers = first.addresses, first.peers
-    if _is_on_one_machine(first):
-        first.report("voters-on-one-machine", count=first.members)
+    _report_one_machine(first)
+    _report_duplicates(first)
+
+
+def _of_one_scope(hosts: list[ConfiguredProcess]) -> list[ConfiguredProcess]:
+    """Return the largest cluster of containers that share a file. Patroni's variable overrides the file."""
+    by_scope = group_by(hosts, lambda host: host.variables.get("PATRONI_SCOPE", ConfigNode()).text)
+    return max(by_scope.values(), key=len, default=[])
+
+
+def _report_one_machine(draft: Draft) -> None:
+    if _is_on_one_machine(draft):
+        draft.report("members-on-one-machine", count=draft.members)
+
+
+def _report_duplicates(draft: Draft) -> None:
+    """Report containers of one file that have the same identity. Other files may be alternatives."""
+    seen: dict[tuple[str, str], ConfiguredProcess] = {}
+    for process in draft.processes:
+        flag = process.flag("name", "node") if draft.system in ("etcd", "consul") else None
+        entry = flag or next(filter(None, map(process.variable, _IDENTITIES.get(draft.system, ()))), None)
+        if entry and not is_placeholder(entry.node):
+            first = seen.setdefault((process.location.file, entry.node.text), process)
+            if first.name != process.name:
+                draft.report(
+                    "duplicate-member", entry.location, setting=printable(entry.name), other=first.name
+                )
 
 
 def _may_run_elsewhere(draft: Draft, number: int, drafts: list[Draft]) -> bool:
@@ -93,8 +131,8 @@ def _is_one_service(draft: Draft) -> bool:
 
 
 def _is_on_one_machine(draft: Draft) -> bool:
-    """Return whether all voters have one host. On localhost or in Compose, that is a test and no mistake."""
-    if (draft.system, draft.variant) in _COORDINATORS or _is_in_compose(draft) or (draft.members or 0) < 3:
+    """Return whether all members have one host. On localhost or in Compose, that is a test and no mistake."""
+    if (draft.system, draft.variant) in _COORDINATORS or _is_in_compose(draft) or (draft.members or 0) < 2:
         return False
     if len(draft.peers) == draft.members and len(set(draft.peers)) == 1:
         return bool(_remote(draft.peers))
@@ -110,6 +148,7 @@ def link(clusters: list[list[Draft]], processes: list[ConfiguredProcess]) -> Non
         first = members[0]
         if (first.system, first.variant) not in _COORDINATORS:
             continue
+        has_one_endpoint = len({host for member in members for host in member.endpoints}) == 1
         first.endpoints = max((member.endpoints for member in members), key=len)
         if first.system == "patroni":  # whose variables override its file
             variables = {name: node for each in first.processes for name, node in each.variables.items()}
@@ -124,6 +163,15 @@ def link(clusters: list[list[Draft]], processes: list[ConfiguredProcess]) -> Non
             is_outside = remote != _reached(processes, remote)
             found = [each for each in candidates if not (is_outside and _has_known_hosts(each))]
         _use_the_only(members, found)
+        if first.system == "vault" and has_one_endpoint and first.uses and _is_one_server(first.uses, remote):
+            first.report("single-endpoint")
+
+
+def _is_one_server(cluster: Draft, hosts: set[str]) -> bool:
+    """Return whether a host is one of several servers, and not a name that leads to any of them."""
+    services = [each for each in cluster.processes if not each.workload and (each.replicas or 1) == 1]
+    is_service = sum(bool(_reached([each], hosts)) for each in services) == 1
+    return (cluster.members or 0) > 1 and (is_service or bool(hosts & {*cluster.addresses}))
 
 
 def link_across_folders(clusters: list[list[Draft]]) -> None:

@@ -684,7 +684,7 @@ def _helm_values(process: ConfiguredProcess, trail: Trail) -> Iterator[Configure
     node = trail[-1][1]
     arguments = node["extraArgs"] or node["args"]
     variables = node["extraEnvVars"] or node["extraEnv"] or node["env"]
-    if arguments or variables:
+    if (arguments or variables) and node["enabled"].text != "false":
         process.name, process.installer = process.document.label(trail), "chart"
         process.replicas, process.image = replicas(trail), image_of(node)
         process.variables, process.variable_template = _pairs(variables), QUOTED if variables.keys else LISTED

@@ -11,7 +11,7 @@ import leadersim
 from leadersim._checking.inventory import FILE_NAME
 from leadersim._cli import status
 from sim.errors import UserError
-from tests.leadersim.checking.test_directories import BASE, THREE, TURN_ON
+from tests.leadersim.checking.test_directories import BASE, KUBEBUILDER, ROLE, THREE, TURN_ON
 from tests.leadersim.checking.test_project import deployment, write
 
 
@@ -118,6 +118,11 @@ def test_each_of_two_equal_overlays_is_compared(shrinking: str) -> None:
     overlay = f"resources: [../base]\n{TURN_ON}\n"
     accept(BASE | {f"{name}/kustomization.yaml": overlay + THREE for name in "ab"})
     assert changed({f"{shrinking}/kustomization.yaml": overlay}) == ("fail", ["election-shrank"])
+
+
+def test_a_controller_must_keep_the_role_for_its_lease() -> None:
+    accept(KUBEBUILDER | {"manager/a.yaml": ELECTS, "rbac/role.yaml": ROLE})
+    assert changed({"rbac/binding.yaml": None}) == ("fail", ["permission-lost"])
 
 
 def test_an_inventory_hides_no_requirement() -> None:

@@ -181,9 +181,9 @@ VOTERS: dict[str, tuple[Files, dict[str, Any], int, list[str]]] = {
         3,
         [],
     ),
-    "one host": ({"etcd.yml": f"initial-cluster: {peers('h', 'h', 'h')}"}, {}, 3, ["voters-on-one-machine"]),
+    "one host": ({"etcd.yml": f"initial-cluster: {peers('h', 'h', 'h')}"}, {}, 3, ["members-on-one-machine"]),
     "localhost": ({"etcd.yml": f"initial-cluster: {peers(*3 * ['localhost'])}"}, {}, 3, []),
-    "one node": ({"a.yaml": workload("etcd", 3, etcd(), nodeName="n")}, {}, 3, ["voters-on-one-machine"]),
+    "one node": ({"a.yaml": workload("etcd", 3, etcd(), nodeName="n")}, {}, 3, ["members-on-one-machine"]),
     "leaving": (
         {"a.hcl": "server = true\nleave_on_terminate = true\nautopilot {\n min_quorum = 3\n}"},
         {},
@@ -368,3 +368,28 @@ def test_vault_shares_the_machines_that_its_addresses_show() -> None:
 def test_vault_counts_itself_beside_four_servers_to_join() -> None:
     others = "retry_join {}\n" * 4
     assert deployed({"v.hcl": f'storage "raft" {{\n{others}}}'}).election.size.known == Count(5, "guess")
+
+
+@pytest.mark.parametrize(("names", "expected"), [("abc", []), ("abb", ["duplicate-member"])])
+def test_containers_with_one_identity(names: str, expected: list[str]) -> None:
+    pairs = zip("abc", names, strict=True)
+    services = {host: etcd(*"abc") | {"environment": {"ETCD_NAME": name}} for host, name in pairs}
+    assert codes(deployed(compose(**services))) == expected
+
+
+def test_a_container_with_another_scope_is_no_member() -> None:
+    member = {"image": "patroni", "volumes": ["./p.yml:/p.yml"]}
+    files = compose(a=member, b=dict(member), c=member | {"environment": {"PATRONI_SCOPE": "shopp"}})
+    assert deployed(files | {"p.yml": patroni("e")}).election.members == 2
+
+
+def test_replicas_that_are_bound_to_one_node() -> None:
+    found = deployed({"a.yml": workload("a", 2, {"image": "a", "args": ["--leader-elect"]}, nodeName="w1")})
+    assert (codes(found), found.is_whole) == (["members-on-one-machine"], False)
+
+
+@pytest.mark.parametrize(("hosts", "expected"), [("aa", ["single-endpoint"]), ("ab", [])])
+def test_vaults_that_all_use_one_server_of_consul(hosts: str, expected: list[str]) -> None:
+    files = compose(**{name: consul("-bootstrap-expect=3") for name in "abc"})
+    files |= {f"v{n}.hcl": f'storage "consul" {{ address = "{host}:8500" }}' for n, host in enumerate(hosts)}
+    assert codes(deployed(files, "vault")) == expected

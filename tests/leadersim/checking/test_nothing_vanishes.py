@@ -45,6 +45,11 @@ STATUSES = {
         {"a.yml": "services:\n  a: {image: etcd}\n  b: {image: shop/patroni}"},
         ["ok", "skipped"],
     ),
+    "values with only a size": (
+        {"consul/values.yaml": "server:\n  replicas: 3", "b.yaml": "replicas: 3"},
+        ["skipped"],
+    ),
+    "a sidecar that is off": ({"values.yaml": "a: {enabled: false, args: [--leader-elect]}"}, ["skipped"]),
     "Ansible's header": ({"a.hcl.j2": "{{ ansible_managed | comment }}\n" + NOMAD}, ["ok"]),
     "an expression before a block": ({"a.hcl.j2": "{{ more }}\n" + NOMAD}, ["skipped"]),
     "an optional key": ({"a.yml": FROM_KEY.replace("}}}", ", optional: true}}}", 1)}, []),
