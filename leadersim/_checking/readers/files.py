@@ -129,9 +129,11 @@ class InputFile:
         """The systems whose elections it may configure."""
         text = _significant(self._content)
         found = [system for system, pattern in _SIGNS.items() if re.search(pattern, text)]
-        # The values of a chart may set nothing but a size, and name the product only in their path or image.
+        # The values of a chart may set nothing but a size, and name the product only in a path or a name.
         if "apiversion" not in text and re.search(r"\n *replica(s|count): *[0-9]", text):
-            names = " ".join([self.whole.path.lower(), *re.findall(r"repository:(.*)", text)])
+            names = " ".join(
+                [self.whole.path.lower(), *re.findall(r"(?:repository|nameoverride):(.*)", text)]
+            )
             found += [system for system in _SIGNS if system != "kubernetes" and system in names]
         return found
 
