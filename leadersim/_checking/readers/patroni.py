@@ -157,8 +157,9 @@ def _of_member(draft: Draft, node: ConfigNode, live: ConfigNode | None, parsed: 
     is_shared = len(draft.endpoints) > 1 and not {"localhost", "127.0.0.1"} & set(draft.endpoints)
     store = frozenset(draft.endpoints) if is_shared else None
     draft.cluster = (scope, draft.document.namespace, draft.document.owner, store) if scope else None
-    draft.member_name = "" if is_placeholder(node["name"]) else node["name"].text
     draft.addresses = hosts_in(node["restapi"]["connect_address"] or node["restapi"]["listen"])
+    name = "" if is_placeholder(node["name"]) else node["name"].text
+    draft.member_name = name or "".join(draft.addresses)
     for misplaced in (node, node["bootstrap"], node["dcs"], node["postgresql"], dynamic["postgresql"]):
         for entry in _entries(misplaced).values():
             draft.ignore(entry, "Patroni reads it only directly under bootstrap.dcs")

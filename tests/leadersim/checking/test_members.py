@@ -393,3 +393,8 @@ def test_vaults_that_all_use_one_server_of_consul(hosts: str, expected: list[str
     files = compose(**{name: consul("-bootstrap-expect=3") for name in "abc"})
     files |= {f"v{n}.hcl": f'storage "consul" {{ address = "{host}:8500" }}' for n, host in enumerate(hosts)}
     assert codes(deployed(files, "vault")) == expected
+
+
+def test_members_without_names_are_told_apart_by_their_addresses() -> None:
+    found = deployed({f"{host}.yml": patroni("e", name="", address=host) for host in "ab"})
+    assert found.election.size.known == Count(2, "guess")
