@@ -95,7 +95,8 @@ conformance: .venv/.installed-dev ## run client-go and two Raft libraries in the
 	$(BIN)/python -m tools.conformance
 	$(BIN)/python -m tools.conformance.page
 
-bugs: .venv/.installed-dev ## reproduce known bugs of those libraries, as docs/upstream-bugs.md has them; needs Go (half an hour at first)
+bugs: .venv/.installed-dev ## reproduce the bugs of Python and Go libraries in docs/upstream-bugs.md; needs Go (half an hour at first)
+	@$(BIN)/python -m tools.bugs.found
 	@$(PIP) --editable '.[conformance]'
 	@$(BIN)/python -m tools.bugs
 	@$(BIN)/python -m tools.bugs.page

@@ -1,4 +1,4 @@
-"""Writes the generated sections of docs/upstream-bugs.md from the recordings. It needs no Go."""
+"""Writes the generated sections of docs/upstream-bugs.md from the catalogues. It needs no Go."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from tests.support.paths import ROOT
 from tools.bugs.catalogue import BUGS, Bug
+from tools.bugs.found.catalogue import FINDS
 from tools.bugs.runs import Seeds, model_of, recorded, run_model
 from tools.conformance.page import renewed
 
@@ -19,13 +20,39 @@ def share(bug: Bug, seeds: Seeds) -> str:
     return f"{len(seeds.with_symptom)}/{bug.seeds}"
 
 
+def link(title: str) -> str:
+    """Return a link to the section with this title."""
+    anchor = re.sub(r"[^\w -]", "", title).replace(" ", "-").lower()
+    return f"[{title}](#{anchor})"
+
+
+def found_summary() -> Iterator[str]:
+    """Yield a table with a row for each bug that leadersim found."""
+    yield from ("| release | bug | earlier report |", "|---|---|---|")
+    for find in FINDS:
+        yield f"| {find.release} | {link(find.title)} | {find.report or 'none that we found'} |"
+    yield ""
+
+
+def found_bugs() -> Iterator[str]:
+    """Yield a section for each bug that leadersim found."""
+    for find in FINDS:
+        scenario, service = find.path.relative_to(ROOT).as_posix(), find.protocol.partition(":")[0]
+        service, script = (f"../{module.replace('.', '/')}.py" for module in (service, find.script))
+        yield f"### {find.title}\n\n**{find.release}.** {find.description}\n"
+        yield f"- **Fix.** The faulty line is `{find.faulty_line}`. {find.fix}"
+        yield f"- **Simulated.** [`{find.name}`](../{scenario}) runs [this service]({service})."
+        yield f"- **[Confirmed]({script}).** {find.confirmation}"
+        yield f"- **Upstream.** {find.tracker}\n"
+
+
 def summary() -> Iterator[str]:
     """Yield a table with a row for each bug."""
     yield from ("| library | bug | affected | runs with it | fixed | runs with it |", "|---" * 6 + "|")
     for bug in BUGS:
-        releases, anchor = recorded(bug).releases, re.sub(r"[^\w -]", "", bug.title).replace(" ", "-").lower()
+        releases = recorded(bug).releases
         cells = " | ".join(f"{each} | {share(bug, releases[each])}" for each in (bug.affected, bug.fixed))
-        yield f"| {NAMES[bug.library.program]} | [{bug.title}](#{anchor}) | {cells} |"
+        yield f"| {NAMES[bug.library.program]} | {link(bug.title)} | {cells} |"
     yield ""
 
 
@@ -57,7 +84,7 @@ def models() -> Iterator[str]:
 def text() -> str:
     """Return the page with its sections renewed."""
     page = PAGE.read_text("utf-8")
-    for section in (summary, bugs, models):
+    for section in (found_summary, found_bugs, summary, bugs, models):
         page = renewed(page, section.__name__, section())
     return page
 

@@ -1,0 +1,57 @@
+"""Repeats the bugs that leadersim found in Python libraries. See docs/upstream-bugs.md."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import click
+
+from tests.support.paths import ROOT
+from tools.bugs.found.catalogue import FINDS, Find
+
+
+def installed(find: Find) -> Path:
+    """Install the requirements of a find unless they are there, and return their folder."""
+    # leadersim tells libraries from the user's code by the name site-packages.
+    folder = ROOT / ".cache" / "bugs" / find.release.replace(" ", "-") / "site-packages"
+    stamp, wanted = folder / "requirements.txt", "\n".join(find.requirements)
+    if not stamp.exists() or stamp.read_text("utf-8") != wanted:
+        pip = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--upgrade"]
+        options = ["--no-compile", "--no-warn-conflicts", "--target", str(folder)]
+        if subprocess.run([*pip, *options, *find.requirements]).returncode:
+            sys.exit(f"could not install {' '.join(find.requirements)}")
+        stamp.write_text(wanted, "utf-8")
+    return folder
+
+
+def shows(find: Find, how: str) -> bool:
+    """Check a find in a process of its own, so that the libraries of different finds do not meet."""
+    click.echo(f"{find.name} ({find.release})")
+    path = filter(None, [os.environ.get("PYTHONPATH"), str(installed(find))])
+    command = [sys.executable, "-m", "tools.bugs.found.check", find.name, how]
+    status = subprocess.run(command, env=os.environ | {"PYTHONPATH": os.pathsep.join(path)}).returncode
+    click.echo("  NOT REPRODUCED" if status else "  reproduced")
+    return not status
+
+
+@click.command()
+@click.argument("prefix", default="")
+@click.option("--seeds", default=1, type=click.IntRange(min=0), help="The number of searches for each bug.")
+@click.option("--real", is_flag=True, help="Run the scripts on real servers instead of simulating.")
+def main(prefix: str, seeds: int, real: bool) -> None:
+    """Replay each bug whose name starts with PREFIX (default: all), and search for it anew.
+
+    A library in PYTHONPATH is used in place of the pinned release.
+    """
+    selected = [find for find in FINDS if find.name.startswith(prefix)]
+    if not selected:
+        raise click.UsageError(f"no name starts with '{prefix}': {', '.join(find.name for find in FINDS)}")
+    reproduced = [shows(find, "real" if real else str(seeds)) for find in selected]
+    sys.exit(not all(reproduced))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,174 @@
+"""The bugs that `leadersim fuzz` found in Python libraries.
+
+To add one:
+
+1. Write a service that uses the library in `services/`, and copy the scenario that `fuzz` writes for it to
+   `scenarios/NAME.yaml`.
+2. Write `shows_bug(port)` in `real/NAME.py`, with underscores. It uses a real server, and no simulation.
+3. Add an entry below, and run `python -m tools.bugs.found NAME --real` and `python -m tools.bugs.page`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+
+import yaml
+
+FOLDER = Path(__file__).parent
+
+
+@dataclass(frozen=True)
+class Find:
+    """A bug in a current release.
+
+    Attributes:
+        name: The name of its scenario.
+        title: What goes wrong, in a few words.
+        requirements: The pinned release, followed by the pinned clients that it needs.
+        server: The real server on which it was confirmed, as a key of `real.servers.SERVERS`.
+        faulty_line: The line to change, and its function.
+        ends_at: The line at which its scenario waits or raises, which tells it from other failures.
+        cases: The number of test cases within which `fuzz` finds it.
+        description: What goes wrong, in Markdown like the following texts.
+        fix: A change that was seen to cure it.
+        confirmation: What the script does to the real server, with its version, and what happens then.
+        tracker: What a search of the library's issues and history found.
+        report: A link to an earlier report of this very bug, or "" if none was found.
+    """
+
+    name: str
+    title: str
+    requirements: tuple[str, ...]
+    server: str
+    faulty_line: str
+    ends_at: str
+    cases: int
+    description: str
+    fix: str
+    confirmation: str
+    tracker: str
+    report: str = ""
+
+    @property
+    def release(self) -> str:
+        """The library and its version, such as `kazoo 2.11.0`."""
+        return self.requirements[0].replace("==", " ")
+
+    @property
+    def path(self) -> Path:
+        """The file of its scenario."""
+        return FOLDER / "scenarios" / f"{self.name}.yaml"
+
+    @property
+    def protocol(self) -> str:
+        """Its service, as `module:SPEC`."""
+        return str(yaml.safe_load(self.path.read_text("utf-8"))["protocol"]["name"])
+
+    @property
+    def script(self) -> str:
+        """The module that shows it on a real server."""
+        return f"tools.bugs.found.real.{self.name.replace('-', '_')}"
+
+
+FINDS = (
+    Find(
+        name="aiozk-lost-watch",
+        title="A waiter that has reconnected never wakes",
+        requirements=("aiozk==0.32.0",),
+        server="zookeeper",
+        faulty_line="aiozk/session.py:318 in set_existing_watches",
+        ends_at="aiozk/recipes/sequential.py:128",
+        cases=40,
+        description="After a reconnect, the client restores all watches except those for a deletion. A "
+        "waiter misses the release, and blocks everybody behind it for as long as its session lives.",
+        fix="Restore these watches as data watches, and keep `last_zxid` in `establish_session` (lines 161 "
+        "and 176). Without the second change, the client claims to have seen nothing, and the server uses "
+        "the watch up at once to report changed data.",
+        confirmation="On ZooKeeper 3.8.0, after one reset at a ping, neither of two waiters gets the free "
+        "lock in 25 s. The fix needs both changes there too.",
+        tracker="We found no report.",
+    ),
+    Find(
+        name="aiozk-double-create",
+        title="A client waits for its own znode",
+        requirements=("aiozk==0.32.0",),
+        server="zookeeper",
+        faulty_line="aiozk/session.py:229 in send",
+        ends_at="aiozk/recipes/sequential.py:128",
+        cases=40,
+        description="The session repeats any request whose connection was lost, even a sequential create "
+        "that the server has executed. The client then queues behind its first znode, and so does everybody "
+        "else.",
+        fix="After the create in `create_unique_znode`, delete any other znode with the same label and GUID.",
+        confirmation="On ZooKeeper 3.8.0, after the same fault, neither of two waiters gets the free lock "
+        "in 25 s.",
+        tracker="We found no report. [#43](https://github.com/micro-fan/aiozk/pull/43) fixed the same "
+        "deadlock for a create that raises an exception, which a repeated one does not.",
+    ),
+    Find(
+        name="kazoo-cleanup",
+        title="A waiter that has timed out blocks the lock",
+        requirements=("kazoo==2.11.0",),
+        server="zookeeper",
+        faulty_line="kazoo/recipe/lock.py:326 in _best_effort_cleanup",
+        ends_at="kazoo/recipe/lock.py:259",
+        cases=40,
+        description="After a timeout, the lock tries once to delete its znode, and ignores a lost "
+        "connection. If the session survives and the lock object is not used again, that znode blocks "
+        "everybody.",
+        fix="Retry the search for the znode and its deletion.",
+        confirmation="On ZooKeeper 3.8.0, after the same fault, another client does not get the free lock "
+        "in 25 s.",
+        tracker="It was reported in 2023, and [#760](https://github.com/python-zk/kazoo/pull/760) proposes "
+        "to retry. We wrote the service after reading the library's source.",
+        report="[#732](https://github.com/python-zk/kazoo/issues/732)",
+    ),
+    Find(
+        name="redis-lock-renewer",
+        title="A lock object that has lost its lease never works again",
+        requirements=("python-redis-lock==4.0.1", "redis==8.2.1"),
+        server="redis",
+        faulty_line="redis_lock/__init__.py:318 in _stop_lock_renewer",
+        ends_at="redis_lock/__init__.py:237",
+        cases=62,
+        description="With `auto_renewal`, the renewing thread dies when the lease has expired, and a dead "
+        "thread is never forgotten. Each later `acquire` of that object that gets the key raises "
+        "`AlreadyStarted`, and leaves the key to block the others until it expires.",
+        fix="Forget the thread even if it has ended.",
+        confirmation="On Redis 7.4, after a `CLIENT PAUSE` that outlasts the lease, three of three attempts "
+        "fail in this way.",
+        tracker="We found no report. We wrote the service after reading the library's source.",
+    ),
+    Find(
+        name="sherlock-raise-false",
+        title="A renewal that meets a conflict raises TypeError",
+        requirements=("sherlock==0.4.1", "kubernetes==37.0.3"),
+        server="kubernetes",
+        faulty_line="sherlock/lock.py:1057 in _renew",
+        ends_at="sherlock/lock.py:1057",
+        cases=14,
+        description="When the API server answers a renewal with a conflict, `KubernetesLock` raises False, "
+        "which is not an exception. A lost reply is enough, because urllib3 repeats the PUT.",
+        fix="Return False.",
+        confirmation="On kube-apiserver 1.34, `renew` raises the TypeError if another contender takes the "
+        "expired Lease between its GET and its PUT.",
+        tracker="We found no report.",
+    ),
+    Find(
+        name="tooz-postgres-release",
+        title="After a failed release, a lock object waits for ever",
+        requirements=("tooz==9.2.0", "psycopg2-binary==2.9.13"),
+        server="postgres",
+        faulty_line="tooz/drivers/pgsql.py:178 in release",
+        ends_at="tooz/drivers/pgsql.py:163",
+        cases=14,
+        description="If the connection is lost, `release` raises before it clears `acquired`. The server "
+        "has freed the lock, but the next `acquire` of that object waits for the flag. tooz has deprecated "
+        "this driver.",
+        fix="Clear the flag and close the connection even if the statement fails.",
+        confirmation="On PostgreSQL 15, after the same fault, the object does not get the free lock in "
+        "10 s, and a new one gets it at once.",
+        tracker="We could not search its tracker, which is on Launchpad. Its Git history has no fix.",
+    ),
+)

@@ -1,0 +1,46 @@
+"""Checks one find with whichever release of its library can be imported."""
+
+from __future__ import annotations
+
+import importlib
+import logging
+import sys
+
+import leadersim
+from leadersim._fuzzing.service_search import Cause
+from tools.bugs.found.catalogue import FINDS, Find
+from tools.bugs.found.real.servers import started
+
+
+def is_at(cause: Cause, line: str) -> bool:
+    """Return whether a failure waits or raises at a line, such as `kazoo/recipe/lock.py:259`."""
+    return any(place.startswith(f"{line} in ") for place in cause.places)
+
+
+def in_simulation(find: Find, seeds: int) -> bool:
+    """Return whether the scenario shows the bug, and each search finds it without that scenario."""
+    replayed = leadersim.fuzz(find.protocol, start_with=find.path, cases=1)
+    expected = [failure.cause for failure in replayed.failures if is_at(failure.cause, find.ends_at)]
+    if not expected:
+        print(f"  the scenario does not fail at {find.ends_at}: {leadersim.run(find.path).verdict.status}")
+        return False
+    print(f"  the scenario fails at {find.ends_at}")
+    found = 0
+    for seed in range(seeds):
+        causes = [each.cause for each in leadersim.fuzz(find.protocol, cases=find.cases, seed=seed).failures]
+        found += any(is_at(cause, find.ends_at) and cause.command == expected[0].command for cause in causes)
+    print(f"  {found} of {seeds} searches find it within {find.cases} test cases")
+    return found == seeds
+
+
+def on_real_server(find: Find) -> bool:
+    """Return whether the script shows the bug."""
+    logging.disable()  # the libraries log each lost connection with a traceback
+    with started(find.server) as port:
+        return bool(importlib.import_module(find.script).shows_bug(port))
+
+
+if __name__ == "__main__":
+    name, how = sys.argv[1:]
+    find = next(each for each in FINDS if each.name == name)
+    sys.exit(not (on_real_server(find) if how == "real" else in_simulation(find, seeds=int(how))))

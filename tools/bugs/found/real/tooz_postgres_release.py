@@ -1,0 +1,21 @@
+"""The reply to pg_advisory_unlock is lost, and the holder then uses its lock object again."""
+
+from contextlib import suppress
+
+from tooz import ToozError, coordination
+
+from tools.bugs.found.real.proxy import HOST, Proxy
+
+
+def shows_bug(port: int) -> bool:
+    proxy = Proxy(port, "reply", lambda data: b"pg_advisory_unlock" in data)
+    coordinator = coordination.get_coordinator(f"postgresql://app@{HOST}:{proxy.port}/postgres", b"n1")
+    coordinator.start()
+    lock = coordinator.get_lock(b"job")
+    with suppress(ToozError), lock:
+        pass
+    assert proxy.struck.is_set()
+    reused = lock.acquire(blocking=10)  # seconds
+    new = coordinator.get_lock(b"job").acquire(blocking=False)
+    print(f"the same object got the lock within 10 s: {reused}; a new one then got it: {new}")
+    return bool(new and not reused)

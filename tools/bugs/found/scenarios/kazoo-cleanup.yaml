@@ -1,0 +1,15 @@
+schema: 2
+name: fuzz-tools-bugs-found-services-kazoo-timeout
+seed: 0
+duration: 80s
+protocol: {name: 'tools.bugs.found.services.kazoo_timeout:SPEC', nodes: 2}
+network: {latency: 2ms}
+nodes: {restart: 5s}
+faults:
+- when: {event: request_sent, request: delete /job/*__lock__*, nth: 1}
+  lose: request
+liveness: {heal_at: 4s, settle: 11s, within: 64s, each_must_lead: true}
+expect: safety
+preconditions: [detail.missed_faults == 0]
+description: 'progress is violated: n1 and n2 did not lead within 64s, although all faults had ended and
+  each leader was killed'
