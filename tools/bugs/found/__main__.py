@@ -32,9 +32,7 @@ def shows(find: Find, how: str) -> bool:
     click.echo(f"{find.name} ({find.release})")
     path = filter(None, [os.environ.get("PYTHONPATH"), str(installed(find))])
     command = [sys.executable, "-m", "tools.bugs.found.check", find.name, how]
-    status = subprocess.run(command, env=os.environ | {"PYTHONPATH": os.pathsep.join(path)}).returncode
-    click.echo("  NOT REPRODUCED" if status else "  reproduced")
-    return not status
+    return not subprocess.run(command, env=os.environ | {"PYTHONPATH": os.pathsep.join(path)}).returncode
 
 
 @click.command()

@@ -87,7 +87,8 @@ FINDS = (
         "the watch up at once to report changed data.",
         confirmation="On ZooKeeper 3.8.0, after one reset at a ping, neither of two waiters gets the free "
         "lock in 25 s. The fix needs both changes there too.",
-        tracker="We found no report.",
+        tracker="We found no report. [#45](https://github.com/micro-fan/aiozk/issues/45) describes a missed "
+        "event after a reconnect, but for a watch on children.",
     ),
     Find(
         name="aiozk-double-create",
@@ -138,7 +139,9 @@ FINDS = (
         fix="Forget the thread even if it has ended.",
         confirmation="On Redis 7.4, after a `CLIENT PAUSE` that outlasts the lease, three of three attempts "
         "fail in this way.",
-        tracker="We found no report. We wrote the service after reading the library's source.",
+        tracker="We found no report. [#85](https://github.com/ionelmc/python-redis-lock/issues/85) is about "
+        "losing the lease, with a new object each time. We wrote the service after reading the library's "
+        "source.",
     ),
     Find(
         name="sherlock-raise-false",

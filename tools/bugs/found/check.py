@@ -43,4 +43,7 @@ def on_real_server(find: Find) -> bool:
 if __name__ == "__main__":
     name, how = sys.argv[1:]
     find = next(each for each in FINDS if each.name == name)
-    sys.exit(not (on_real_server(find) if how == "real" else in_simulation(find, seeds=int(how))))
+    shown = on_real_server(find) if how == "real" else in_simulation(find, seeds=int(how))
+    # An exception skips this line, so that a broken script cannot be mistaken for a cure.
+    print("  reproduced" if shown else "  NOT REPRODUCED")
+    sys.exit(not shown)

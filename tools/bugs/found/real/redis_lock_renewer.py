@@ -13,7 +13,7 @@ def shows_bug(port: int) -> bool:
     client = Redis(HOST, port)
     lock, failures = Lock(client, "job", expire=1, auto_renewal=True), 0
     with suppress(NotAcquired), lock:
-        client.client_pause(2000)
+        client.client_pause(2000)  # the renewing thread dies of this, and prints its traceback
         time.sleep(3)
     for _ in range(3):
         try:

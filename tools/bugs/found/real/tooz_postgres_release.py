@@ -1,6 +1,7 @@
 """The reply to pg_advisory_unlock is lost, and the holder then uses its lock object again."""
 
 from contextlib import suppress
+from threading import Thread
 
 from tooz import ToozError, coordination
 
@@ -15,7 +16,9 @@ def shows_bug(port: int) -> bool:
     with suppress(ToozError), lock:
         pass
     assert proxy.struck.is_set()
-    reused = lock.acquire(blocking=10)  # seconds
+    waiter = Thread(target=lock.acquire, daemon=True)
+    waiter.start()
+    waiter.join(10)
     new = coordinator.get_lock(b"job").acquire(blocking=False)
-    print(f"the same object got the lock within 10 s: {reused}; a new one then got it: {new}")
-    return bool(new and not reused)
+    print(f"the same object still waits after 10 s: {waiter.is_alive()}; a new one got the lock: {new}")
+    return waiter.is_alive() and bool(new)
