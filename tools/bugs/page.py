@@ -30,7 +30,7 @@ def found_summary() -> Iterator[str]:
     """Yield a table with a row for each bug that leadersim found."""
     yield from ("| release | bug | earlier report |", "|---|---|---|")
     for find in FINDS:
-        yield f"| {find.release} | {link(find.title)} | {find.report or 'none that we found'} |"
+        yield f"| {find.release} | {link(find.title)} | {find.report} |"
     yield ""
 
 

@@ -34,7 +34,7 @@ class Find:
         fix: A change that was seen to cure it.
         confirmation: What the script does to the real server, with its version, and what happens then.
         tracker: What a search of the library's issues and history found.
-        report: A link to an earlier report of this very bug, or "" if none was found.
+        report: Its result for the table, such as a link to an earlier report of this very bug.
     """
 
     name: str
@@ -48,7 +48,7 @@ class Find:
     fix: str
     confirmation: str
     tracker: str
-    report: str = ""
+    report: str = "none that we found"
 
     @property
     def release(self) -> str:
@@ -173,5 +173,6 @@ FINDS = (
         confirmation="On PostgreSQL 15, after the same fault, the object does not get the free lock in "
         "10 s, and a new one gets it at once.",
         tracker="We could not search its tracker, which is on Launchpad. Its Git history has no fix.",
+        report="unknown; we could not search its tracker",
     ),
 )
