@@ -719,7 +719,7 @@ election-disappeared:
 election-no-longer-checked:
   severity: error
   title: elections that are no longer checked
-  one: This election of the inventory is switched off, or can no longer be read from {file}. {reason}
+  one: This election of the inventory can no longer be checked in {file}. {reason}
   about: >-
     A controller without its flag for leader election runs without one, and a value that has become a template
     hides any mistake. If the change is intended, run the check with --write-inventory.
@@ -921,7 +921,7 @@ setting-not-simulated:
 member-tagged:
   severity: note
   title: tagged members
-  one: This member has the tag {tag}. At most one simulated member has it.
+  one: This member has the tag {tag}, which the figures may not reflect.
   about: >-
     Patroni never promotes a member with `nofailover`, and never makes one with `nosync` synchronous. If all
     standbys have such a tag, there may be no failover.

@@ -283,7 +283,8 @@ def _losses(old: Entry, new: _Present | None, inventory: Location) -> Iterator[F
         return
     entry = new.entry
     if entry.status not in ("ok", old.status):
-        fields = {"file": entry.file, "reason": entry.reason}
+        # Any other reason is printed as a finding of its own.
+        fields = {"file": entry.file, "reason": entry.reason if entry.status == "disabled" else ""}
         yield FileFinding("election-no-longer-checked", fields, location=new.location, election=entry.name)
         return
     if old.may_write_leases and not entry.may_write_leases:

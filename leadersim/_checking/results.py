@@ -103,7 +103,7 @@ class Check:
     def _shown(self) -> list[FileFinding]:
         if self._is_verbose:
             return [*self._not_ignored, *self._changes.findings]
-        if all(each.status == "disabled" for each in self._files.elections):
+        if not self._changes.is_compared and all(each.status == "disabled" for each in self._files.elections):
             return self.findings  # the details say why there is no election
         return [each for each in self.findings if each.severity is not Severity.DETAIL]
 

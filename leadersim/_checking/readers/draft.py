@@ -86,6 +86,7 @@ class Draft(ConfiguredElection):
         optional: The settings that it has only if they are written.
         refusals: Why it cannot be simulated. The project file answers one by stating its missing keys.
         verify: Applies the program's rules, once the project file has completed the settings.
+        site: The datacenter or region of its cluster, if that is written.
         member_name: The name that tells this member from the others, if it is written.
         processes: The processes that run the members of its cluster.
         addresses: The hosts of the members, or for Sentinel of the Redis servers, as far as they are written.
@@ -102,6 +103,7 @@ class Draft(ConfiguredElection):
     optional: dict[str, FileSetting] = field(default_factory=dict)
     refusals: list[FileFinding] = field(default_factory=list)
     verify: Callable[[Draft], None] | None = None
+    site: str = ""
     member_name: str = ""
     processes: list[ConfiguredProcess] = field(default_factory=list)
     addresses: list[str] = field(default_factory=list)

@@ -113,8 +113,9 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str, elsewhere:
     place = draft.location.file if draft.process else _folder(draft.document)
     if is_one_pod and (draft.members or 0) > 1:  # each server may have a workload in a file of its own
         place = draft.document.namespace
+    draft.site = site.node.text if site else ""
     draft.cluster = (
-        site and site.node.text,
+        draft.site,
         None if is_service else draft.members,
         draft.document.owner,
         place,

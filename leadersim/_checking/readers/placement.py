@@ -115,7 +115,8 @@ def _may_run_elsewhere(draft: Draft, number: int, drafts: list[Draft]) -> bool:
     # Members that are deployed one by one, or whose files differ, are not recognised as one cluster.
     if number == 1 and remote != reached:
         return True
-    others = (each for each in drafts if each is not draft and each.system == draft.system)
+    others = [each for each in drafts if each is not draft and each.system == draft.system]
+    others = [each for each in others if len({each.site, draft.site} - {""}) < 2]
     # One that runs the same peers is an alternative to this one, and does not complete it.
     return any(
         each.members in (draft.members, None) and not _reached(each.processes, reached) for each in others

@@ -152,9 +152,17 @@ def _count(
         if not any(each.source == "workload" for each in draft.counts):
             draft.count(running(sentinels), "workload", sentinels[0].location if sentinels else None)
         if (count := running(servers) or 1) > 1:
-            _count_replicas(draft, count)
+            unrelated = [each for each in servers if _replicates_nothing(each)][1:]  # one may be the master
+            _count_replicas(draft, count - len(unrelated))
         if sentinels and servers:
             draft.shared_machines = draft.shared_machines or shared_pods(sentinels, servers)
+
+
+def _replicates_nothing(server: ConfiguredProcess) -> bool:
+    """Return whether a service shows all its settings, and none of them names a master."""
+    is_hidden = server.subcommand or server.more_flags or server.is_in_script or server.workload
+    has_master = server.flag("replicaof", "slaveof")
+    return server.executable.endswith("-server") and not (is_hidden or has_master)
 
 
 def _count_replicas(draft: Draft, servers: int | None) -> None:

@@ -398,3 +398,17 @@ def test_vaults_that_all_use_one_server_of_consul(hosts: str, expected: list[str
 def test_members_without_names_are_told_apart_by_their_addresses() -> None:
     found = deployed({f"{host}.yml": patroni("e", name="", address=host) for host in "ab"})
     assert found.election.size.known == Count(2, "guess")
+
+
+def test_a_redis_without_a_master_is_no_replica() -> None:
+    alone = {"image": "redis", "command": "redis-server --port 6379"}
+    replica = {"image": "redis", "command": "redis-server --replicaof master 6379"}
+    files = compose(master=alone, cache=dict(alone), replica=replica)
+    found = deployed(files | {"sentinel.conf": "sentinel monitor m master 6379 2"})
+    assert found.election.numbers["replicas"] == Count(1, "workload")
+
+
+def test_a_server_in_another_datacenter_does_not_complete_a_cluster() -> None:
+    sites = {"a": "dc1", "b": "dc1", "c": "dc2"}
+    write(compose(**{name: consul("-bootstrap-expect=3", f"-datacenter={dc}") for name, dc in sites.items()}))
+    assert read(["."]).elections[0].size.absent == 1
