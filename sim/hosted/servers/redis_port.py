@@ -27,6 +27,31 @@ _NOT_SIMULATED = {
     "control of other clients": ("client pause", "client unpause", "client kill"),
 }
 """Commands that fakeredis accepts, but that would not have their effect on the clients here."""
+_LUA_SETUP = """
+local refuse = ...
+local function refusing(prefix, names)
+    return function(_, key)
+        for name in names:gmatch("%S+") do
+            if name == key then refuse(prefix .. name) end
+        end
+    end
+end
+redis.replicate_commands = function() return true end
+setmetatable(redis, {__index = refusing("redis.", [[
+    sha1hex set_repl acl_check_cmd breakpoint debug REDIS_VERSION REDIS_VERSION_NUM
+    REPL_ALL REPL_AOF REPL_NONE REPL_REPLICA REPL_SLAVE]])})
+setmetatable(cjson, {__index = refusing("cjson.", [[
+    new encode_sparse_array encode_max_depth decode_max_depth encode_number_precision encode_keep_buffer
+    encode_invalid_numbers decode_invalid_numbers]])})
+setmetatable(_G, {
+    __index = refusing("", "bit cmsgpack struct"),
+    __newindex = function() error('no new globals in a script') end,
+})
+"""
+"""Refuses what scripts have in Redis 7.4 and not in fakeredis, so that no script fails for the lack of it.
+
+Since Redis 7.0, `replicate_commands` only returns true. The source is the Lua API reference of Redis.
+"""
 
 
 def _import_engine(*names: str) -> list[Any]:
@@ -141,7 +166,7 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
             return server._lua_runtime
         runtime = super()._get_server_runtime(server)
         runtime.globals().collectgarbage = bool
-        runtime.execute("setmetatable(_G, {__newindex = function() error('no new globals in a script') end})")
+        runtime.execute(_LUA_SETUP, lambda name: refuse("redis", f"{name.decode()} in Lua scripts"))
         return runtime
 
     def hello(self, *arguments: bytes) -> Any:
