@@ -56,7 +56,8 @@ class OutageReason(StrEnum):
     """Why clients are not served, other than that an election has yet to take place."""
 
     NO_QUORUM = "no quorum"  # no contender reaches a working majority of the servers
-    NO_ELECTION = "no election possible"  # as when no contender runs, or the only lock server is down
+    NO_CANDIDATE = "no candidate"  # as when all contenders are down
+    NO_ELECTION = "no election possible"  # as when the only lock server is down
     UNREACHABLE = "leader unreachable"  # there is a leader, but clients do not reach it
     NO_STORE = "store unreachable"  # there is a leader, but it does not reach the store
     STALLED = "leader stalled"  # there is a leader, but its writes take longer than the client timeout
@@ -387,6 +388,8 @@ class _Scan:
         if not cluster.can_elect():
             if cluster.election.blocked == "no quorum":
                 return OutageReason.NO_QUORUM
+            if cluster.election.blocked == "no candidate":
+                return OutageReason.NO_CANDIDATE
             return OutageReason.NO_ELECTION
         newest = max(cluster.leader_terms, key=cluster.leader_terms.__getitem__, default=None)
         if newest is None or newest in self._stale or cluster.is_impaired(newest):

@@ -77,7 +77,8 @@ def _elections(runs: Runs) -> Iterator[str]:
     reasons = {row["reason"] for row in runs.rows("outages")}
     yield from _listed([row for row in elected if not row["blocked_s"]], "election_time")
     delayed = [row for row in elected if row["blocked_s"] and not row["planned"]]
-    lacked_quorum = OutageReason.NO_QUORUM in reasons and OutageReason.NO_ELECTION not in reasons
+    others = OutageReason.NO_CANDIDATE, OutageReason.NO_ELECTION
+    lacked_quorum = OutageReason.NO_QUORUM in reasons and reasons.isdisjoint(others)
     for times in _listed(delayed, "election_time"):
         # As a duration, this would compete with the part of the downtime that has the same reason.
         blocked = format_share(

@@ -51,7 +51,7 @@ def run(
             LOCK,
             None,
             {"crash": "contenders", "restart_after": "6s"},
-            OutageReason.NO_ELECTION,
+            OutageReason.NO_CANDIDATE,
         ),
         (
             RAFT,
