@@ -126,7 +126,9 @@ def _interruption(interruption: Interruption) -> Event:
 
 def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
     fault, what = span.start, span.start.event
-    if not (fault.at_once or fault.missed) and fault.at_ns < span.to_ns < facts.duration_ns:
+    # The span of `lose` includes the wait for the reply, and its event states the isolation.
+    has_duration = not (fault.at_once or fault.missed or fault.action == "lose")
+    if has_duration and fault.at_ns < span.to_ns < facts.duration_ns:
         duration = format_duration(span.to_ns - fault.at_ns)
         if fault.category == "crash" and not fault.custom:
             what = f"{what}, back after {duration}"

@@ -106,7 +106,8 @@ def fuzz(
             protocol. `leadersim show properties` lists the properties. A test case continues after an ignored
             violation, but not after an exception.
         out: The file to which a counterexample is written. By default none is. Further failures of a
-            service are written beside it, with a number in their names.
+            service are written beside it, with a number in their names, and so is one test case for each kind
+            of violation that breaks no promise.
         jobs: The number of processes that run test cases.
         scheduler: The address or scheduler file of a Dask cluster to use instead of local processes.
 
@@ -130,7 +131,7 @@ def fuzz(
     campaign = FuzzCampaign(target, first_case(seed) if first is None else first, folder, paths)
     campaign.run(SearchLimits.of(seconds, cases), jobs, scheduler)
     result = campaign.result()
-    return result._saved(out) if result and out is not None else result
+    return result if out is None else result._saved(out)
 
 
 @dataclass(slots=True)

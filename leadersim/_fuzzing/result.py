@@ -79,8 +79,8 @@ class FuzzResult(Displayed):
             `file` or None. The first is also the `counterexample`, and `findings` has one for each.
         coverage: For a service, the number of distinct `requests`, of the faults at them that were `planned`
             and `tried`, and of `random` scenarios. `unpromised` counts the test cases with violations that
-            break no promise, and `exceptions` those with other exceptions than programming errors.
-            None for a model.
+            break no promise, `examples` has a scenario for each of its keys, and `exceptions` counts the
+            cases with other exceptions than programming errors. None for a model.
 
     Example:
         >>> import leadersim
@@ -198,8 +198,8 @@ class FuzzResult(Displayed):
             for each in self.failures
         ]
         unpromised = [
-            {"property": property, "reason": reason, "cases": cases}
-            for (property, reason), cases in coverage.unpromised.items()
+            {"property": key[0], "reason": key[1], "cases": cases, "scenario": coverage.examples[key]}
+            for key, cases in coverage.unpromised.items()
         ]
         counts = {
             name: getattr(coverage, name) for name in ("lease_s", "requests", "planned", "tried", "random")
@@ -228,7 +228,18 @@ class FuzzResult(Displayed):
         write_text(Path(path), to_yaml(self.scenario))
 
     def _saved(self, path: Path | str | None) -> FuzzResult:
-        """Write the counterexamples, and return the result with their files. Only `path` is overwritten."""
+        """Write the counterexamples, and return the result with their files. Only `path` is overwritten.
+
+        Cases that break no promise are written only beside a `path`, so that a search which passes leaves no
+        files that nobody asked for.
+        """
+        if path and self.coverage:
+            beside = Path(path).with_stem(f"{Path(path).stem}-unpromised")
+            for key, scenario in self.coverage.examples.items():
+                self.coverage.files[key] = _free_path(beside, scenario)
+                write_text(self.coverage.files[key], to_yaml(scenario))
+        if not self:
+            return self
         named = Path(path or f"fuzz-{re.sub('[^a-z0-9]+', '-', self.protocol.lower())}.yaml")
         file = named if path else _free_path(named, self.scenario)
         self.write(file)
@@ -250,11 +261,13 @@ class FuzzResult(Displayed):
             if self.coverage and not (self.ok or self.coverage.random):  # it would start all over
                 steps = [Step("next", "Repeat the search with a higher --for or --cases.")]
         elif self.failures:
-            blocks = [*failure_sections(self.failures), *apart, *self._skipped()]
+            sections = list(failure_sections(self.failures))
+            blocks = [*sections, *apart, *self._skipped()]
             findings = ()  # the sections show them
-            text = f"{self.protocol} broke a promise; found {counted(len(self.failures), 'counterexample')}."
+            text = f"{self.protocol} broke a promise; found {counted(len(sections), 'counterexample')}."
             conclusion, steps = Conclusion("fail", LABELS["fail"], text), self._next_steps()
-            if not self.stats.elections:
+            has_raised = any("exception" in each.fields for each in self.failures[0].findings)
+            if not (self.stats.elections or has_raised):
                 steps.insert(0, Step("fix", "No copy ever led. Does `main` reach its call of `leading`?"))
         else:
             blocks = [*self._shown_counterexample(), *self._skipped()]
@@ -288,7 +301,8 @@ class FuzzResult(Displayed):
         if self.coverage is not None:
             text = (
                 "No test case broke a promise: progress after the faults, no programming error, and one "
-                "leader under the faults that the service tolerates. Only the calls that it made were tested."
+                "leader under the faults that the service tolerates. Only the calls that it made were "
+                "tested, and no server stayed down."
             )
         return Conclusion("pass", LABELS["pass"], text)
 

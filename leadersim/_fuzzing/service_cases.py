@@ -2,8 +2,9 @@
 
 SQLite tests its handling of I/O errors in this way, and Filibuster the calls between microservices
 (Meiklejohn et al., SoCC 2021). Five of the first six bugs that it found in lock libraries need only a reset.
-A reset shortly after the reply, a late request, a late reply and a restart of the server were tried at each
-request too, and found nothing more.
+A pause finds a lease that is counted from the reply, and a check that is separate from its action. A reset
+shortly after the reply, a late request, a late reply and a restart of the server were tried at each request
+too, and found nothing more.
 
 No test case has a workload: a store without fencing accepts the late write of any deposed leader.
 """
@@ -90,26 +91,31 @@ class ServiceCases:
         # The first isolation outlasts the lease. The second may end while the holder still works.
         long_ns, short_ns = (whole_seconds(leases * self.lease_ns) for leases in (1.6, 0.6))
         faults = [("reply", 0), ("request", 0), ("reply", long_ns), ("reply", short_ns)]
+        if any(each.tolerates_pause for each in recorded):
+            # Two leaders show only if the successor holds the lock when the pause ends, so try two lengths.
+            faults += [("pause", whole_seconds(1.1 * self.lease_ns)), ("pause", long_ns)]
         cases = (self._at(each, recorded, *fault) for fault in faults for each in chosen)
         return len(chosen), [case for case in cases if case is not None]
 
     def _at(
-        self, request: RecordedRequest, recorded: Sequence[RecordedRequest], lose: str, isolation_ns: int
+        self, request: RecordedRequest, recorded: Sequence[RecordedRequest], kind: str, duration_ns: int
     ) -> Case | None:
         """Return the case with a fault at a request, or None if it would lose a reply that never comes."""
-        at_ns = request.sent_ns if lose == "request" else request.answered_ns
+        at_ns = request.answered_ns if kind == "reply" else request.sent_ns
         if at_ns is None:
             return None
-        pattern = command_of(request.text)
+        # The scenario must outlive the fix of a script, which changes its hash.
+        pattern = "EVALSHA" if request.text.startswith("EVALSHA") else command_of(request.text)
         nth = [each for each in recorded if begins_like(each.text, pattern)].index(request) + 1
-        fault = {
-            "when": {"event": REQUEST_SENT, "request": pattern, "nth": nth},
-            "lose": lose,
-        }
-        if isolation_ns:
-            fault["isolate_for"] = written_duration(isolation_ns)
+        fault: Fragment = {"when": {"event": REQUEST_SENT, "request": pattern, "nth": nth}}
+        if kind == "pause":
+            fault |= {"pause": "that node", "for": written_duration(duration_ns)}
+        elif duration_ns:
+            fault |= {"lose": kind, "isolate_for": written_duration(duration_ns)}
+        else:
+            fault |= {"lose": kind}
         earlier = [self._crash] if at_ns >= self.crash_ns else []
-        case = self._case([*earlier, fault], whole_seconds(at_ns + isolation_ns + MS))
+        case = self._case([*earlier, fault], whole_seconds(at_ns + duration_ns + MS))
         return case | {"preconditions": ["detail.missed_faults == 0"]}
 
     def random(self, number: int, at_requests: Sequence[Case]) -> Case:

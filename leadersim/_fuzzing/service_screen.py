@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import Any
 
 from analysis.answers import Block, Code, Column, Paragraph, Section, Table
 from analysis.formatting import counted, format_seconds, listed
 from analysis.grouping import group_by
-from leadersim._fuzzing.service_search import Coverage, Failure
+from leadersim._fuzzing.service_search import Coverage, Failure, request_of
 from protocols.api import SECOND
 from sim.faults import fault_name
 from sim.schema.yaml_document import to_yaml
@@ -25,10 +26,12 @@ def covered(coverage: Coverage) -> Paragraph:
     """Return what was tried."""
     if coverage.requests is None:
         return Paragraph("No faults at requests were tried. The runs without them must end and pass first.")
+    origin = ", the longest wait for a leader that was measured" if coverage.is_lease_measured else ""
     return Paragraph(
         f"Tried {coverage.tried:,} of {counted(coverage.planned, 'fault')} at "
         f"{counted(coverage.requests, 'distinct request')}, and "
-        f"{counted(coverage.random, 'random scenario')}, for a lease of {format_seconds(coverage.lease_s)}."
+        f"{counted(coverage.random, 'random scenario')}, "
+        f"for a lease of {format_seconds(coverage.lease_s)}{origin}."
     )
 
 
@@ -46,7 +49,13 @@ def failure_sections(failures: Sequence[Failure]) -> Iterator[Section]:
 
 
 def _faults(failure: Failure) -> str:
-    return "; ".join(map(fault_name, failure.scenario["faults"])) or "none"
+    return "; ".join(map(_fault, failure.scenario["faults"])) or "none"
+
+
+def _fault(entry: dict[str, Any]) -> str:
+    if "pause" in entry and request_of(entry):
+        return f"pause of {entry['for']} after sending `{request_of(entry)}`"
+    return fault_name(entry)
 
 
 def _in_full(failure: Failure) -> Iterator[Block]:
@@ -74,14 +83,18 @@ def _in_full(failure: Failure) -> Iterator[Block]:
 
 def not_failures(coverage: Coverage) -> Iterator[Section]:
     """Yield what happened without breaking a promise."""
-    rows = [
-        [
-            f"{cases:,}",
-            f"{property} was violated, but {reason or 'no lock can stop a write that is on its way'}.",
-        ]
-        for (property, reason), cases in coverage.unpromised.most_common()
-    ]
-    blocks: list[Block] = [Table([Column("cases", "number"), Column()], rows)] if rows else []
+    rows = []
+    for (property, reason), cases in coverage.unpromised.most_common():
+        text = f"{property} was violated, but {reason or 'no lock can stop a write that is on its way'}."
+        if file := coverage.files.get((property, reason)):
+            text += f" One such case is {file}."
+        rows.append([f"{cases:,}", text])
+    blocks: list[Block] = []
+    if rows:
+        advice = '`service(tolerates=[...])` can promise "reset", "partition", "pause" and "restart".'
+        if not coverage.files:
+            advice += " With --out FILE, a case of each kind is saved beside FILE, for `run` and `explain`."
+        blocks += [Table([Column("cases", "number"), Column()], rows), Paragraph(advice, minor=True)]
     if coverage.exceptions:
         names = [f"{name} ({cases:,})" for name, cases in coverage.exceptions.most_common()]
         blocks.append(Paragraph(f"Exceptions, with their numbers of test cases: {listed(names)}."))

@@ -28,7 +28,6 @@ from protocols import registry
 from protocols.api import SECOND
 from sim.engine.run_limits import OutOfTime, cpu_s, time_limit
 from sim.errors import UserError
-from sim.faults.requests import Lose
 from sim.faults.triggers import begins_like
 from sim.hosted.requests import RecordedRequest, record_requests
 from sim.run import not_deterministic, simulate
@@ -78,13 +77,12 @@ class CaseRun:
     @property
     def command(self) -> str:
         """The pattern of the request that a fault strikes, or ""."""
-        return next(
-            (fault["when"].get("request", "") for fault in self.case["faults"] if Lose.name in fault), ""
-        )
+        return next(filter(None, map(request_of, self.case["faults"])), "")
 
     def struck(self) -> RecordedRequest | None:
         """Return the first request that a fault has struck, if the requests were recorded."""
-        faults = {(each.at_ns, *each.targets) for each in self.of(FaultStarted) if each.action == Lose.name}
+        at_requests = (each for each in self.of(FaultStarted) if request_of(self.case["faults"][each.fault]))
+        faults = {(each.at_ns, *each.targets) for each in at_requests}
         sent_then = (each for each in self.requests if (each.sent_ns, each.node) in faults)
         return next((each for each in sent_then if begins_like(each.text, self.command)), None)
 
@@ -104,6 +102,11 @@ class CaseRun:
                 cause = replace(cause, places=tuple(sorted(places)))
             causes.setdefault(cause, violation)
         return causes
+
+
+def request_of(fault: dict[str, Any]) -> str:
+    """Return the pattern of the request that triggers an entry of `faults:`, or ""."""
+    return str((fault.get("when") or {}).get("request") or "")
 
 
 def run_case(case: Case, with_requests: bool = False) -> CaseRun:
@@ -165,20 +168,26 @@ class Coverage:
 
     Attributes:
         lease_s: The lease by which the faults were scaled, in seconds.
+        is_lease_measured: Whether that is the longest wait for a leader, which exceeded the declared lease.
         requests: The number of distinct requests, or None if the search ended before it had recorded them.
         planned: The number of faults at these requests.
         tried: How many of them were run and judged.
         random: The number of random scenarios that were run and judged.
         unpromised: The number of test cases by a violated property and the reason why it was not promised.
+        examples: The first of these test cases, by the same keys, as a mapping for `leadersim.run`.
+        files: The files to which the `examples` were written, by the same keys.
         exceptions: The number of test cases by the class of an exception that is no programming error.
     """
 
     lease_s: float = 0.0
+    is_lease_measured: bool = False
     requests: int | None = None
     planned: int = 0
     tried: int = 0
     random: int = 0
     unpromised: Counter[tuple[str, str]] = field(default_factory=Counter)
+    examples: dict[tuple[str, str], dict[str, Any]] = field(default_factory=dict)
+    files: dict[tuple[str, str], Path] = field(default_factory=dict)
     exceptions: Counter[str] = field(default_factory=Counter)
 
 
@@ -218,8 +227,9 @@ class ServiceSearch:
             plain = run_case(cases.without_faults(), with_requests=True)
         if not self._take(plain) or plain.causes():
             return
-        undisturbed_ns = cases.crash_ns
-        cases = replace(cases, lease_ns=max(cases.lease_ns, _longest_takeover_ns(plain)))
+        undisturbed_ns, takeover_ns = cases.crash_ns, _longest_takeover_ns(plain)
+        coverage.is_lease_measured = takeover_ns > cases.lease_ns
+        cases = replace(cases, lease_ns=max(cases.lease_ns, takeover_ns))
         coverage.lease_s = cases.lease_ns / SECOND
         # If the crash fails too, the requests that precede it can still be tested.
         recorded = [each for each in plain.requests if each.sent_ns < undisturbed_ns]
@@ -267,7 +277,9 @@ class ServiceSearch:
         excused = (
             r for r in verdict.violations if r.property not in (*verdict.unexpected, *self.target.ignore)
         )
-        self.coverage.unpromised.update({(r.property, r.broken_assumption): 1 for r in excused})
+        for key in dict.fromkeys((r.property, r.broken_assumption) for r in excused):
+            self.coverage.unpromised[key] += 1
+            self.coverage.examples.setdefault(key, ran.case)
         self.coverage.exceptions.update({r.exception: 1 for r in ran.of(ProcessRaised) if not r.fatal})
         for cause in ran.causes():
             self._add(ran, cause, number, source)

@@ -40,16 +40,20 @@ def unpromised(world: World, faults: Sequence[Fault], property: str, nodes: tupl
         return "a connection is half-open, and TCP may take hours to notice that"
     if property not in _OF_THE_LOCK:
         return ""
-    tolerated = set(world.protocol.tolerates)
-    has_deadline = any(getattr(world.nodes[node].process, "has_deadline", False) for node in nodes)
-    if has_deadline and property not in OF_OWN_WRITES:  # no deadline stops work that has begun
-        tolerated |= {"partition", "pause"}
+    tolerated = tolerated_by(world, () if property in OF_OWN_WRITES else nodes)  # no deadline stops a write
     happened: set[str] = set()
     for record in world.trace.events:
         if type(record) is FaultStarted and not record.missed:
             happened |= _kinds_of(faults[record.fault], record, world)
     words = (text for kind, text in _KINDS.items() if kind in happened - tolerated)
     return next((f"{world.protocol.name} does not promise to tolerate {text}" for text in words), "")
+
+
+def tolerated_by(world: World, nodes: tuple[str, ...]) -> set[str]:
+    """Return the kinds of fault that the service tolerates, given the deadlines that these nodes state."""
+    if any(getattr(world.nodes[node].process, "has_deadline", False) for node in nodes):
+        return {*world.protocol.tolerates, "partition", "pause"}
+    return set(world.protocol.tolerates)
 
 
 def _kinds_of(fault: Fault, record: FaultStarted, world: World) -> set[str]:
@@ -70,9 +74,12 @@ def _kinds_of(fault: Fault, record: FaultStarted, world: World) -> set[str]:
 
 
 def _has_half_open_connection(world: World) -> bool:
-    """Return whether a contender or its peer keeps a connection that the other has lost without saying so."""
-    for name, node in world.nodes.items():
-        for own in node.tcp.connections.values():
+    """Return whether a contender may be waiting because of a connection that one end has silently lost.
+
+    The end that a server keeps matters only if the lock ends with its connection, as an advisory lock does.
+    """
+    for name in world.contenders if "reset" in world.protocol.tolerates else world.nodes:
+        for own in world.nodes[name].tcp.connections.values():
             is_lost = (name, own.id, not own.opener) not in world.nodes[own.peer].tcp.connections
             if own.opened and own.is_open and is_lost and {name, own.peer} & set(world.contenders):
                 return True

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from protocols.tcp import Connection
+from sim.cluster.promises import tolerated_by
 from sim.faults.triggers import REQUEST_SENT, Request
 from sim.hosted.describe import describe, is_complete, may_answer
 from sim.run import build, execute, quiet_collector, run_data, topology_of
@@ -66,6 +67,7 @@ class RecordedRequest:
             a server.
         line: The source line that sent it.
         stack: The file and line of each call that led to it.
+        tolerates_pause: Whether the sender promised at most one leader even if it is paused.
     """
 
     node: str
@@ -75,6 +77,7 @@ class RecordedRequest:
     role: str
     line: str
     stack: tuple[tuple[str, int], ...]
+    tolerates_pause: bool
 
 
 def record_requests(scenario: Scenario, seed: int) -> tuple[Run, list[RecordedRequest]]:
@@ -92,7 +95,10 @@ def _record_requests(scenario: Scenario, seed: int) -> tuple[Run, list[RecordedR
     def note(node: str, request: Request) -> None:
         frames = [*stdlib_patches.frames_from(sys._getframe())]
         stack = tuple((frame.f_code.co_filename, frame.f_lineno) for frame in frames)
-        sent.append((request, (_role(cluster, node), waiting.place_in_client(frames), stack)))
+        tolerates_pause = "pause" in tolerated_by(cluster, (node,))
+        sent.append(
+            (request, (_role(cluster, node), waiting.place_in_client(frames), stack, tolerates_pause))
+        )
 
     cluster.trace.listen(REQUEST_SENT, note)
     cluster.run()

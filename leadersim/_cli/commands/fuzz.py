@@ -128,10 +128,9 @@ def fuzz(
     except SweepLost as lost:
         stopped, codes = str(lost), [Exit.INCOMPLETE]
     result = campaign.result()
-    if result:
-        if stopped and campaign.counterexample:
-            stopped += " while shrinking: the counterexample fails, but is larger than it needs to be"
-        result = _saved(result, out)
+    if stopped and result and campaign.counterexample:
+        stopped += " while shrinking: the counterexample fails, but is larger than it needs to be"
+    result = _saved(result, out)
     if stopped:
         warn(stopped)
     if as_json:
@@ -154,7 +153,7 @@ def _saved(result: FuzzResult, path: Path | None) -> FuzzResult:
     try:
         return result._saved(path)
     except UserError as error:
-        warn(f"{error}; the counterexample is printed instead")
+        warn(f"{error}; the counterexample is printed instead" if result else str(error))
         return result
 
 

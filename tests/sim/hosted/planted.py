@@ -6,6 +6,7 @@ import socket
 import subprocess
 import time
 from collections.abc import Callable
+from contextlib import suppress
 
 from leadersim import leading, node, report_exception, servers, service
 
@@ -81,6 +82,23 @@ def without_expiry() -> None:
     take_turns(lambda: ask("SET", "lock", node(), "NX") == b"+OK")
 
 
+def without_expiry_but_connected() -> None:
+    """Keep a connection that is never used, as a pool does."""
+    with socket.create_connection(("redis", 6379)):
+        without_expiry()
+
+
+def counting_from_the_reply() -> None:
+    """Count the lease from when the reply is read, which a pause may delay beyond its end."""
+    until = 0.0
+    leading(until=lambda: until)
+    while True:
+        with suppress(OSError):
+            if acquire():
+                until = time.monotonic() + LEASE - 0.1
+        time.sleep(0.3)
+
+
 def alerting() -> None:
     """Make a call that is not simulated when a request fails."""
     take_turns(acquire, lambda error: subprocess.run(["alert"], check=False))
@@ -119,6 +137,8 @@ UNDERSTATED = service(correct, REDIS, lease=0.5)
 HOPEFUL = service(hopeful, REDIS, lease=LEASE)
 TWO_BUGS = service(two_bugs, REDIS, lease=LEASE)
 WITHOUT_EXPIRY = service(without_expiry, REDIS, lease=LEASE)
+CONNECTED = service(without_expiry_but_connected, REDIS, lease=LEASE)
+FROM_THE_REPLY = service(counting_from_the_reply, REDIS, lease=LEASE)
 ALERTING = service(alerting, REDIS, lease=LEASE)
 WAITING = service(waiting_in_vain, REDIS)
 COUNTING = service(counting, REDIS)

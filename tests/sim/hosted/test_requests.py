@@ -98,6 +98,14 @@ def test_a_wait_on_a_half_open_connection_is_excused() -> None:
     assert ([each.property for each in run.violations], run.verdict.ok) == (["progress"], True)
 
 
+def test_a_half_open_connection_that_only_redis_keeps_excuses_nothing() -> None:
+    fault = {"at": "1s", "power_off": "n1", "restart_after": "1s"}
+    liveness = {"heal_at": "3s", "within": "6s", "each_must_lead": True}
+    run = leadersim.run(scenario("CONNECTED", fault, liveness=liveness))
+
+    assert set(run.verdict.unexpected) == {"progress"}
+
+
 PAUSE = {"when": {"event": "leader_elected"}, "pause": "that node", "for": "5s"}
 RESTART = {"at": "300ms", "crash": "s1", "restart_after": "1ms"}
 

@@ -14,8 +14,12 @@ from leadersim._cases.shrink import shrink
 from leadersim._cli.output.console import find_modules_here
 from leadersim._diagnosis.ablation import diagnose
 from leadersim._diagnosis.failure import FailureSignature
+from leadersim._fuzzing.fuzzer import fuzz_target
+from leadersim._fuzzing.service_cases import ServiceCases
+from protocols.api import SECOND
 from sim.engine.run_limits import RunLimits, work_s
 from sim.errors import UserError
+from sim.hosted.requests import RecordedRequest
 from sim.schema.yaml_document import to_yaml
 from tests.sim.hosted import test_requests
 from tests.sim.hosted.test_locks import CUT, scenario
@@ -83,13 +87,39 @@ def test_two_leaders_after_a_reset_fail_unless_they_are_ignored() -> None:
 
 @pytest.mark.slow
 def test_a_search_passes_once_it_has_tried_every_fault_at_every_request() -> None:
-    """The lock has one command, which it sends while another copy leads and while none does."""
-    short, whole = search("CORRECT", cases=2 + 7), search("CORRECT", cases=2 + 8)
+    """The lock has one command, which it sends while another copy leads and while none does.
+
+    Each gets four resets and, since the lock states a deadline, two pauses.
+    """
+    short, whole = search("CORRECT", cases=2 + 11), search("CORRECT", cases=2 + 12)
 
     assert whole.coverage is not None
-    assert (whole.coverage.requests, whole.coverage.planned, whole.status) == (2, 8, "pass")
+    assert (whole.coverage.requests, whole.coverage.planned, whole.status) == (2, 12, "pass")
     (reason,) = short.as_dict()["findings"]
-    assert (short.status, reason["fields"]) == ("inconclusive", {"tried": 7, "planned": 8})
+    assert (short.status, reason["fields"]) == ("inconclusive", {"tried": 11, "planned": 12})
+
+
+@pytest.mark.slow
+def test_a_pause_at_a_request_shows_a_lease_that_is_counted_from_the_reply() -> None:
+    (failure,) = search("FROM_THE_REPLY", cases=20).failures
+
+    assert (failure.cause.property, failure.cause.command) == ("exclusive_leadership", "SET lock")
+    assert [fault["pause"] for fault in failure.scenario["faults"]] == ["that node"]
+    assert failure.struck is not None
+
+
+def test_scripts_are_distinct_requests_but_no_trigger_has_their_hash() -> None:
+    texts = "EVALSHA 758ee2fc 1 lock", "GET lock", "EVALSHA c55a7a2b 1 lock"
+    recorded = [RecordedRequest("n1", text, 0, None, "holder", "", (), False) for text in texts]
+    target = fuzz_target("tests.sim.hosted.planted:CORRECT", (), ())
+    _, cases = ServiceCases(target, 0, SECOND).at_requests(recorded)
+
+    triggers = [case["faults"][0]["when"] for case in cases]
+    assert [(each["request"], each["nth"]) for each in triggers] == [
+        ("EVALSHA", 1),
+        ("GET lock", 1),
+        ("EVALSHA", 2),
+    ]
 
 
 @pytest.mark.slow
@@ -97,12 +127,16 @@ def test_what_no_lease_prevents_is_listed_apart(tmp_path: Path) -> None:
     (tmp_path / "pause.yaml").write_text(
         to_yaml(test_requests.scenario("WITHOUT_DEADLINE", test_requests.PAUSE))
     )
-    result = search("WITHOUT_DEADLINE", cases=13, start_with=tmp_path)
+    result = search("WITHOUT_DEADLINE", cases=13, start_with=tmp_path, out=tmp_path / "out.yaml")
 
     assert result.coverage is not None
     assert result.coverage.random
     assert result.ok
     assert {property for property, _ in result.coverage.unpromised} == {"exclusive_leadership"}
+    assert result.coverage.files.keys() == result.coverage.unpromised.keys()
+    for key, file in result.coverage.files.items():
+        replayed = leadersim.run(leadersim.load(file, trusted=[result.protocol]))
+        assert key in {(each.property, each.broken_assumption) for each in replayed.violations}
 
 
 def test_a_service_that_fails_without_faults_is_searched_no_further() -> None:
@@ -117,6 +151,7 @@ def test_a_lease_that_is_longer_than_declared_is_measured() -> None:
 
     assert coverage is not None
     assert 1 <= coverage.lease_s <= 4
+    assert coverage.is_lease_measured
 
 
 @pytest.mark.slow
