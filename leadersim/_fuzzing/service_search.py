@@ -233,11 +233,12 @@ class ServiceSearch:
         coverage.lease_s = cases.lease_ns / SECOND
         # If the crash fails too, the requests that precede it can still be tested.
         recorded = [each for each in plain.requests if each.sent_ns < undisturbed_ns]
-        for ran in self._judged([cases.to_record()], with_requests=True):
-            if not ran.causes():
-                recorded = ran.requests
+        crashed = list(self._judged([cases.to_record()], with_requests=True))
+        if crashed and not crashed[0].causes():
+            recorded = crashed[0].requests
         coverage.requests, planned = cases.at_requests(recorded)
-        coverage.planned = len(planned)
+        # If the crash could not be judged, the requests of a takeover are unknown, so the search cannot pass.
+        coverage.planned = len(planned) if crashed else len(planned) + 1
         for _ in self._judged(planned):
             coverage.tried += 1
         self._is_random = True

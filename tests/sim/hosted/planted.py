@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import socket
 import subprocess
 import time
@@ -104,6 +105,15 @@ def alerting() -> None:
     take_turns(acquire, lambda error: subprocess.run(["alert"], check=False))
 
 
+def repairing() -> None:
+    """Make a call that is not simulated when starting after a crash."""
+    if os.path.exists("started"):
+        subprocess.run(["repair"], check=False)
+    with open("started", "w", encoding="utf-8"):
+        pass
+    correct()
+
+
 def waiting_in_vain() -> None:
     """Wait without a timeout for a reply that takes two seconds, and then lead."""
     time.sleep(0.1)
@@ -140,5 +150,6 @@ WITHOUT_EXPIRY = service(without_expiry, REDIS, lease=LEASE)
 CONNECTED = service(without_expiry_but_connected, REDIS, lease=LEASE)
 FROM_THE_REPLY = service(counting_from_the_reply, REDIS, lease=LEASE)
 ALERTING = service(alerting, REDIS, lease=LEASE)
+REPAIRING = service(repairing, REDIS, lease=LEASE)
 WAITING = service(waiting_in_vain, REDIS)
 COUNTING = service(counting, REDIS)

@@ -161,6 +161,15 @@ def test_a_call_that_is_not_simulated_ends_only_its_test_case() -> None:
     assert (result.stats.cases, len(result.skipped), result.status) == (5, 3, "inconclusive")
 
 
+@pytest.mark.slow
+def test_a_search_cannot_pass_without_the_requests_after_a_crash() -> None:
+    result = search("REPAIRING", cases=22)
+
+    assert result.coverage is not None
+    assert result.coverage.random, "the faults at the other requests have been tried"
+    assert result.status == "inconclusive"
+
+
 def test_refused_run_is_counted_in_real_time() -> None:
     """The simulated uptime of a service's host, one day, must not count as the fuzzer's CPU time."""
     fenced = scenario("THREAD", []) | {"workload": {"name": "external-store", "fenced": True}}
