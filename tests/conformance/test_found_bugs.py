@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from importlib.util import find_spec
 
+from leadersim._fuzzing.service_search import Cause
 from tools.bugs import page
 from tools.bugs.found.catalogue import FINDS, FOLDER
+from tools.bugs.found.check import ends_like
 from tools.bugs.found.real.servers import SERVERS
 from tools.conformance.page import renewed
 
@@ -26,3 +29,15 @@ def test_each_scenario_has_an_entry_with_a_service_a_script_and_pinned_releases(
         assert find_spec(find.script)
         assert find.server in SERVERS
         assert all(re.fullmatch(r"\S+==[\w.]+", requirement) for requirement in find.requirements)
+
+
+def test_a_find_is_not_mistaken_for_another_kind_of_failure() -> None:
+    two_holders, stuck = Cause("exclusive_leadership"), Cause("progress", ("lock.py:12 in acquire",))
+
+    def matching(ends_at: str | None) -> list[Cause]:
+        find = replace(FINDS[0], ends_at=ends_at)
+        return [cause for cause in (two_holders, stuck) if ends_like(cause, find)]
+
+    assert matching(None) == [two_holders]
+    assert matching("lock.py:12") == [stuck]
+    assert matching("lock.py:1") == []

@@ -28,8 +28,9 @@ class Find:
         requirements: The pinned release, followed by the pinned clients that it needs.
         server: The real server on which it was confirmed, as a key of `real.servers.SERVERS`.
         faulty_line: The line to change, and its function.
-        ends_at: The line at which its scenario waits or raises, which tells it from other failures.
-        cases: The number of test cases within which `fuzz` finds it.
+        ends_at: The line at which its scenario waits or raises, which tells it from other failures. It is
+            None if two clients hold the lock, which happens at no particular line.
+        cases: The number of test cases within which `fuzz` finds it, with a margin for changes to the search.
         description: What goes wrong, in Markdown like the following texts.
         fix: A change that was seen to cure it.
         confirmation: What the script does to the real server, with its version, and what happens then.
@@ -42,7 +43,7 @@ class Find:
     requirements: tuple[str, ...]
     server: str
     faulty_line: str
-    ends_at: str
+    ends_at: str | None
     cases: int
     description: str
     fix: str
@@ -73,13 +74,50 @@ class Find:
 
 FINDS = (
     Find(
+        name="etcd3gw-with",
+        title="The context manager enters without the lock",
+        requirements=("etcd3gw==2.8.0",),
+        server="etcd",
+        faulty_line="etcd3gw/lock.py:123 in __enter__",
+        ends_at=None,
+        cases=10,
+        description="`acquire` tries once, and returns False if the lock is taken. The context manager "
+        "ignores that result, so a second client runs its block at the same time as the holder. This needs "
+        "no fault.",
+        fix="Repeat `acquire`, with a short sleep, until it succeeds.",
+        confirmation="On etcd 3.4, a second client enters its block while the first holds the lock.",
+        tracker="We could not search its tracker, which is on Launchpad. Its Git history until June 2026 has "
+        "no fix. [python-etcd3 #1314](https://github.com/kragniz/python-etcd3/issues/1314) reports the same "
+        "behaviour in another client.",
+        report="unknown; we could not search its tracker",
+    ),
+    Find(
+        name="kubernetes-asyncio-deadline",
+        title="A leader whose renewal hangs keeps leading",
+        requirements=("kubernetes_asyncio==37.3.0", "aiohttp==3.14.5"),
+        server="kubernetes",
+        faulty_line="kubernetes_asyncio/leaderelection/leaderelection.py:116 in renew_loop",
+        ends_at=None,
+        cases=50,
+        description="`renew_deadline` is checked only between attempts, and requests have no timeout. A "
+        "partitioned leader waits for its reply, and still leads when its successor starts. `fuzz` counts "
+        "this as a failure because the service declares that it tolerates a partition.",
+        fix="Limit each attempt to the time that is left until the deadline, with `asyncio.wait_for`, and "
+        "stop leading when it times out.",
+        confirmation="On kube-apiserver 1.34, with a lease of 6 s and a deadline of 3 s, both contenders "
+        "lead 25 s after the leader's connection has stalled.",
+        tracker="We found no report. client-go had the same bug until "
+        "[kubernetes #65094](https://github.com/kubernetes/kubernetes/pull/65094). We knew of it from "
+        "[the gallery](gallery.md#a-bug-in-the-kubernetes-clients) before this search.",
+    ),
+    Find(
         name="aiozk-lost-watch",
         title="A waiter that has reconnected never wakes",
         requirements=("aiozk==0.32.0",),
         server="zookeeper",
         faulty_line="aiozk/session.py:318 in set_existing_watches",
         ends_at="aiozk/recipes/sequential.py:128",
-        cases=40,
+        cases=60,
         description="After a reconnect, the client restores all watches except those for a deletion. A "
         "waiter misses the release, and blocks everybody behind it for as long as its session lives.",
         fix="Restore these watches as data watches, and keep `last_zxid` in `establish_session` (lines 161 "
@@ -97,7 +135,7 @@ FINDS = (
         server="zookeeper",
         faulty_line="aiozk/session.py:229 in send",
         ends_at="aiozk/recipes/sequential.py:128",
-        cases=40,
+        cases=60,
         description="The session repeats any request whose connection was lost, even a sequential create "
         "that the server has executed. The client then queues behind its first znode, and so does everybody "
         "else.",
@@ -114,7 +152,7 @@ FINDS = (
         server="zookeeper",
         faulty_line="kazoo/recipe/lock.py:326 in _best_effort_cleanup",
         ends_at="kazoo/recipe/lock.py:259",
-        cases=40,
+        cases=60,
         description="After a timeout, the lock tries once to delete its znode, and ignores a lost "
         "connection. If the session survives and the lock object is not used again, that znode blocks "
         "everybody.",
@@ -132,7 +170,7 @@ FINDS = (
         server="redis",
         faulty_line="redis_lock/__init__.py:318 in _stop_lock_renewer",
         ends_at="redis_lock/__init__.py:237",
-        cases=62,
+        cases=100,
         description="With `auto_renewal`, the renewing thread dies when the lease has expired, and a dead "
         "thread is never forgotten. Each later `acquire` of that object that gets the key raises "
         "`AlreadyStarted`, and leaves the key to block the others until it expires.",
@@ -144,13 +182,29 @@ FINDS = (
         "source.",
     ),
     Find(
+        name="redis-lock-py-timeout",
+        title="After a slow attempt, acquire raises ValueError",
+        requirements=("redis-lock-py==1.3.0", "redis==8.2.1"),
+        server="redis",
+        faulty_line="redis_lock/lock.py:67 in acquire",
+        ends_at="redis/_parsers/socket.py:95",
+        cases=150,
+        description="If an attempt fails after `blocking_timeout` has passed, the time that is left is "
+        "negative. `acquire` passes it to the socket as a timeout, and raises instead of returning False.",
+        fix="Use a timeout of zero if no time is left.",
+        confirmation="On Redis 7.4, a waiter raises the ValueError after a `CLIENT PAUSE` that outlasts its "
+        "`blocking_timeout`.",
+        tracker="We found no report. [#4](https://github.com/miintto/redis-lock-py/pull/4) added this "
+        "timeout.",
+    ),
+    Find(
         name="sherlock-raise-false",
         title="A renewal that meets a conflict raises TypeError",
         requirements=("sherlock==0.4.1", "kubernetes==37.0.3"),
         server="kubernetes",
         faulty_line="sherlock/lock.py:1057 in _renew",
         ends_at="sherlock/lock.py:1057",
-        cases=14,
+        cases=30,
         description="When the API server answers a renewal with a conflict, `KubernetesLock` raises False, "
         "which is not an exception. A lost reply is enough, because urllib3 repeats the PUT.",
         fix="Return False.",
@@ -165,7 +219,7 @@ FINDS = (
         server="postgres",
         faulty_line="tooz/drivers/pgsql.py:178 in release",
         ends_at="tooz/drivers/pgsql.py:163",
-        cases=14,
+        cases=30,
         description="If the connection is lost, `release` raises before it clears `acquired`. The server "
         "has freed the lock, but the next `acquire` of that object waits for the flag. tooz has deprecated "
         "this driver.",

@@ -12,23 +12,26 @@ from tools.bugs.found.catalogue import FINDS, Find
 from tools.bugs.found.real.servers import started
 
 
-def is_at(cause: Cause, line: str) -> bool:
-    """Return whether a failure waits or raises at a line, such as `kazoo/recipe/lock.py:259`."""
-    return any(place.startswith(f"{line} in ") for place in cause.places)
+def ends_like(cause: Cause, find: Find) -> bool:
+    """Return whether a failure waits or raises at the line of a find, or has two holders as it does."""
+    if find.ends_at is None:
+        return cause.property == "exclusive_leadership"
+    return any(place.startswith(f"{find.ends_at} in ") for place in cause.places)
 
 
 def in_simulation(find: Find, seeds: int) -> bool:
     """Return whether the scenario shows the bug, and each search finds it without that scenario."""
     replayed = leadersim.fuzz(find.protocol, start_with=find.path, cases=1)
-    expected = [failure.cause for failure in replayed.failures if is_at(failure.cause, find.ends_at)]
+    expected = [failure.cause for failure in replayed.failures if ends_like(failure.cause, find)]
+    how = f"at {find.ends_at}" if find.ends_at else "with two holders"
     if not expected:
-        print(f"  the scenario does not fail at {find.ends_at}: {leadersim.run(find.path).verdict.status}")
+        print(f"  the scenario does not fail {how}: {leadersim.run(find.path).verdict.status}")
         return False
-    print(f"  the scenario fails at {find.ends_at}")
+    print(f"  the scenario fails {how}")
     found = 0
     for seed in range(seeds):
         causes = [each.cause for each in leadersim.fuzz(find.protocol, cases=find.cases, seed=seed).failures]
-        found += any(is_at(cause, find.ends_at) and cause.command == expected[0].command for cause in causes)
+        found += any(ends_like(cause, find) and cause.command == expected[0].command for cause in causes)
     print(f"  {found} of {seeds} searches find it within {find.cases} test cases")
     return found == seeds
 

@@ -1,4 +1,4 @@
-"""A TCP proxy on loopback that resets connections, for the scripts in this folder."""
+"""A TCP proxy on loopback that resets or stalls connections, for the scripts in this folder."""
 
 from __future__ import annotations
 
@@ -17,13 +17,17 @@ class Proxy:
 
     With `lose="request"` the server never gets that request. With `lose="reply"` it executes the request, and
     the client gets the reset in place of the reply. `struck` is set when that has happened.
+
+    Once the caller has set `stalled`, the connections stay open and carry nothing more.
     """
 
-    def __init__(self, server_port: int, lose: str, matches: Callable[[bytes], bool]) -> None:
+    def __init__(
+        self, server_port: int, lose: str = "request", matches: Callable[[bytes], bool] = lambda _: False
+    ) -> None:
         self._server_port, self._lose, self._matches = server_port, lose, matches
         self._listener = socket.create_server((HOST, 0))
         self.port: int = self._listener.getsockname()[1]
-        self.struck = Event()
+        self.struck, self.stalled = Event(), Event()
         Thread(target=self._accept, daemon=True).start()
 
     def _accept(self) -> None:
@@ -37,6 +41,8 @@ class Proxy:
                 data = source.recv(65536)
                 if not data:
                     return
+                if self.stalled.is_set():
+                    continue
                 if source is server:
                     client.sendall(data)
                 elif self.struck.is_set() or not self._matches(data):

@@ -1,0 +1,11 @@
+schema: 2
+name: fuzz-tools-bugs-found-services-etcd3gw-with
+seed: 0
+duration: 391s
+protocol: {name: 'tools.bugs.found.services.etcd3gw_with:SPEC', nodes: 2}
+network: {latency: 2ms}
+nodes: {restart: 5s}
+faults: []
+liveness: {heal_at: 20s, settle: 10s, within: 6min, each_must_lead: true}
+expect: safety
+description: 'exclusive_leadership is violated: n1 (term 1) and n2 (term 2) both consider themselves leader'
