@@ -202,7 +202,8 @@ class FuzzResult(Displayed):
             for key, cases in coverage.unpromised.items()
         ]
         counts = {
-            name: getattr(coverage, name) for name in ("lease_s", "requests", "planned", "tried", "random")
+            name: getattr(coverage, name)
+            for name in ("lease_s", "requests", "planned", "tried", "random", "tolerated")
         }
         return {
             "failures": failures,
@@ -299,9 +300,10 @@ class FuzzResult(Displayed):
             f"Only the guarantees of {self.protocol} were checked, within its fault model."
         )
         if self.coverage is not None:
+            faults = listed(["a crash", *(f"a {kind}" for kind in self.coverage.tolerated)])
             text = (
                 "No test case broke a promise: progress after the faults, no programming error, and one "
-                "leader under the faults that the service tolerates. Only the calls that it made were "
+                f"leader despite {faults}. Only the calls that it made were "
                 "tested, and no server stayed down."
             )
         return Conclusion("pass", LABELS["pass"], text)

@@ -91,7 +91,7 @@ class ServiceCases:
         # The first isolation outlasts the lease. The second may end while the holder still works.
         long_ns, short_ns = (whole_seconds(leases * self.lease_ns) for leases in (1.6, 0.6))
         faults = [("reply", 0), ("request", 0), ("reply", long_ns), ("reply", short_ns)]
-        if any(each.tolerates_pause for each in recorded):
+        if any("pause" in each.tolerated for each in recorded):
             # Two leaders show only if the successor holds the lock when the pause ends, so try two lengths.
             faults += [("pause", whole_seconds(1.1 * self.lease_ns)), ("pause", long_ns)]
         cases = (self._at(each, recorded, *fault) for fault in faults for each in chosen)

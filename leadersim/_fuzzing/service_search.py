@@ -169,6 +169,7 @@ class Coverage:
     Attributes:
         lease_s: The lease by which the faults were scaled, in seconds.
         is_lease_measured: Whether that is the longest wait for a leader, which exceeded the declared lease.
+        tolerated: The kinds of fault under which the service has promised at most one leader.
         requests: The number of distinct requests, or None if the search ended before it had recorded them.
         planned: The number of faults at these requests.
         tried: How many of them were run and judged.
@@ -181,6 +182,7 @@ class Coverage:
 
     lease_s: float = 0.0
     is_lease_measured: bool = False
+    tolerated: tuple[str, ...] = ()
     requests: int | None = None
     planned: int = 0
     tried: int = 0
@@ -236,6 +238,9 @@ class ServiceSearch:
         crashed = list(self._judged([cases.to_record()], with_requests=True))
         if crashed and not crashed[0].causes():
             recorded = crashed[0].requests
+        # A deadline may be stated only after the first requests.
+        promises = [each.tolerated for each in recorded if each.role]
+        coverage.tolerated = promises[-1] if promises else registry.get(self.target.protocol).tolerates
         coverage.requests, planned = cases.at_requests(recorded)
         # If the crash could not be judged, the requests of a takeover are unknown, so the search cannot pass.
         coverage.planned = len(planned) if crashed else len(planned) + 1
@@ -336,4 +341,8 @@ def _failure(ran: CaseRun, cause: Cause, number: int, source: Path | None) -> Fa
     if struck is not None:
         own = [each for each in ran.requests if each.node == struck.node]
         around = own[max(0, own.index(struck) - SHOWN_BEFORE) : own.index(struck) + 1 + SHOWN_AFTER]
+        # The client's repetition of the request often does the damage, and follows a new handshake.
+        later = own[own.index(struck) + 1 :]
+        around += [each for each in later if each.text == struck.text][:1]
+        around = list(dict.fromkeys(around))
     return Failure(cause, violation, number, scenario, tuple(findings), tuple(around), struck, source)

@@ -51,9 +51,13 @@ def unpromised(world: World, faults: Sequence[Fault], property: str, nodes: tupl
 
 def tolerated_by(world: World, nodes: tuple[str, ...]) -> set[str]:
     """Return the kinds of fault that the service tolerates, given the deadlines that these nodes state."""
-    if any(getattr(world.nodes[node].process, "has_deadline", False) for node in nodes):
-        return {*world.protocol.tolerates, "partition", "pause"}
-    return set(world.protocol.tolerates)
+    tolerated = set(world.protocol.tolerates)
+    for process in (world.nodes[node].process for node in nodes):
+        if getattr(process, "has_deadline", False):
+            tolerated |= {"partition", "pause"}
+            if not getattr(process, "uses_advisory_locks", False):  # a lease outlasts its connection
+                tolerated.add("reset")
+    return tolerated
 
 
 def _kinds_of(fault: Fault, record: FaultStarted, world: World) -> set[str]:

@@ -109,8 +109,9 @@ def service(
             own copies: "reset" of a connection, "partition", "pause", and "restart" of a server. By default
             "reset", unless a server is PostgreSQL, and "restart", if all servers keep their locks (etcd,
             Kubernetes and ZooKeeper). Servers in `writes` do not count. A program that calls
-            `leading(until=...)` also promises "partition" and "pause". A restart includes a reset and a
-            partition. After any other fault, two leaders are beyond the assumptions of the service.
+            `leading(until=...)` also promises "partition" and "pause", and "reset" unless it takes an
+            advisory lock. A restart includes a reset and a partition.
+            After any other fault, two leaders are beyond the assumptions of the service.
 
     Returns:
         The specification of the protocol.

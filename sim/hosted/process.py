@@ -47,6 +47,8 @@ class HostedProcess:
     leaderships = 0
     """The highest term of this run. It numbers the leaderships of a service without fencing tokens."""
     instances: list[HostedProcess] = []  # noqa: RUF012  keeps finalizers of killed programs from running
+    uses_advisory_locks = False
+    """Whether any program of this run has asked for a lock that ends with its connection."""
     uses_leading = False
     """Whether any copy has called `leading`. Until then, the calls of listed functions show who leads."""
 

@@ -67,7 +67,7 @@ class RecordedRequest:
             a server.
         line: The source line that sent it.
         stack: The file and line of each call that led to it.
-        tolerates_pause: Whether the sender promised at most one leader even if it is paused.
+        tolerated: The kinds of fault under which the sender promised at most one leader.
     """
 
     node: str
@@ -77,7 +77,7 @@ class RecordedRequest:
     role: str
     line: str
     stack: tuple[tuple[str, int], ...]
-    tolerates_pause: bool
+    tolerated: tuple[str, ...]
 
 
 def record_requests(scenario: Scenario, seed: int) -> tuple[Run, list[RecordedRequest]]:
@@ -95,10 +95,8 @@ def _record_requests(scenario: Scenario, seed: int) -> tuple[Run, list[RecordedR
     def note(node: str, request: Request) -> None:
         frames = [*stdlib_patches.frames_from(sys._getframe())]
         stack = tuple((frame.f_code.co_filename, frame.f_lineno) for frame in frames)
-        tolerates_pause = "pause" in tolerated_by(cluster, (node,))
-        sent.append(
-            (request, (_role(cluster, node), waiting.place_in_client(frames), stack, tolerates_pause))
-        )
+        tolerated = tuple(sorted(tolerated_by(cluster, (node,))))
+        sent.append((request, (_role(cluster, node), waiting.place_in_client(frames), stack, tolerated)))
 
     cluster.trace.listen(REQUEST_SENT, note)
     cluster.run()

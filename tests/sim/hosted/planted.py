@@ -114,6 +114,26 @@ def repairing() -> None:
     correct()
 
 
+def _leading_after(statement: str) -> None:
+    """Lead until a deadline, whatever a statement returns."""
+    import psycopg
+
+    time.sleep(0.2 if node() == "n1" else 2)
+    with psycopg.connect("host=postgres user=app", autocommit=True) as connection:
+        connection.execute(statement)
+        until = time.monotonic() + 5
+        leading(until=lambda: until)
+        time.sleep(60)
+
+
+def with_advisory_lock() -> None:
+    _leading_after("SELECT pg_try_advisory_lock(1)")
+
+
+def without_advisory_lock() -> None:
+    _leading_after("SELECT 1")
+
+
 def waiting_in_vain() -> None:
     """Wait without a timeout for a reply that takes two seconds, and then lead."""
     time.sleep(0.1)
@@ -151,5 +171,7 @@ CONNECTED = service(without_expiry_but_connected, REDIS, lease=LEASE)
 FROM_THE_REPLY = service(counting_from_the_reply, REDIS, lease=LEASE)
 ALERTING = service(alerting, REDIS, lease=LEASE)
 REPAIRING = service(repairing, REDIS, lease=LEASE)
+ADVISORY = service(with_advisory_lock, {"postgres": servers.postgres})
+NOT_ADVISORY = service(without_advisory_lock, {"postgres": servers.postgres})
 WAITING = service(waiting_in_vain, REDIS)
 COUNTING = service(counting, REDIS)

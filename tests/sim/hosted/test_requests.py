@@ -120,6 +120,16 @@ def test_two_leaders_after_a_pause_fail_only_if_the_service_promises_one(
     assert run.verdict.ok != is_promised
 
 
+@pytest.mark.parametrize(("name", "is_promised"), [("ADVISORY", False), ("NOT_ADVISORY", True)])
+def test_a_deadline_promises_to_outlast_a_reset_unless_the_lock_is_advisory(
+    name: str, is_promised: bool
+) -> None:
+    run = leadersim.run(scenario(name, {"at": "1s", "reset_connections": "n1"}))
+
+    assert {each.property for each in run.violations} == {"exclusive_leadership"}
+    assert run.verdict.ok != is_promised
+
+
 @pytest.mark.parametrize(("name", "is_promised"), [("CORRECT", False), ("FORGETFUL", True)])
 def test_redis_is_not_assumed_to_keep_a_lock_through_a_restart(name: str, is_promised: bool) -> None:
     """With the deadline, the service has promised the partition that a restart includes."""

@@ -110,7 +110,7 @@ def test_a_pause_at_a_request_shows_a_lease_that_is_counted_from_the_reply() -> 
 
 def test_scripts_are_distinct_requests_but_no_trigger_has_their_hash() -> None:
     texts = "EVALSHA 758ee2fc 1 lock", "GET lock", "EVALSHA c55a7a2b 1 lock"
-    recorded = [RecordedRequest("n1", text, 0, None, "holder", "", (), False) for text in texts]
+    recorded = [RecordedRequest("n1", text, 0, None, "holder", "", (), ()) for text in texts]
     target = fuzz_target("tests.sim.hosted.planted:CORRECT", (), ())
     _, cases = ServiceCases(target, 0, SECOND).at_requests(recorded)
 

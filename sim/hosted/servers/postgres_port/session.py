@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 from sqlglot import exp
 
+from sim.hosted.process import HostedProcess
 from sim.hosted.scheduler import program
 from sim.hosted.servers.postgres_port.changes import CompiledChange
 from sim.hosted.servers.postgres_port.errors import Fatal, SqlError, UnsupportedSql
@@ -511,6 +512,7 @@ class SqlSession:
 
     def lock(self, numbers: tuple[int, ...], shared: bool, of_transaction: bool, wait: bool) -> bool:
         """Take an advisory lock, and return whether it was granted."""
+        HostedProcess.uses_advisory_locks = True
         lock = LockRequest(self._key(numbers), shared, self.pid)
         self.server.locks.request(lock, wait)
         if wait and not lock.granted:

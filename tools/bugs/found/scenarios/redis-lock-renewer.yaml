@@ -6,7 +6,7 @@ protocol: {name: 'tools.bugs.found.services.redis_lock_reused:SPEC', nodes: 2}
 network: {latency: 2ms}
 nodes: {restart: 5s}
 faults:
-- when: {event: request_sent, request: EVALSHA fed16109, nth: 1}
+- when: {event: request_sent, request: EVALSHA, nth: 1}
   lose: reply
   isolate_for: 6s
 liveness: {heal_at: 9s, settle: 10s, within: 1min, each_must_lead: true}
