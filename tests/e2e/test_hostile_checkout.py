@@ -203,7 +203,7 @@ def finish(process: subprocess.Popen[str]) -> str:
 OUTSIDE, TOKEN = Path("../outside"), Path("../outside/token")
 PATRONI = "duration: 12s\nprotocol: {name: patroni, config: p.yml}\n"
 DATA = SCENARIO + "disk: {fsync: {empirical: data.csv}}\n"
-LOST = {"file": FORGERY, "name": FORGERY, "system": FORGERY, "status": "ok"}
+LOST = {"file": FORGERY, "name": FORGERY, "status": "ok", "counts": {FORGERY: 3}}
 INVENTORY = json.dumps({"format": "leadersim-inventory", "version": 1, "paths": [], "entries": [LOST]})
 CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     # Commands that do their work among the traps. Each has its exit code, and further files.
