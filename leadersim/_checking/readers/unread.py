@@ -71,7 +71,8 @@ def servers(processes: Iterable[ConfiguredProcess], drafts: list[Draft]) -> Iter
         for system, name in _IMAGES.items():
             if (process.location.file, system) not in seen and re.fullmatch(_IMAGE.format(name), image):
                 seen.add((process.location.file, system))
-                draft = Draft.of("", process).refuse("skipped", _NOT_CONFIGURED.format(system))
+                shown = process.name.strip("./") or process.document.path
+                draft = Draft.of("", process, shown).refuse("skipped", _NOT_CONFIGURED.format(system))
                 draft.count(process.replicas, "workload")
                 yield draft
 
