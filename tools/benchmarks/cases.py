@@ -359,7 +359,7 @@ def drags(rounds: int) -> Iterator[Measurement]:
         Thread(target=server.serve_forever, daemon=True).start()
         page = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS).new_page()
         page.goto(f"{server.address}#seed=1&partition=leader@12:18&token=token")
-        box = page.locator(".sleeve").bounding_box()
+        box = page.locator(".frame").bounding_box()
         assert box is not None
         x, y = box["x"] + 20, box["y"] + 10
         page.mouse.move(x, y)
@@ -367,7 +367,7 @@ def drags(rounds: int) -> Iterator[Measurement]:
         page.evaluate(_FOLLOWED)
         for step in range(1, 51):
             page.mouse.move(x + 3 * step, y)
-            while page.evaluate("timings.length") < step:
+            while page.evaluate("found.length") < step:
                 time.sleep(0.01)
         took = statistics.median(page.evaluate("found"))
         server.shutdown()
