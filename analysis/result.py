@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis.answers import Answer, Block, Displayed, Finding, Lanes, Step, html
-from analysis.answers.lanes.element import Excerpt, close_up
+from analysis.answers.lanes.element import Excerpt, close_up_of
 from analysis.measures.assumptions import bounds
 from analysis.measures.columns import frame, with_columns
 from analysis.measures.metrics import Metrics
@@ -147,9 +147,9 @@ class Result(Run, Displayed):
         return [record for record in self.records if type(record) is Violated]
 
     @cached_property
-    def close_up(self) -> list[Any]:
+    def close_up(self) -> dict[str, Any]:
         """The messages around the most notable event, in the internal format of the timeline viewer."""
-        return close_up(self.metrics, self.excerpt)
+        return close_up_of(self.metrics, self.excerpt)
 
     @cached_property
     def _values(self) -> Mapping[str, Any]:

@@ -161,7 +161,8 @@ class Host(Protocol):
         """Return this process's timer with the given name. A new timer is not set.
 
         Args:
-            name: The name, which appears in traces.
+            name: The name, which appears in traces. The view of the cluster in `play` and in reports shows
+                the time left on a timer that is named "election" or "lease end".
             callback: Called when the timer fires. It is ignored if the timer exists already.
         """
 
@@ -999,6 +1000,8 @@ NOTES: dict[str, tuple[str, ...]] = {
     "session_renewed": ("session", "length"),  # the leader extended it to `length` ns from now
     "session_inherited": ("session", "length"),  # a new leader lets it last for `length` ns from now
     "session_expired": ("session",),  # the leader found it expired, and will close it
+    # By this process's clock, that node's lease now ends `length` ns from now. `play` shows the countdown.
+    "lease_observed": ("holder", "length"),
     # The process detected that the condition of a guarantee (`ProtocolSpec.conditions`) no longer holds.
     "condition_broken": ("property",),
 }

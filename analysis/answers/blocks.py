@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from analysis.measures.metrics import Metrics
@@ -71,7 +71,7 @@ class Lanes:
     """
 
     metrics: Metrics
-    close_up: Sequence[Any] = ()
+    close_up: Mapping[str, Any] = field(default_factory=dict)
     with_faults: bool = False
 
 

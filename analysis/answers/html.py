@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from base64 import b64encode
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import cache
 from html import escape
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis.answers.blocks import Lanes
-from analysis.answers.lanes.element import asset, element
+from analysis.answers.lanes.element import Opened, asset, element
 from analysis.answers.lanes.text import plain_picture
 from analysis.answers.model import Answer
 from analysis.measures.metrics import Metrics
@@ -39,7 +39,7 @@ The text decides, because some dark themes, such as that of nbconvert, declare n
 
 def card(answer: Answer) -> str:
     """Return an answer as a fragment of HTML with its own styles, which takes the colours of the page."""
-    body = _body(answer, 3, lambda lanes: framed(lanes.metrics, lanes.close_up, folded=True))
+    body = _body(answer, 3, lambda lanes: framed(lanes.metrics, lanes.close_up))
     return f"<style>{_text('answer.css')}</style>\n{body}"
 
 
@@ -69,27 +69,27 @@ def _body(answer: Answer, level: int, lanes: Callable[[Lanes], str]) -> str:
 
 def _in_page(lanes: Lanes) -> str:
     has_messages = any(type(record) is Message for record in lanes.metrics.facts.run.details)
-    return element(lanes.metrics, lanes.close_up, every_excerpt=has_messages, folded=True)
+    return element(lanes.metrics, lanes.close_up, every_excerpt=has_messages)
 
 
 def _text(name: str) -> str:
     return (_HERE / name).read_text("utf-8")
 
 
-def framed(metrics: Metrics, close_up: Sequence[Any], folded: bool = False) -> str:
+def framed(metrics: Metrics, close_up: Mapping[str, Any], shows: Opened = "") -> str:
     """Return the lanes and their script in an iframe.
 
     The iframe needs no notebook extension, is saved with the notebook, and is isolated from the page's
-    styles. The messages of the `close_up` are open at first, unless they are `folded`.
+    styles. The arguments are those of `element`.
     """
     page = [
         "<!doctype html><meta charset=utf-8><style>body { margin: 0 }", asset("lanes.css"), "</style>",
-        element(metrics, close_up, folded=folded),
+        element(metrics, close_up, shows=shows),
         "<script type=module>", asset("lanes.js"), FITTED, "</script>",
     ]  # fmt: skip
     lanes = len(nodes_of(metrics.facts.run.records))
     height = 180 + 48 * lanes  # an estimate, for viewers that run no scripts
-    if close_up and not folded:
+    if shows:
         height += 150 + 42 * lanes
     style = f'title="Leadership over time" loading="lazy" style="width: 100%; height: {height}px; border: 0"'
     return f'<iframe {style} srcdoc="{escape("".join(page))}"></iframe>'

@@ -119,11 +119,13 @@ def can_be_fenced(protocol: str, duration_ns: int) -> bool:
 Event = tuple[str, str]
 """A `when:` event and the name of its record or message class, or "" if it has none."""
 TRIGGERS = {
-    kind: event for event, kind in EVENTS.items() if event not in ("saved", "session_granted", REQUEST_SENT)
+    kind: event
+    for event, kind in EVENTS.items()
+    if event not in ("saved", "session_granted", "lease_observed", REQUEST_SENT)
 }
 """The `when:` event for each kind of event of a run.
 
-"saving" also stands for "saved", and "received" for "session_granted".
+"saving" also stands for "saved", and "received" for "session_granted" and "lease_observed".
 """
 
 

@@ -21,7 +21,9 @@ import yaml
 
 from analysis.answers import Answer, Table
 from analysis.answers.lanes import drawing
+from analysis.answers.lanes.animation import animation, window
 from analysis.formatting import format_duration, format_value
+from analysis.result import Result
 from analysis.summary.summary import Summary
 from leadersim._loading import load
 from leadersim._play.close_up import close_up
@@ -48,13 +50,15 @@ Times are in seconds. `timeouts` has the changed ones of each protocol: {key: {n
 
 FREE_PLAY = "free-play"
 """The example that follows the lessons."""
-CALLS = ("start", "draw", "glance", "look", "copy")
+CALLS = ("start", "draw", "glance", "look", "watch", "copy")
 """The methods of `Playground` that the page calls. The name of the scenario precedes their arguments."""
-EDITABLE = ("partition", "pause", "crash", "clock")
+EDITABLE = ("partition", "pause", "crash", "clock", "cut")
 """The faults that the user can add, and move to other nodes."""
 NO_ELECTION = "leadersim._play.no_election:SPEC"
 """The only module that a lesson may load."""
 MAX_FAULTS = 50
+ANIMATED_MESSAGES = 15_000
+"""About how many messages the page gets at a time. It asks for more when its cursor leaves them."""
 TIMEOUT_FACTOR = 20
 """A timeout can be made this many times shorter or longer. Shorter ones would keep a run busy for minutes."""
 SLOW = "-25%"
@@ -220,7 +224,7 @@ class Playground:
 
     def draw(self, setup: Setup) -> dict[str, Any]:
         """Run a setup, and return the data of the lanes and the answer that `leadersim run` gives."""
-        result = run(self.scenario(setup), seed=int(setup["seed"]))
+        result = self._run(setup)
         return {
             **drawing(result.metrics),
             "answer": _shown(result.summary._answer()),
@@ -229,11 +233,22 @@ class Playground:
 
     def glance(self, setup: Setup) -> dict[str, Any]:
         """Run a setup, and return only the `outcome` of `draw`."""
-        return _outcome(run(self.scenario(setup), seed=int(setup["seed"])).summary)
+        return _outcome(self._run(setup).summary)
 
     def look(self, setup: Setup, from_us: int, to_us: int) -> dict[str, Any]:
         """Return the messages, terms and timers between two times."""
-        return close_up(self.scenario(setup), int(setup["seed"]), int(from_us), int(to_us))
+        return close_up(self._run(setup), int(from_us), int(to_us))
+
+    def watch(self, setup: Setup, at_us: int) -> dict[str, Any]:
+        """Return the data of the view of the cluster, for the whole run or for a part around `at_us`."""
+        result = self._run(setup)
+        assert result.excerpt is not None
+        from_us, to_us = window(result, int(at_us), ANIMATED_MESSAGES)
+        details = result.excerpt(from_us * 1000, to_us * 1000)
+        return animation(result.records, details, from_us, to_us, 3 * ANIMATED_MESSAGES)
+
+    def _run(self, setup: Setup) -> Result:
+        return run(self.scenario(setup), seed=int(setup["seed"]))
 
     def copy(self, setup: Setup) -> str:
         """Return the scenario as YAML text, with one line for each key and each fault."""
@@ -373,6 +388,8 @@ def _targeting(kind: str, before: Any, who: list[str]) -> Any:
     """Return the value of a fault's action key that makes it act on the nodes `who`."""
     if kind == "partition":
         return [who, ["others"]]
+    if kind == "cut":  # in both directions
+        return {"from": who, "to": who}
     target = who if len(who) != 1 else who[0]
     return {"rate": SLOW, **(before or {}), "of": target} if kind == "clock" else target
 

@@ -126,7 +126,7 @@ class Contender:
         self.incarnation = host.random.randrange(1_000_000_000)
 
         self.request_timer = host.timer("request", self.ask)
-        self.expiry_timer = host.timer("expiry", self.on_expiry)
+        self.expiry_timer = host.timer("lease end", self.on_expiry)
         # `Denied` needs no handler: the request timer asks again.
         self.handlers: dict[type, Handler] = {Granted: self.on_granted}
 

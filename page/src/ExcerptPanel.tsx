@@ -1,6 +1,6 @@
 // The space-time diagram of an excerpt. Messages from and to the node that it is about are coloured; a click shows a message's causes.
 import { useState } from 'preact/hooks';
-import { type CloseUp, type Countdown, type Drawing, type Excerpt, type Message, type Term, counted, excerptHue, formatDuration, formatInstant } from './drawing';
+import { type Change, type CloseUp, type Countdown, type Drawing, type Excerpt, type Message, counted, excerptHue, formatDuration, formatInstant } from './drawing';
 import { Patterns, Segment, onActivate } from './Lanes';
 import { type Layout, layout, margin, textWidth, ticks, useWidth } from './layout';
 
@@ -13,10 +13,10 @@ function chainOf(messages: Message[], last: number): number[] {
   return chain;
 }
 
-interface Props extends CloseUp { drawing: Drawing; excerpt: Excerpt; above: number; close?: () => void }
+interface Props extends CloseUp { drawing: Drawing; excerpt: Excerpt; close?: () => void; hidesFields?: boolean }
 
-export function ExcerptPanel({ drawing, excerpt, messages, terms = [], timers = [], above, close, from = excerpt[2] }: Props) {
-  const [ref, width] = useWidth();
+export function ExcerptPanel({ drawing, excerpt, messages, terms = [], timers = [], close, hidesFields, from = excerpt[2] }: Props) {
+  const [ref, width] = useWidth(), [section, above] = useWidth();
   const [hovered, hover] = useState(-1), [picked, pick] = useState(-1);
   const [row, , , to, title, leadership] = excerpt;
   const chain = picked >= 0 ? chainOf(messages, picked) : [];
@@ -24,7 +24,7 @@ export function ExcerptPanel({ drawing, excerpt, messages, terms = [], timers = 
   const first = chain.length ? messages[chain[0]][8] : null;
   const g = above ? layout(drawing, above) : null;
   return (
-    <section class="excerpt" style={{ '--hue': excerptHue(excerpt) }} aria-label={title}>
+    <div class="excerpt" ref={section} role="region" style={{ '--hue': excerptHue(excerpt) }} aria-label={title}>
       {g && <Callout g={g} from={from} to={to} />}
       <div class="card">
         <header>
@@ -35,33 +35,34 @@ export function ExcerptPanel({ drawing, excerpt, messages, terms = [], timers = 
         <div ref={ref}>{width > 0 && <SpaceTimeDiagram {...{ drawing, excerpt, from, messages, terms, timers, width, chain, shown, hover, pick }} focus={drawing.nodes[drawing.leaderships[leadership]?.[0] ?? row]} />}</div>
         {timers.length > 0 && <p class="key">
           <svg width="22" height="12" aria-hidden="true"><g class="countdown"><path d="M0 0H22L0 11Z" /></g></svg>
-          time left on the {[...new Set(timers.map(([, name]) => name))].join(' or ')}; ↻ restarted{timers.some(hasExpired) && '; ◆ timed out'}
+          time left on the {[...new Set(timers.map(([, name]) => name))].join(' or ')}; ↻ restarted{timers.some(hasExpired) && '; ◆ ran out'}
         </p>}
         <p class="details" aria-live="polite">
-          {shown < 0 ? counted(messages.length, 'message') : <MessageDetails message={messages[shown]} />}
+          {shown < 0 ? counted(messages.length, 'message') : <MessageDetails message={messages[shown]} hidesFields={hidesFields} />}
           {chain.length > 0 && <span>
             {typeof first === 'string' ? `${messages[chain[0]][0]}’s timer “${first}”` : 'Earlier'}
             {chain.map((i) => ` → ${messages[i][0]} to ${messages[i][1]}: “${messages[i][3]}”`)}
           </span>}
         </p>
       </div>
-    </section>
+    </div>
   );
 }
 
-const hasExpired = ([, , , to, deadline]: Countdown) => to === deadline;
+const hasExpired = (timer: Countdown) => timer[6];
 
 const Callout = ({ g, from, to }: { g: Layout; from: number; to: number }) => (
   <svg class="callout" width={g.width} height="26" aria-hidden="true"><path d={`M${g.x(from) - 2} 0H${g.x(to) + 2}L${g.width} 26H0Z`} /></svg>
 );
 
-const MessageDetails = ({ message: [source, target, type, , outcome, , , fields] }: { message: Message }) => <>
-  <b>{source} to {target}: {type}</b>{outcome !== 'delivered' && ` (${outcome})`}{' '}
-  {Object.entries(fields).map(([name, value]) => `${name} ${JSON.stringify(value)}`).join(' · ')}
+/** The class and the fields of a message are those of the implementation, which a lesson does not explain. */
+const MessageDetails = ({ message: [source, target, type, label, outcome, , , fields], hidesFields }: { message: Message; hidesFields?: boolean }) => <>
+  <b>{source} to {target}: {hidesFields ? label : type}</b>{outcome !== 'delivered' && ` (${outcome})`}{' '}
+  {!hidesFields && Object.entries(fields).map(([name, value]) => `${name} ${JSON.stringify(value)}`).join(' · ')}
 </>;
 
 interface DiagramProps {
-  drawing: Drawing; excerpt: Excerpt; from: number; messages: Message[]; terms: Term[]; timers: Countdown[];
+  drawing: Drawing; excerpt: Excerpt; from: number; messages: Message[]; terms: Change[]; timers: Countdown[];
   width: number; focus: string; chain: number[]; shown: number;
   hover: (i: number) => void; pick: (i: number) => void;
 }
@@ -75,12 +76,12 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
   const x = (us: number) => left + ((us - from) / (to - from)) * (width - left - 8);
   const y = (name: string) => top + 8 + participants.indexOf(name) * step;
   const height = top + participants.length * step - (timers.length ? 26 : 12);
-  const longest = Math.max(...timers.map(([, , since, , deadline]) => deadline - Math.max(since, from)));
+  const longest = Math.max(...timers.map(([, , , since, , length]) => since + length - Math.max(since, from)));
   // Terms are written above a lane and timers below it. Of two labels that would overlap, the first is left out.
   const annotations = participants.flatMap((name) => [
-    terms.filter(([node]) => node === name).map(([, since, text]) => ({ kind: 'term', text, x: x(since), y: y(name) - 9 })),
+    terms.filter(([node]) => node === name).map(([, , since, text]) => ({ kind: 'term', text: String(text), x: x(since), y: y(name) - 9 })),
     timers.filter(([node]) => node === name).flatMap((timer) => {
-      const [, , since, until, deadline] = timer, first = Math.max(since, from), left = deadline - first;
+      const [, , , since, until, length] = timer, first = Math.max(since, from), left = since + length - first;
       const text = (since > from ? '↻' : '') + (left < 1e6 ? `${Math.round(left / 1000)} ms` : formatDuration(left));
       return hasExpired(timer) && x(until) - x(first) < 30 ? [] : [{ kind: 'left', text, x: x(first), y: y(name) + 17 }];
     }),
@@ -103,8 +104,8 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
         {namesAbove ? <text class="name" x={left} y={y(name) - (terms.length ? 22 : 10)}>{name}</text>
           : <text class="name" x={left - 8} y={y(name) + 4} text-anchor="end">{name}</text>}
         <g clip-path="url(#within)">
-          {timers.filter(([node]) => node === name).map(([, , since, until, deadline]) => {
-            const first = Math.max(since, from), depth = (us: number) => y(name) + 3 + (20 * (deadline - us)) / longest;
+          {timers.filter(([node]) => node === name).map(([, , , since, until, length]) => {
+            const first = Math.max(since, from), depth = (us: number) => y(name) + 3 + (20 * Math.max(0, since + length - us)) / longest;
             return <g class="countdown"><path d={`M${x(first)} ${y(name) + 3}V${depth(first)}L${x(until)} ${depth(until)}V${y(name) + 3}Z`} /></g>;
           })}
           {drawing.parts.filter((part) => drawing.nodes[part[0]] === name && part[5] > from && part[4] < to).map((part) =>
@@ -129,8 +130,8 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
           </g>
         );
       })}</g>
-      {timers.filter(hasExpired).map(([node, name, , until]) => participants.includes(node) &&
-        <path class="expired" d={`M${x(until)} ${y(node) - 7}l7 7l-7 7l-7 -7z`}><title>{`The ${name} of ${node} timed out`}</title></path>)}
+      {timers.filter(hasExpired).map(([node, name, , , until]) => participants.includes(node) &&
+        <path class="expired" d={`M${x(until)} ${y(node) - 7}l7 7l-7 7l-7 -7z`}><title>{`The ${name} of ${node} ran out`}</title></path>)}
       {annotations.map(({ kind, text, ...place }) => <text class={`annotation ${kind}`} {...place}>{text}</text>)}
     </svg>
   );

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { type Drawing, type Excerpt, type Part, counted, excerptHue, formatInstant, formatPeriod, hue, onHue } from './drawing';
-import { type Band, type Layout, type Row, clockTicks, fitting, layout, textWidth, ticks, useWidth } from './layout';
+import { type Band, type Layout, type Row, clockTicks, fitting, layout, shortened, textWidth, ticks, useWidth } from './layout';
 
 interface Props {
   drawing: Drawing;
@@ -112,14 +112,6 @@ function Captions({ g }: { g: Layout }) {
       </g>
     );
   })}</>;
-}
-
-/** Return the text, cut with an ellipsis if it is wider than `room`. */
-function shortened(text: string, room: number): string {
-  if (textWidth(text) <= room) return text;
-  const characters = [...text].slice(0, room);
-  while (characters.length && textWidth(`${characters.join('')}…`) > room) characters.pop();
-  return `${characters.join('')}…`;
 }
 
 /** The outages above the lanes, and a row for each kind of harm below them. */

@@ -12,11 +12,26 @@ export type Message = [
   source: string, target: string, type: string, label: string, outcome: string,
   sent: number, arrived: number, fields: Record<string, unknown>, cause: number | string | null,
 ];
-/** A period in which a timer counted down to one deadline. It expired if `to` equals the deadline. */
-export type Countdown = [node: string, name: string, from: number, to: number, deadline: number];
-export type Term = [node: string, from: number, text: string];
+/** A timeout, lease or session that counted down from `length` on the node's own clock. `holder` is '' for the node's own timer. */
+export type Countdown = [node: string, name: string, holder: string, from: number, to: number, length: number, hasFired: boolean];
+/** A new value of a node: its term as text, its condition, the rate of its clock, its commit index, or its vote in an open election. */
+export type Change = [node: string, what: 'term' | 'condition' | 'rate' | 'committed' | 'vote', at: number, value: string | number];
+export type Write = [resource: string, node: string, at: number, term: number, isAccepted: boolean, isStale: boolean];
 /** The contents of an excerpt (leadersim/_play/close_up.py). Static pages have only the messages. */
-export interface CloseUp { from?: number; messages: Message[]; terms?: Term[]; timers?: Countdown[] }
+export interface CloseUp { from?: number; messages: Message[]; terms?: Change[]; timers?: Countdown[] }
+
+/** What the view of the cluster shows between two times (analysis/answers/lanes/animation.py). */
+export interface Animation {
+  from: number; to: number;
+  /** All nodes, with the stores and the clients. */
+  nodes: string[];
+  kinds: [label: string, outcome: string, isTcp: boolean][];
+  /** Indices in `nodes` and `kinds`, in the order of sending. */
+  messages: [source: number, target: number, kind: number, sent: number, arrived: number][];
+  countdowns: Countdown[]; terms: Change[]; changes: Change[]; writes: Write[];
+  /** These cover the whole run. */
+  links: [at: number, isCut: boolean, links: [source: string, target: string][]][];
+}
 
 export interface Drawing {
   end: number;

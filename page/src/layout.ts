@@ -26,13 +26,21 @@ const MANY_NODES = 9; // with this many contenders, lanes are low and faults hav
 const ruler = document.createElement('canvas').getContext('2d')!;
 
 /** Return the width of a label in pixels. The font is that of lanes.css. */
-export function textWidth(text: string, size = 11): number {
-  ruler.font = `600 ${size}px Inter, system-ui, sans-serif`;
+export function textWidth(text: string, size = 11, weight = 600): number {
+  ruler.font = `${weight} ${size}px Inter, system-ui, sans-serif`;
   return ruler.measureText(text).width;
 }
 
+/** Return the text, cut with an ellipsis if it is wider than `room`. */
+export function shortened(text: string, room: number, size?: number): string {
+  if (textWidth(text, size) <= room) return text;
+  const characters = [...text].slice(0, room);
+  while (characters.length && textWidth(`${characters.join('')}…`, size) > room) characters.pop();
+  return `${characters.join('')}…`;
+}
+
 /** Return the first of the labels that fits into `room` pixels, if any. */
-export const fitting = (labels: string[], room: number, size?: number) => labels.find((label) => textWidth(label, size) < room);
+export const fitting = (labels: string[], room: number, size?: number, weight?: number) => labels.find((label) => textWidth(label, size, weight) < room);
 
 /** Return the margin to the left of the lanes. Names that would take a quarter of the width go above their lanes. */
 export function margin(names: string[], width: number): { left: number; namesAbove: boolean } {

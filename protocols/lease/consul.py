@@ -441,6 +441,7 @@ class Endpoints(Service):
 
     def _renew(self, session: Session) -> None:
         now = self._renewed_at[session] = self.host.now()
+        self.host.note("lease_observed", session.node, self.parameters.session_expires_after)
 
         def expire() -> None:
             if self._renewed_at.get(session) == now:

@@ -651,7 +651,11 @@ class LeaderElector(TcpContender):
             self.learn(self._node_of(holder), lease.record.leader_transitions + 1)
 
     def _observed_now(self) -> None:
-        self.observed_time = self.clock()
+        assert self.observed is not None
+        self.observed_time, record = self.clock(), self.observed.record
+        if record.holder_identity:
+            holder = self._node_of(record.holder_identity)
+            self.host.note("lease_observed", holder, record.lease_duration_seconds * SECOND)
         if self.parameters.is_leader == "identity":
             if self._is_leader():
                 self._lead()

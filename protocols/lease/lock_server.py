@@ -378,6 +378,7 @@ class LockServer(TcpServer):
                     holder=granted.owner,
                     lasts_ns=until - self.clock(),
                 )
+                self._note_lease()
                 self._watch_expiry()
             else:
                 self._silent_until = until
@@ -391,6 +392,7 @@ class LockServer(TcpServer):
         if table.grant is not None and table.token != last_token:
             self._waiters.pop(asked.owner, None)
             self._save(table.grant)
+            self._note_lease()
             self._watch_expiry()
         elif asked.notify and not granted:
             self._waiters[asked.owner] = asked.request
@@ -419,12 +421,16 @@ class LockServer(TcpServer):
 
     def on_renew(self, source: NodeId, asked: Renew) -> None:
         """Restart the lease, unless it has ended."""
-        self.reply(source, RenewReply(asked.request, self.table.renew(self.clock(), asked.token)))
+        renewed = self.table.renew(self.clock(), asked.token)
+        if renewed:
+            self._note_lease()
+        self.reply(source, RenewReply(asked.request, renewed))
 
     def on_release(self, source: NodeId, asked: Release) -> None:
         """Free the lock if it is held with this token, and persist that before the reply."""
         if self.table.release(asked.token):
             self._save(Freed(asked.token))
+            self.host.note("lease_observed", source, 0)
             self._notify_next()
         self.reply(source, Released(asked.request))
 
@@ -440,6 +446,10 @@ class LockServer(TcpServer):
         if owner is not None:
             self.host.narrate("told {waiter} that the lock was free", waiter=owner)
             self.reply(owner, Available(self._waiters.pop(owner)))
+
+    def _note_lease(self) -> None:
+        assert self.table.grant is not None
+        self.host.note("lease_observed", self.table.grant.owner, self.table.expires_at - self.clock())
 
     def _watch_expiry(self) -> None:
         """Schedule a notification for when the lease expires."""

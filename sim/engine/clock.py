@@ -176,3 +176,24 @@ class NodeTimer:
         elif 0 <= deadline < _NEVER:
             self._entry = deadline
             heappush(self._kernel.queue, (deadline, self._kernel.next_key(), self._due, deadline))
+
+
+class TracedTimer(NodeTimer):
+    """A timer that reports each change, for a full trace. Other runs do not pay for that.
+
+    `report` is called with the timer's name and its new delay in local nanoseconds, or -1 if it is cancelled.
+    """
+
+    __slots__ = ("report",)
+    report: Callable[[str, int], None]
+
+    def set(self, after_ns: float) -> None:
+        """Report the delay, and start the timer."""
+        self.report(self.name, max(0, ceil(after_ns)))
+        super().set(after_ns)
+
+    def cancel(self) -> None:
+        """Stop the timer, and report that if it was set."""
+        if self.deadline != -1:
+            self.report(self.name, -1)
+        super().cancel()

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from protocols.api import NOTES, Handler, Process, RestartPolicy, Storage
 from protocols.tcp import Stack
-from sim.engine.clock import Clock, NodeTimer
+from sim.engine.clock import Clock, NodeTimer, TracedTimer
 from sim.engine.disk import Disk, DiskFull
 from sim.engine.handlers import check_handlers, on_class, unknown_note
 from sim.engine.kernel import Call
@@ -32,6 +32,7 @@ from sim.trace.records import (
     Started,
     StartRefused,
     TimerFired,
+    TimerSet,
 )
 
 if TYPE_CHECKING:
@@ -412,9 +413,17 @@ class Node:
 
     def timer(self, name: str, callback: Callable[[], None]) -> NodeTimer:
         """Return a new timer of this process."""
-        timer = NodeTimer(name, self.kernel, self.clock, callback)
+        timer: NodeTimer
+        if self.trace.level == "full":
+            timer = TracedTimer(name, self.kernel, self.clock, callback)
+            timer.report = self._trace_setting
+        else:
+            timer = NodeTimer(name, self.kernel, self.clock, callback)
         timer.divert = self._diversion()
         return timer
+
+    def _trace_setting(self, name: str, after_ns: int) -> None:
+        self.trace.detail(TimerSet(self.now, self.name, name, after_ns))
 
     def _diversion(self) -> Callable[[NodeTimer], None] | None:
         """Return the function that intercepts due timers in the current state, or None."""

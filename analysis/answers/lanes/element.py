@@ -1,15 +1,16 @@
-"""The HTML element `<leader-lanes>`, which shows the lanes and trace excerpts in a static page."""
+"""The HTML element `<leader-lanes>`, which shows the lanes, the cluster and trace excerpts in a page."""
 
 from __future__ import annotations
 
 import json
 from bisect import bisect_right
-from collections.abc import Callable, Container, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from functools import cache
 from operator import attrgetter
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
+from analysis.answers.lanes.animation import animation, window
 from analysis.answers.lanes.data import NOBODY, STALE, drawing
 from analysis.answers.lanes.messages import HIDDEN, messages
 from analysis.grouping import group_by
@@ -19,39 +20,49 @@ from sim.trace.records import Message, Record, Violated
 from sim.trace.run_data import Run
 
 Excerpt = Callable[[int, int], Sequence[Record]]
-
+Opened = Literal["", "excerpt", "cluster"]
 
 MAX_EXCERPTS = 20
 """The maximum number of elections, and also of violations, whose messages a page includes."""
 MESSAGES_BEFORE_VIOLATION = 30
+ANIMATED_MESSAGES = 2000
+"""About how many messages a page includes for the view of the cluster. They take about 150 kB."""
 
 
 def element(
-    metrics: Metrics, close_up: Sequence[Any], every_excerpt: bool = False, folded: bool = False
+    metrics: Metrics, close_up: Mapping[str, Any], every_excerpt: bool = False, shows: Opened = ""
 ) -> str:
     """Return the element as HTML. The page must include `asset("lanes.css")` and `asset("lanes.js")` once.
 
     Args:
         metrics: The metrics of the run.
-        close_up: The result of the function `close_up`. The element initially shows this excerpt.
+        close_up: The result of the function `close_up_of`. If it is empty, the run's own details are used.
         every_excerpt: Also include the messages of the other elections, and those that precede the first
             violation of each invariant. This needs a full trace.
-        folded: Show no excerpt until the reader asks for one.
+        shows: What is open at first, besides the lanes.
     """
     data, run = drawing(metrics), metrics.facts.run
     excerpts = data["excerpts"]
-    messages_by_index = dict(close_up)
+    close_up = close_up or close_up_of(metrics, None)
+    messages_by_index = dict(close_up["excerpts"])
     initial = next(iter(messages_by_index), None)
     if every_excerpt:
         for index, (_, _, from_us, to_us, *_) in enumerate(excerpts[:MAX_EXCERPTS]):
-            messages_by_index.setdefault(index, messages(_between(run, from_us, to_us), _cluster(run)))
+            messages_by_index.setdefault(
+                index, messages(_between(run.details, from_us, to_us), _cluster(run))
+            )
         violations = list(_violation_excerpts(run, {excerpts[index][1] for index in messages_by_index}))
         # Client messages are included, since many invariants are about what clients saw.
         nodes = {*_cluster(run), *started(run.records).clients}
         for excerpt in violations[:MAX_EXCERPTS]:
-            messages_by_index[len(excerpts)] = messages(_between(run, excerpt[2], excerpt[3]), nodes)
+            messages_by_index[len(excerpts)] = messages(_between(run.details, excerpt[2], excerpt[3]), nodes)
             excerpts.append(excerpt)
-    data |= {"messages": sorted(messages_by_index.items()), "initial": None if folded else initial}
+    data |= {
+        "messages": sorted(messages_by_index.items()),
+        "initial": initial if shows == "excerpt" else None,
+        "animation": close_up["animation"],
+        "shows_cluster": shows == "cluster",
+    }
     text = json.dumps(data, separators=(",", ":"), default=str).replace("<", "\\u003c")
     return f'<leader-lanes><script type="application/json">{text}</script></leader-lanes>'
 
@@ -76,8 +87,8 @@ def _violation_excerpts(run: Run, covered_us: Container[int]) -> Iterator[list[A
         yield [lane, at_us, max(0, from_us - margin_us), at_us + margin_us, f"Violation of {name}", NOBODY]
 
 
-def _between(run: Run, from_us: int, to_us: int) -> list[Record]:
-    return [record for record in run.details if from_us * 1000 <= record.at_ns <= to_us * 1000]
+def _between(details: Sequence[Record], from_us: int, to_us: int) -> list[Record]:
+    return [record for record in details if from_us * 1000 <= record.at_ns <= to_us * 1000]
 
 
 def _cluster(run: Run) -> set[str]:
@@ -92,28 +103,42 @@ def asset(name: str) -> str:
     return Path(__file__).with_name(name).read_text("utf-8")
 
 
-def close_up(metrics: Metrics, excerpt: Excerpt | None) -> list[Any]:
-    """Return `[[index in the drawing, messages]]` for the most notable trace excerpt, or [] if there is none.
+def close_up_of(metrics: Metrics, excerpt: Excerpt | None) -> dict[str, Any]:
+    """Return what a page shows of the most notable event: its `excerpts` and the `animation` around it.
 
-    In order of preference, that is the first stale write, an election that violated an invariant, the
-    first election since an outage began or, without outages, the initial one. If the trace has no messages,
-    `excerpt` is called to get all trace events between two times.
+    `excerpts` is `[[index in the drawing, messages]]`, or [] if there is no such event or no message. If the
+    trace has no messages, `excerpt` is called to get all trace events between two times.
     """
     data, run = drawing(metrics), metrics.facts.run
+    index = _most_notable(data, run)
+    if index is None:  # nobody was elected, so show how that began
+        at_us = from_us = to_us = data["outages"][0][0] if data["outages"] else 0
+    else:
+        at_us, from_us, to_us = data["excerpts"][index][1:4]
+    first_us, last_us = window(run, at_us, ANIMATED_MESSAGES)
+    details: Sequence[Record] = run.details
+    if not any(type(record) is Message for record in details):
+        if excerpt is None:
+            return {"excerpts": [], "animation": animation(run.records, (), 0, 0, 0)}
+        details = excerpt(min(first_us, from_us) * 1000, max(last_us, to_us) * 1000)
+    return {
+        "excerpts": []
+        if index is None
+        else [[index, messages(_between(details, from_us, to_us), _cluster(run))]],
+        "animation": animation(run.records, details, first_us, last_us, 3 * ANIMATED_MESSAGES),
+    }
+
+
+def _most_notable(data: Mapping[str, Any], run: Run) -> int | None:
+    """Return the index of an excerpt of the drawing, or None if none is notable.
+
+    In order of preference, that is the first stale write, an election that violated an invariant, the
+    first election since an outage began or, without outages, the initial one.
+    """
     excerpts = data["excerpts"]
     failover_us = data["outages"][0][0] if data["outages"] else 0
     violations_us = {record.at_ns // 1000 for record in run.records if type(record) is Violated}
     stale = [i for i, item in enumerate(excerpts) if item[4] == STALE]
     violating = [i for i, item in enumerate(excerpts) if item[1] in violations_us]
     later = [i for i, item in enumerate(excerpts) if item[4] != STALE and item[1] >= failover_us]
-    index = next(iter([*stale, *violating, *later]), None)
-    if index is None:
-        return []
-    _, _, from_us, to_us, *_ = excerpts[index]
-    if any(type(record) is Message for record in run.details):
-        near = _between(run, from_us, to_us)
-    elif excerpt is not None:
-        near = list(excerpt(from_us * 1000, to_us * 1000))
-    else:
-        return []
-    return [[index, messages(near, _cluster(run))]]
+    return next(iter([*stale, *violating, *later]), None)

@@ -8,7 +8,7 @@ import { TOOLS, type RunView, type FaultSetup, type Setup } from './setup';
 import { leaderAt, now, editFault as change, editSelected, remove, set } from './state';
 
 const SHORTEST = 0.5, FIRST = 0.3;
-const isClient = (name: string) => now().start.clients.includes(name);
+const isClient = (name: string) => now().start.clients.includes(name) || now().view.resources.includes(name);
 const clamp = (value: number, low: number, high: number) => Math.min(high, Math.max(low, value));
 
 /** Return the spans of a fault. `view` is the run of the setup `of`; during a drag, `setup` is newer and takes precedence. */
@@ -30,7 +30,7 @@ export function spansOf(view: RunView, of: Setup, setup: Setup, fault: FaultSetu
 export function EditableFault({ g, all, span, fault, view, selected }: { g: Layout; all: FaultSpan[]; span: FaultSpan; fault: FaultSetup; view: RunView; selected: boolean }) {
   if (!fault.moves) return <FixedFault g={g} all={all} span={span} />;
   const end = view.end / 1e6, start = span.from / 1e6, length = (span.to - span.from) / 1e6;
-  // Clients have no lane, and stay on their side of a partition when it is moved.
+  // Clients and stores stay on their side of a partition when it is moved.
   const clients = (fault.who ?? []).filter(isClient);
   const names = [...span.lanes.map((lane) => view.nodes[lane]), ...clients];
   const description = `${names.join(', ')} ${span.what} from ${formatInstant(span.from, g.timeOfDay)} for ${length.toFixed(1)} s`;
@@ -67,7 +67,7 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
     else return;
     e.preventDefault();
   };
-  const without = (lane: number) => change(fault, { who: names.filter((name) => name !== view.nodes[lane]) });
+  const without = (lane: number) => fault.kind === 'cut' ? remove(fault) : change(fault, { who: names.filter((name) => name !== view.nodes[lane]) });
 
   return (
     <g class={`fault ${selected ? 'selected' : ''} ${span.missed ? 'missed' : ''}`}>

@@ -1,6 +1,7 @@
 // The page of `leadersim play`.
 import type { ComponentChildren } from 'preact';
-import { useRef } from 'preact/hooks';
+import { useMemo, useRef } from 'preact/hooks';
+import { Player, openingTime } from '../cluster/Player';
 import { Lanes } from '../Lanes';
 import { ExcerptPanel } from '../ExcerptPanel';
 import { hue } from '../drawing';
@@ -9,9 +10,10 @@ import { Comparison, LessonText, Menu } from './Course';
 import { EditableFault, Suggestion, spansOf } from './EditableFault';
 import { Seeds } from './Seeds';
 import { Timeouts } from './Timeouts';
+import { editor } from './editor';
 import { ask } from './engine';
 import { type Answer, type Outcome, type RunView, TOOLS, isSame, toAddress, tone } from './setup';
-import { type State, act, add, change, leaderAt, openExcerpt, now, open, editSelected, set, trySeeds } from './state';
+import { type State, act, add, change, leaderAt, loadAnimation, openExcerpt, now, open, editSelected, set, trySeeds } from './state';
 
 export function Page({ state }: { state: State }) {
   const { start, setup, view, of, error } = state, { lesson } = start;
@@ -29,13 +31,14 @@ export function Page({ state }: { state: State }) {
 /** The run and its controls. In a lesson the controls come last, so that the text and the lanes fit on one screen. */
 function Run({ state }: { state: State }) {
   const stage = useRef<HTMLDivElement>(null);
-  const { start, setup, view, of, panel, selected, runs } = state, { lesson } = start;
+  const { start, setup, view, of, panel, selected, runs, animation } = state, { lesson } = start;
+  const opening = useMemo(() => ({ from: openingTime(view, { from: 0, to: view.end }) }), [start]);
   const shown = setup.faults.map((fault) => ({ fault, spans: spansOf(view, of, setup, fault) }));
   const all = shown.flatMap(({ spans }) => spans);
   const controls = (
     <>
       <div class="tools">
-        {Object.keys(TOOLS).map((kind) => <Tool key={kind} kind={kind} stage={() => stage.current!.querySelector('svg')!} />)}
+        {Object.keys(TOOLS).filter((kind) => TOOLS[kind].icon).map((kind) => <Tool key={kind} kind={kind} stage={() => stage.current!.querySelector('svg')!} />)}
         {(!lesson || lesson.offers_fencing) && setup.fenced !== null && view.resources.length > 0 && <label class="fence"><input type="checkbox" checked={setup.fenced} onChange={(e) => change({ fenced: e.currentTarget.checked })} /><i />Fencing tokens</label>}
       </div>
       <Timeouts offered={start.timeouts[setup.protocol]} setup={setup} />
@@ -45,14 +48,17 @@ function Run({ state }: { state: State }) {
     <>
       {Object.keys(start.protocols).length > 1 && <Protocols state={state} />}
       {lesson ? <Verdict state={state} /> : <><Headline state={state} />{controls}</>}
+      <Player drawing={view} animation={animation?.data ?? null} isOutdated={animation?.of !== view || of !== setup} load={of === setup ? (at) => void loadAnimation(at) : () => {}}
+        cue={state.cue ?? opening} editor={editor}>
       <div ref={stage} class="stage">
-        <Lanes drawing={view} fenced={of.fenced ?? false} open={panel?.excerpt} onOpen={(excerpt) => void openExcerpt(excerpt).then(reveal)} onBackground={() => set({ selected: null })}
+        <Lanes drawing={view} fenced={of.fenced ?? false} open={panel?.excerpt} onOpen={(excerpt) => { set({ cue: { from: excerpt[2] } }); void openExcerpt(excerpt).then(reveal); }} onBackground={() => set({ selected: null })}
           overlay={(g) => <>
             {shown.flatMap(({ fault, spans }, i) => spans.map((span, k) => <EditableFault key={`${i} ${k}`} g={g} all={all} span={span} fault={fault} view={view} selected={fault === selected} />))}
             {!shown.length && !lesson && <Suggestion g={g} view={view} activate={(at, length) => add('partition', at, length, ['leader'])} />}
           </>} />
       </div>
-      {panel && <ExcerptPanel key={panel.excerpt.join()} drawing={view} {...panel} above={stage.current?.clientWidth ?? 0} close={() => set({ panel: null })} />}
+      {panel && <ExcerptPanel key={panel.excerpt.join()} drawing={view} {...panel} hidesFields={!!lesson} close={() => set({ panel: null })} />}
+      </Player>
       {lesson && controls}
       {!state.error && (lesson ? <details class="more"><summary>All results of this run</summary><Figures rows={view.answer.figures} /><Findings state={state} /></details> : <Findings state={state} />)}
       {runs && <Seeds runs={runs} seed={setup.seed} />}

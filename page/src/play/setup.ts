@@ -1,5 +1,5 @@
 // The user's setup and its encoding in a URL. leadersim/_play/playground.py turns a setup into a scenario.
-import type { CloseUp, Drawing } from '../drawing';
+import type { Animation, CloseUp, Drawing } from '../drawing';
 
 /** A fault, with times in seconds. `of` is its index in the file, or null if it is new. Other null fields keep the file's value. */
 export interface FaultSetup { of: number | null; kind: string; moves: boolean; at: number | null; for: number | null; who: string[] | null }
@@ -35,6 +35,7 @@ export interface Calls {
   draw: (setup: Setup) => RunView;
   glance: (setup: Setup) => Outcome;
   look: (setup: Setup, from: number, to: number) => CloseUp;
+  watch: (setup: Setup, at: number) => Animation;
   copy: (setup: Setup) => string;
 }
 
@@ -45,12 +46,13 @@ export function tone(findings: { severity: Severity }[]): string {
   return has('inconclusive', 'warning') ? 'warning' : '';
 }
 
-/** The faults that the user can add: button label, label on a lane, initial duration in seconds, and icon path. */
+/** The faults that the user can add: button label, label on a lane, initial duration in seconds, and icon path. A link is cut by a click on it, and has no button. */
 export const TOOLS: Record<string, { label: string; past: string; length: number; icon: string }> = {
   partition: { label: 'Partition', past: 'partitioned', length: 15, icon: 'M1.5 8h4.5M10 8h4.5M6.5 4l3 8' },
   pause: { label: 'Pause', past: 'paused', length: 15, icon: 'M5.5 3.5v9M10.5 3.5v9' },
   crash: { label: 'Crash', past: 'crashed', length: 8, icon: 'M4 4l8 8M12 4l-8 8' },
   clock: { label: 'Slow clock', past: 'slow clock', length: 25, icon: 'M8 2.5a5.5 5.5 0 1 0 .01 0M8 5v3.2l2 1.3' },
+  cut: { label: 'Cut', past: 'link cut', length: 15, icon: '' },
 };
 
 const round = (s: number | null) => (s === null ? '' : +s.toFixed(3));

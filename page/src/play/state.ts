@@ -1,5 +1,6 @@
 // The state of the page. At most one run is in progress at a time, and the next one always uses the newest setup.
-import type { CloseUp, Excerpt } from '../drawing';
+import type { Cue } from '../cluster/Player';
+import type { Animation, CloseUp, Excerpt } from '../drawing';
 import { ask } from './engine';
 import { type Lesson, type Outcome, type RunView, type FaultSetup, type Setup, type Start, fromAddress, isSame, toAddress } from './setup';
 
@@ -13,13 +14,15 @@ export interface State {
   error: string;
   selected: FaultSetup | null;
   panel: (CloseUp & { excerpt: Excerpt }) | null;
+  animation: { of: RunView; data: Animation } | null;
+  cue: Cue | null; // where the cursor was last sent, if not to its opening time
   outcomes: Record<string, { of: Setup; outcome: Outcome | string }>; // the outcome of the current faults on each protocol
   runs: [seed: number, outcome: Outcome][] | null;
   acted: boolean; // the action of the lesson has been taken
   steps: number; // the number of changes that can be undone
 }
 
-let state = { error: '', late: false, selected: null, panel: null, outcomes: {}, runs: null, steps: 0 } as unknown as State;
+let state = { error: '', late: false, selected: null, panel: null, animation: null, cue: null, outcomes: {}, runs: null, steps: 0 } as unknown as State;
 let redraw = () => {}, queued = false;
 export const now = () => state;
 
@@ -54,7 +57,7 @@ async function followAddress() {
       return set({ error: (error as Error).message, leaving: false });
     }
     if (address !== location.hash.slice(1)) return; // the user has moved on
-    set({ start, view: undefined, error: '', panel: null, outcomes: {}, steps: 0 });
+    set({ start, view: undefined, error: '', panel: null, animation: null, cue: null, outcomes: {}, steps: 0 });
   }
   const setup = fromAddress(address, start), acted = start.lesson !== null && !isSame(setup, start.lesson.before);
   history.replaceState(null, '', '#' + toAddress(start.name, setup));
@@ -174,6 +177,17 @@ function magnified(view: RunView, lesson: Lesson): Excerpt {
 export async function openExcerpt(excerpt: Excerpt) {
   const of = state.of, closeUp = await ask('look', state.start.name, of, excerpt[2], excerpt[3]);
   if (state.view && state.of === of) set({ panel: { excerpt, ...closeUp } });
+}
+
+/** Fetch the messages and timers of the run on screen, around a time in µs. */
+export async function loadAnimation(at: number) {
+  const { start, view, of } = state;
+  try {
+    const data = await ask('watch', start.name, of, Math.round(at));
+    if (state.view === view) set({ animation: { of: view, data } });
+  } catch (error) {
+    if (state.view === view) set({ error: (error as Error).message });
+  }
 }
 
 // Many seeds ---------------------------------------------------------------------------------------

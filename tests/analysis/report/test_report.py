@@ -142,7 +142,7 @@ def test_the_election_that_violated_an_invariant_is_shown() -> None:
     found = run({**scenario, "protocol": {"name": "kubernetes", "nodes": 3}})
 
     assert [each.property for each in found.violations] == ["exclusive_leadership"]
-    assert found.close_up[0][0] == 2
+    assert found.close_up["excerpts"][0][0] == 2
 
 
 def test_results_in_files_have_the_same_story(tmp_path: Path) -> None:
@@ -150,7 +150,8 @@ def test_results_in_files_have_the_same_story(tmp_path: Path) -> None:
     found = run("leader-crash", overrides=SHORT)
     found.write(tmp_path)
 
-    assert found.close_up[0][1]
+    assert found.close_up["excerpts"][0][1]
+    assert found.close_up["animation"]["messages"]
     assert json.dumps(read(tmp_path).close_up, default=str) == json.dumps(found.close_up, default=str)  # type: ignore[union-attr]
 
 

@@ -102,7 +102,7 @@ def test_both_watchers_try_to_create_the_znode(student: Student) -> None:
 def test_raft_waits_for_long_and_votes_quickly(student: Student) -> None:
     winner, at_us, seen = student.election("03-raft")
     votes = [m for m in seen["messages"] if m[1] == winner and m[7].get("vote_granted") and m[6] <= at_us]
-    expired_us = max(to for node, _, _, to, deadline in seen["timers"] if (node, to) == (winner, deadline))
+    expired_us = max(to for node, *_, to, _, has_fired in seen["timers"] if node == winner and has_fired)
 
     assert len(votes) == 2  # and its own
     assert at_us - expired_us < 50_000

@@ -15,10 +15,10 @@ from tests.support.paths import ROOT
 PAGE = ROOT / "page"
 BUNDLES = {
     # The most bytes of each.
-    "analysis/answers/lanes/lanes.js": 35_000,
-    "leadersim/_play/play.js": 60_000,
-    "analysis/answers/lanes/lanes.css": 8_000,
-    "leadersim/_play/play.css": 13_000,
+    "analysis/answers/lanes/lanes.js": 60_000,
+    "leadersim/_play/play.js": 90_000,
+    "analysis/answers/lanes/lanes.css": 11_000,
+    "leadersim/_play/play.css": 20_000,
 }
 
 

@@ -23,6 +23,7 @@ from protocols.api import MS
 from sim.errors import UserError
 from sim.run import excerpt, simulate
 from sim.scenario import find
+from sim.trace.records import TimerSet
 
 FILE = """
 schema: 2
@@ -111,13 +112,13 @@ def test_a_magnified_election_has_its_timeout_and_its_terms(ground: Playground, 
     winner, found = drawn["nodes"][lane], ground.look(setup, from_us, to_us)
     voter = next(m[0] for m in found["messages"] if m[2] == "RequestVoteReply" and m[7]["vote_granted"])
     asked_us = next(m[6] for m in found["messages"] if (m[1], m[2]) == (voter, "RequestVote"))
-    expired_us = next(to for node, _, _, to, deadline in found["timers"] if (node, to) == (winner, deadline))
-    old, new = (term for node, _, term in found["terms"] if node == winner)
+    expired_us = next(to for node, *_, to, _, has_fired in found["timers"] if node == winner and has_fired)
+    old, new = (term for node, _, _, term in found["terms"] if node == winner)
 
     assert found["from"] < expired_us <= next(m[5] for m in found["messages"] if m[0] == winner)
     assert new == f"term {int(old.split()[1]) + 1}"
-    assert [voter, asked_us, new] in found["terms"]
-    restarts = {at: deadline - at for node, _, at, _, deadline in found["timers"] if node == voter}
+    assert [voter, "term", asked_us, new] in found["terms"]
+    restarts = {at: length for node, _, _, at, _, length, _ in found["timers"] if node == voter}
     assert 150_000 <= restarts[asked_us] <= 300_000
 
 
@@ -182,13 +183,21 @@ def test_a_page_can_name_neither_code_nor_files(ground: Playground, part: dict[s
 
 @pytest.mark.parametrize("ties", ["fifo", "seeded"])
 def test_an_excerpt_is_a_part_of_the_same_run(ties: str) -> None:
-    """An excerpt has exactly the details of a full trace between two times."""
+    """An excerpt has the details of a full trace between two times, after the last setting of each timer."""
     scenario = load(find(["leader-crash"])[0], ["duration=3s", "faults=[]", f"tie_break={ties}"])
     since, to = 1_000_000_000, 1_200_000_000
     whole = simulate(scenario, 3, "full").details
+    part, between = (
+        excerpt(scenario, 3, since, to),
+        [each for each in whole if since <= _written_at(each) <= to],
+    )
+    before = [each for each in whole if type(each) is TimerSet and each.at_ns < since]
+    running = {(each.node, each.name): each for each in before if each.name == "election"}
 
-    assert excerpt(scenario, 3, since, to) == [each for each in whole if since <= _written_at(each) <= to]
-    assert len(excerpt(scenario, 3, since, to)) > 50
+    assert len(between) > 50
+    assert part[-len(between) :] == between
+    assert len(running) == 5
+    assert all(each in part for each in running.values())
 
 
 def _written_at(record: Any) -> int:

@@ -25,6 +25,7 @@ from sim.trace.records import (
     Saved,
     Synced,
     TimerFired,
+    TimerSet,
 )
 from tests.support.paths import ROOT
 from tests.support.world import Kept, Ping, S, Unheard, World
@@ -238,7 +239,7 @@ def test_a_full_trace_has_the_details_and_a_digest_has_none() -> None:
     """Messages with their fate, saves, synchronisations, timers and notes."""
     details = _busy_run("full").cluster.trace.details
     assert details is not None
-    assert {Message, Saved, Synced, TimerFired, Noted} == {type(record) for record in details}
+    assert {Message, Saved, Synced, TimerSet, TimerFired, Noted} == {type(record) for record in details}
     outcomes = {record.outcome for record in details if isinstance(record, Message)}
     assert {"delivered", "lost", "cut", "down", "ignored"} == outcomes
     assert Noted(2 * MS, "n1", "campaigned", {"term": 1}) in details

@@ -79,7 +79,7 @@ def test_an_explanation_has_the_users_words() -> None:
 def test_the_close_up_of_play_has_the_names() -> None:
     scenario = leadersim.from_dict(with_names({"protocol": "raft", "duration": "1s"}))
 
-    shown = close_up(scenario, 1, 0, 500_000)
+    shown = close_up(leadersim.run(scenario, seed=1), 0, 500_000)
 
     assert all(shown[part] for part in ("messages", "terms", "timers"))
     assert not DEFAULT_NAME.findall(json.dumps(shown))

@@ -1,0 +1,231 @@
+"""The data behind the moving view of the cluster: messages, countdowns, and what each node shows over time.
+
+It is all read from a full trace, so it needs nothing of a protocol but the names of its timers. The roles of
+the nodes are those of the lanes. `Animation` in page/src/drawing.ts describes the format; times are in µs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from operator import attrgetter, itemgetter
+from typing import Any
+
+from analysis.answers.lanes.messages import HIDDEN, MAX_LABEL
+from analysis.measures.state_history import end_ns, nodes_of, started
+from sim.trace.records import (
+    Campaigned,
+    ClockChanged,
+    Crashed,
+    Followed,
+    LeaderKnown,
+    Led,
+    LinksCut,
+    LinksHealed,
+    Message,
+    Noted,
+    Paused,
+    Record,
+    Resumed,
+    RunStarted,
+    ServiceFollowed,
+    ServiceLed,
+    Started,
+    TimerFired,
+    TimerSet,
+    WriteJudged,
+)
+from sim.trace.run_data import Run
+
+TIMERS = {
+    # The name that a protocol gives to `host.timer` -> the name on the page.
+    "election": "timeout",
+    "leader is silent": "timeout",
+    "coordinator is silent": "timeout",
+    "lease end": "lease",
+}
+TCP = frozenset({"Open", "Opened", "Reset", "Close", "KeepAliveProbe"})
+"""The messages that only open, test and close connections. They are shown, but never slow the playback."""
+_CONDITIONS = {Started: "", Resumed: "", Crashed: "down", Paused: "paused"}
+
+
+def window(run: Run, at_us: int, messages: int) -> tuple[int, int]:
+    """Return a period that has about this number of messages, two thirds of them before `at_us`."""
+    end_us = end_ns(run.records) // 1000
+    length_us = end_us * messages // max(messages, run.costs.messages)
+    from_us = max(0, min(at_us - length_us * 2 // 3, end_us - length_us))
+    return from_us, from_us + length_us
+
+
+def animation(
+    records: Sequence[Record], details: Sequence[Record], from_us: int, to_us: int, max_messages: int
+) -> dict[str, Any]:
+    """Return what happened between two times.
+
+    Args:
+        records: The trace events of the whole run.
+        details: The details of a full trace, or the result of `sim.run.excerpt` for these times.
+        from_us: The start of the window.
+        to_us: Its end.
+        max_messages: The window ends early if it would have more messages than this.
+    """
+    start = started(records)
+    nodes = list(dict.fromkeys((*nodes_of(records), *start.resources, *start.clients)))
+    index = {node: number for number, node in enumerate(nodes)}
+    arrived = (each for each in details if type(each) is Message and from_us <= each.at_ns // 1000 <= to_us)
+    visible = (
+        each for each in arrived if each.type not in HIDDEN and {each.source, each.target} <= index.keys()
+    )
+    sent = sorted(visible, key=attrgetter("sent_at_ns"))
+    if len(sent) > max_messages:
+        to_us = min(to_us, max(from_us, sent[max_messages].sent_at_ns // 1000))
+    kinds: dict[tuple[str, str, bool], int] = {}
+    messages = []
+    for each in sent[:max_messages]:
+        kind = kinds.setdefault((each.label[:MAX_LABEL], each.outcome, each.type in TCP), len(kinds))
+        messages.append(
+            [index[each.source], index[each.target], kind, each.sent_at_ns // 1000, each.at_ns // 1000]
+        )
+    trace = merged(records, details, to_us)
+    return {
+        "from": from_us,
+        "to": to_us,
+        "nodes": nodes,
+        "kinds": list(kinds),
+        "messages": messages,
+        "countdowns": countdowns(trace, from_us, to_us),
+        "terms": terms(trace, from_us),
+        "changes": _since(from_us, _changes(trace)),
+        "writes": [
+            [each.resource, each.node, each.at_ns // 1000, each.term, each.accepted, each.is_stale]
+            for each in trace
+            if type(each) is WriteJudged
+            and (each.at_ns >= from_us * 1000 or each.is_stale or not each.accepted)
+        ],
+        "links": [
+            [each.at_ns // 1000, type(each) is LinksCut, each.links]
+            for each in records
+            if type(each) in (LinksCut, LinksHealed)
+        ],
+    }
+
+
+def merged(records: Sequence[Record], details: Sequence[Record], to_us: int) -> list[Record]:
+    """Return the trace events and the details up to a time, in the order of their times."""
+    both = (each for each in (*records, *details) if each.at_ns // 1000 <= to_us)
+    return sorted(both, key=attrgetter("at_ns"))
+
+
+# Timeouts and leases -----------------------------------------------------------------------------
+
+_Key = tuple[str, str, str]
+"""The node that counts down, the name of the countdown, and the holder if it is a lease or a session."""
+
+
+def countdowns(trace: Sequence[Record], from_us: int, to_us: int) -> list[list[Any]]:
+    """Return [node, name, holder, from, to, length, has fired] for each countdown that ran after `from_us`.
+
+    One ends when it is restarted. Its length is measured on the node's own clock.
+    """
+    found: list[list[Any]] = []
+    running: dict[_Key, list[Any]] = {}
+    for record, key, length_ns in _settings(trace):
+        at_us = record.at_ns // 1000
+        if ended := running.pop(key, None):
+            ended[4], ended[6] = at_us, type(record) is TimerFired
+        if length_ns > 0:
+            running[key] = [*key, at_us, to_us, length_ns // 1000, False]
+            found.append(running[key])
+    return [each for each in found if each[4] > max(from_us, each[3])]
+
+
+def _settings(trace: Sequence[Record]) -> Iterator[tuple[Record, _Key, int]]:
+    """Yield each record that starts or ends a countdown, with the new length, or 0 if it has ended."""
+    clients: dict[Any, str] = {}  # by session
+    kept: dict[_Key, None] = {}  # the countdowns that are no timers, and so are not cancelled by a crash
+    for record in trace:
+        match record:
+            case TimerSet() if record.name in TIMERS:
+                yield record, (record.node, TIMERS[record.name], ""), record.after_ns
+            case TimerFired() if record.name in TIMERS:
+                yield record, (record.node, TIMERS[record.name], ""), 0
+            case Noted(note="session_granted"):
+                clients[record.values["session"]] = record.values["client"]
+            case Noted(note="lease_observed", values={"holder": holder, "length": length_ns}):
+                kept[record.node, "lease", holder] = None
+                yield record, (record.node, "lease", holder), length_ns
+            case Noted(note="session_renewed" | "session_inherited" | "session_expired", values=values):
+                if holder := clients.get(values["session"]):
+                    kept[record.node, "session", holder] = None
+                    yield record, (record.node, "session", holder), values.get("length", 0)
+            case Crashed() | ServiceFollowed():
+                yield from ((record, key, 0) for key in kept if key[0] == record.node)
+
+
+# The state of the nodes --------------------------------------------------------------------------
+
+
+def terms(trace: Sequence[Record], from_us: int) -> list[list[Any]]:
+    """Return [node, "term", time, text] for the term of each node at `from_us`, and for each later change.
+
+    The client of a lock service has a token, and only while it leads. What the service calls that number,
+    such as a czxid, would mean nothing to a student.
+    """
+    return _since(from_us, _terms(trace))
+
+
+def _terms(trace: Sequence[Record]) -> Iterator[list[Any]]:
+    start = started(trace)
+    has_tokens = not start.replication and bool({*start.servers} - {*start.contenders, *start.resources})
+    for record in trace:
+        if type(record) is Noted and record.note == "term_seen":
+            term = record.values["term"]
+        elif type(record) in (Led, ServiceLed, Campaigned, LeaderKnown, Followed):
+            term = record.term
+        else:
+            continue
+        if record.node in start.contenders and has_tokens:
+            if type(record) in (Led, Followed) and start.term_name:
+                yield [
+                    record.node,
+                    "term",
+                    record.at_ns // 1000,
+                    f"token {term}" if type(record) is Led else "",
+                ]
+        elif type(record) is not Followed and (name := _term_name(start, record.node)):
+            yield [record.node, "term", record.at_ns // 1000, f"{name} {term}"]
+
+
+def _term_name(start: RunStarted, node: str) -> str:
+    """Return the protocol's word for a term. The servers of a lock service have terms of their own."""
+    return start.term_name if node in start.contenders or start.replication else "term"
+
+
+def _changes(trace: Sequence[Record]) -> Iterator[list[Any]]:
+    """Yield [node, what, time, value] for a process's condition, clock rate, commit index and vote."""
+    for record in trace:
+        at_us = record.at_ns // 1000
+        if type(record) in _CONDITIONS:
+            yield [record.node, "condition", at_us, _CONDITIONS[type(record)]]
+        elif type(record) is ClockChanged:
+            yield [record.node, "rate", at_us, 1 + record.rate_ppm / 1e6]
+        elif type(record) is Noted and record.note == "committed":
+            yield [record.node, "committed", at_us, record.values["index"]]
+        elif type(record) is Noted and record.note == "vote_granted":
+            yield [record.node, "vote", at_us, record.values["candidate"]]
+        elif type(record) is LeaderKnown or (type(record) is Noted and record.note == "term_seen"):
+            yield [record.node, "vote", at_us, ""]  # that election is over
+
+
+def _since(from_us: int, changes: Iterator[list[Any]]) -> list[list[Any]]:
+    """Return the last change of each kind up to `from_us`, and the later ones that changed anything."""
+    earlier: dict[tuple[str, str], list[Any]] = {}
+    values: dict[tuple[str, str], Any] = {}
+    later = []
+    for change in changes:
+        node, what, at_us, value = change
+        if at_us <= from_us:
+            earlier[node, what] = change
+        elif values.get((node, what)) != value:
+            later.append(change)
+        values[node, what] = value
+    return [*sorted(earlier.values(), key=itemgetter(2)), *later]

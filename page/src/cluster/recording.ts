@@ -1,0 +1,183 @@
+// What the view of the cluster reads from a run: the messages, the events, and the state of a node at any time. Times are in µs.
+import { type Animation, type Change, type Countdown, type Drawing, type Part, type Write, counted } from '../drawing';
+
+export interface Flight {
+  source: string; target: string; label: string; outcome: string; sent: number; arrived: number;
+  /** It is a client's or TCP's own, and so says little about the election. */
+  isMinor: boolean;
+  /** Its link has not carried such a message lately. The playback slows down for these, and steps stop at them. */
+  isNew: boolean;
+}
+export interface RunEvent { at: number; text: string }
+export interface Recording {
+  drawing: Drawing;
+  animation: Animation;
+  flights: Flight[];
+  events: RunEvent[];
+  /** The median latency of the messages. */
+  latency: number;
+  /** The usual length of the longest kind of timeout or lease, or a tenth of the run if there is none. */
+  timeout: number;
+  changes: Map<string, Change[]>;
+  countdowns: Map<string, Countdown[]>;
+  writes: Map<string, Write[]>;
+}
+
+export const NO_ANIMATION: Animation = { from: 0, to: 0, nodes: [], kinds: [], messages: [], countdowns: [], terms: [], changes: [], writes: [], links: [] };
+/** What a lost message's `outcome` means. */
+export const LOSSES: Record<string, string> = { cut: 'is lost at the partition', lost: 'is lost', down: 'finds nobody there' };
+export const linkOf = (source: string, target: string) => `${source}\n${target}`;
+
+function groupBy<T>(items: T[], keyOf: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key)!.push(item);
+  }
+  return groups;
+}
+
+const median = (values: number[]): number | undefined => values.sort((a, b) => a - b)[values.length >> 1];
+
+export function record(drawing: Drawing, animation: Animation): Recording {
+  const lengths = [...groupBy(animation.countdowns, ([, name]) => name).values()].map((each) => median(each.map((countdown) => countdown[5]))!);
+  const timeout = lengths.length ? Math.max(...lengths) : drawing.end / 10;
+  const latency = median(animation.messages.map(([, , , sent, arrived]) => arrived - sent).filter(Boolean)) ?? 1000;
+  const recording: Recording = {
+    drawing, animation, latency, timeout, events: [],
+    flights: flightsOf(drawing, animation, latency, timeout),
+    changes: groupBy([...animation.terms, ...animation.changes], ([node, what]) => linkOf(node, what)),
+    countdowns: groupBy(animation.countdowns, ([node]) => node),
+    writes: groupBy(animation.writes, ([resource]) => resource),
+  };
+  recording.events = eventsOf(recording);
+  return recording;
+}
+
+function flightsOf(drawing: Drawing, { nodes, kinds, messages, writes, from }: Animation, latency: number, timeout: number): Flight[] {
+  // Heartbeats and renewals repeat well within a timeout, and attempts at an election do not.
+  const lately = 0.6 * timeout, lastSent = new Map<string, number>();
+  const isClient = (node: string) => !drawing.nodes.includes(node) && !drawing.resources.includes(node);
+  const harmful = new Set(firstHarmful(writes).map(([resource, node, at]) => `${linkOf(node, resource)} ${at}`));
+  return messages.map(([sender, receiver, kind, sent, arrived]) => {
+    const source = nodes[sender], target = nodes[receiver], [whole, outcome, isTcp] = kinds[kind], label = withoutLongPath(whole);
+    const key = `${linkOf(source, target)} ${label.replace(/\d+/g, '')} ${outcome}`, previous = lastSent.get(key) ?? (from || -Infinity);
+    lastSent.set(key, sent);
+    const isHarmful = harmful.has(`${linkOf(source, target)} ${arrived}`), isMinor = !isHarmful && (isTcp || isClient(source) || isClient(target));
+    // The trace has no time of flight for a message that is lost as it is sent. It gets half way.
+    if (outcome in LOSSES) arrived = Math.max(arrived, sent + Math.ceil(latency / 2));
+    return { source, target, label, outcome, sent, arrived, isMinor, isNew: isHarmful || (!isMinor && sent - previous > lately) };
+  });
+}
+
+/** A path, such as that of a sequential znode, can be longer than a link. */
+const withoutLongPath = (label: string) => (label.length > 23 ? label.replace(/ \/\S*/, '').replace(/:$/, '') : label);
+
+/** Return the first stale or rejected write of each leadership at each store. */
+function firstHarmful(writes: Write[]): Write[] {
+  const harmful = writes.filter(([, , , , isAccepted, isStale]) => isStale || !isAccepted);
+  return [...groupBy(harmful, ([resource, node, , term]) => `${linkOf(node, resource)} ${term}`).values()].map(([first]) => first);
+}
+
+// The state at one time -------------------------------------------------------------------------------
+
+/** Return the value that a node's term, vote or other property has at a time. */
+export const valueAt = ({ changes }: Recording, node: string, what: Change[1], at: number) =>
+  changes.get(linkOf(node, what))?.findLast((change) => change[2] <= at)?.[3];
+
+export const partAt = (drawing: Drawing, node: string, at: number): Part | undefined =>
+  drawing.parts.findLast((part) => drawing.nodes[part[0]] === node && part[4] <= at);
+
+/** Return the directed links that are cut at a time. */
+export function cutAt({ animation }: Recording, at: number): Set<string> {
+  const cut = new Set<string>();
+  for (const [when, isCut, links] of animation.links) {
+    if (when > at) break;
+    for (const link of links) cut[isCut ? 'add' : 'delete'](linkOf(...link));
+  }
+  return cut;
+}
+
+/** Return the periods of a countdown in which its node's clock had one rate. */
+function ratesOf(recording: Recording, [node, , , from, to]: Countdown): [from: number, to: number, rate: number][] {
+  const changes = (recording.changes.get(linkOf(node, 'rate')) ?? []).map((change) => change[2]).filter((at) => from < at && at < to);
+  return [from, ...changes].map((at, i) => [at, changes[i] ?? to, Number(valueAt(recording, node, 'rate', at) ?? 1)]);
+}
+
+/** Return the time that a countdown has left, by its node's own clock. */
+export function timeLeft(recording: Recording, countdown: Countdown, at: number): number {
+  const passed = ratesOf(recording, countdown).reduce((sum, [from, to, rate]) => sum + Math.max(0, Math.min(at, to) - from) * rate, 0);
+  return Math.max(0, countdown[5] - passed);
+}
+
+/** Return when a countdown reached zero, if it did. A paused process notices that only later. */
+function runsOutAt(recording: Recording, countdown: Countdown): number | undefined {
+  let left = countdown[5];
+  for (const [from, to, rate] of ratesOf(recording, countdown)) {
+    if (left < (to - from) * rate - 1) return Math.ceil(from + left / rate);
+    left -= (to - from) * rate;
+  }
+  return countdown[6] ? countdown[4] : undefined;
+}
+
+/** Return the countdown that a node shows. A server that times several sessions shows that of the newest leader. */
+export function countdownAt({ drawing, countdowns }: Recording, node: string, at: number): Countdown | undefined {
+  const running = (countdowns.get(node) ?? []).filter(([, , , from, to]) => from <= at && at < to);
+  const leader = drawing.nodes[drawing.leaderships.findLast(([, from]) => from <= at)?.[0] ?? -1];
+  const isServer = drawing.nodes.indexOf(node) >= drawing.contenders;
+  return running.find(([, , holder]) => isServer && holder === leader) ?? running.find(([, , holder]) => !holder) ?? running.at(-1);
+}
+
+// Events ----------------------------------------------------------------------------------------------
+
+/** Return what a step stops at, in order of time. Within one instant, causes come before their effects. */
+function eventsOf(recording: Recording): RunEvent[] {
+  const { drawing, animation, flights } = recording;
+  const effects = [...faultEvents(recording), ...roleEvents(drawing)], told = new Set(effects.map(({ at }) => at));
+  const events: RunEvent[] = [
+    ...flights.filter(({ isNew }) => isNew).map(({ source, target, label, outcome, arrived }) =>
+      ({ at: arrived, text: outcome in LOSSES ? `“${label}” from ${source} to ${nameOf(target)} ${LOSSES[outcome]}` : `“${label}” from ${nameOf(source)} reaches ${nameOf(target)}` })),
+    ...animation.countdowns.flatMap((countdown) => {
+      const [node, name, holder] = countdown, at = runsOutAt(recording, countdown);
+      return at === undefined ? [] : [{ at, text: holder && holder !== node ? `The ${name} of ${holder} runs out by the clock of ${node}` : `The ${name} of ${node} runs out` }];
+    }),
+    ...drawing.faults.filter((fault) => !told.has(fault[4])).map(([, noun, description, , at]) => ({ at, text: `A fault begins: ${description || noun}` })),
+    ...effects,
+    ...firstHarmful(animation.writes).map(([resource, node, at, , isAccepted]) =>
+      ({ at, text: `${nameOf(resource)} ${isAccepted ? 'accepts a stale write' : 'rejects a write'} from ${node}` })),
+    ...drawing.anomalies.map(([at, what]) => ({ at, text: `Harm is done: ${what}` })),
+  ];
+  return events.filter(({ at }) => at <= drawing.end).sort((a, b) => a.at - b.at);
+}
+
+/** Unlike a name that the user chose, the default one of the store does not say what it is. */
+export const nameOf = (node: string) => (node === 'r1' ? 'store r1' : node);
+
+function faultEvents({ animation }: Recording): RunEvent[] {
+  const rates = animation.changes.filter(([, what]) => what === 'rate');
+  return [
+    ...animation.links.map(([at, isCut, links]) => {
+      const pairs = [...new Set(links.map((link) => [...link].sort().join(' and ')))];
+      const what = pairs.length === 1 ? `The link between ${pairs[0]} is` : `${counted(pairs.length, 'link')} are`;
+      return { at, text: `${what} ${isCut ? 'cut' : 'restored'}` };
+    }),
+    ...rates.map(([node, , at, rate]) => ({ at, text: `The clock of ${node} runs at ${+(100 * Number(rate)).toFixed(2)} % of the true rate` })),
+  ];
+}
+
+function roleEvents({ parts, nodes, exits }: Drawing): RunEvent[] {
+  return parts.flatMap(([lane, role, condition, leadership, at], i) => {
+    const [, before, was, led] = parts[i - 1]?.[0] === lane ? parts[i - 1] : [lane, 'follows', '', -1];
+    const texts: string[] = [];
+    if (condition === 'down' && was !== 'down') texts.push(exits.some((exit) => exit[0] === lane && exit[1] === at) ? 'exits' : 'goes down');
+    if (was === 'down' && condition !== 'down') texts.push('restarts');
+    if (condition === 'paused' && was !== 'paused') texts.push('is paused');
+    if (was === 'paused' && condition !== 'paused' && condition !== 'down') texts.push('resumes');
+    if (role === 'leads' && (before !== 'leads' || led !== leadership)) texts.push('becomes the leader');
+    if (role === 'serves' && before !== 'serves') texts.push('becomes the leader of the servers');
+    if (before === 'leads' && role !== 'leads' && role !== 'none') texts.push('stops leading');
+    if (role === 'campaigns' && before !== 'campaigns') texts.push('becomes a candidate');
+    return texts.length ? [{ at, text: `${nodes[lane]} ${texts.join(' and ')}` }] : [];
+  });
+}

@@ -1,0 +1,45 @@
+// What a click on a node or a link of the cluster does: it adds a fault at the cursor, or ends the one that is in effect.
+import type { Action, Editor } from '../cluster/Cluster';
+import { spansOf } from './EditableFault';
+import { type FaultSetup, TOOLS } from './setup';
+import { add, editFault, now, remove } from './state';
+
+const ENDINGS: Record<string, string> = { crash: 'Restart', pause: 'Resume', partition: 'Reconnect', clock: 'Correct the clock' };
+
+/** Return the faults that the user can end, of those that affect a node at a time in µs. */
+function inEffect(node: string, at: number): FaultSetup[] {
+  const { view, of, setup } = now(), lane = view.nodes.indexOf(node);
+  return setup.faults.filter((fault) => fault.at !== null && fault.for !== null
+    && spansOf(view, of, setup, fault).some(({ lanes, from, to, missed }) => !missed && lanes.includes(lane) && from <= at + 1 && at + 1 < to));
+}
+
+function begin(label: string, kind: string, at: number, who: string[]): Action[] {
+  const end = now().view.end / 1e6, from = at / 1e6;
+  return from < end ? [{ label, apply: () => add(kind, from, Math.min(TOOLS[kind].length, end / 3), who) }] : [];
+}
+
+function finish(label: string, fault: FaultSetup, at: number): Action {
+  const lasted = at / 1e6 - fault.at!;
+  return { label, apply: () => (lasted < 0.001 ? remove(fault) : editFault(fault, { for: lasted })) };
+}
+
+export const editor: Editor = {
+  ofNode(node, at) {
+    if (!now().view.nodes.includes(node)) return [];
+    const faults = inEffect(node, at), isDown = faults.some(({ kind }) => kind === 'crash');
+    return ['crash', 'pause', 'partition', 'clock'].flatMap((kind) => {
+      const fault = faults.find((each) => each.kind === kind);
+      if (fault) return [finish(ENDINGS[kind], fault, at)];
+      return isDown ? [] : begin(TOOLS[kind].label, kind, at, [node]);
+    });
+  },
+  ofLink(one, other, at) {
+    const { nodes } = now().view, ends = [one, other], laned = ends.filter((node) => nodes.includes(node));
+    if (!laned.length) return [];
+    // By now the leader's name may have been replaced with "leader", so the fault is found by its lanes.
+    const [first, second = first] = laned.map((node) => inEffect(node, at).filter(({ kind }) => kind === 'cut'));
+    const fault = first.find((each) => second.includes(each) && ends.every((node) => nodes.includes(node) || each.who?.includes(node)));
+    const link = `the link between ${one} and ${other}`;
+    return fault ? [finish(`Restore ${link}`, fault, at)] : begin(`Cut ${link}`, 'cut', at, ends);
+  },
+};

@@ -1,0 +1,117 @@
+"""The data of the view of the cluster, against what the scenarios of the course prescribe."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+import leadersim
+from analysis.answers.lanes.animation import animation, window
+from protocols.api import MS
+from sim.engine.recorder import Level
+
+S = 1_000_000  # in µs
+LATE = {"faults": [{"at": "15s", "crash": "leader"}]}
+CRASH = {"duration": "21s", "faults": [{"at": "20s", "crash": "leader"}]}
+
+
+def whole(result: leadersim.Result, max_messages: int = 10**6) -> dict[str, Any]:
+    """Return the animation of a run with a full trace."""
+    return animation(result.records, result.details, 0, result.records[-1].at_ns // 1000, max_messages)
+
+
+def running(shown: dict[str, Any], at_us: int) -> dict[tuple[str, str, str], int]:
+    """Return the length of each countdown that runs at a time, by its node, name and holder."""
+    return {
+        (node, name, holder): length
+        for node, name, holder, since, to, length, _ in shown["countdowns"]
+        if since <= at_us < to
+    }
+
+
+def test_every_follower_counts_down_and_one_timeout_starts_the_election() -> None:
+    result = leadersim.run("03-raft", trace="full")
+    shown = whole(result)
+    old, new = result.metrics.facts.leaderships
+    before, after = running(shown, 5 * S), running(shown, 6 * S)
+    fired = [node for node, *_, to, _, has_fired in shown["countdowns"] if has_fired and to > 5 * S]
+    votes = [
+        node
+        for node, what, at, value in shown["changes"]
+        if (what, value) == ("vote", new.node) and at > 5 * S
+    ]
+
+    assert {node for node, _, _ in before} == set(shown["nodes"]) - {old.node}
+    assert all(1 * S <= length <= 2 * S for length in (*before.values(), *after.values()))
+    assert fired == [new.node]
+    assert len(votes) == 4  # all but the crashed node
+
+
+def test_a_slow_holder_still_counts_on_a_lease_that_the_server_has_given_away() -> None:
+    result = leadersim.run("08-clock-drift", trace="full")
+    shown = whole(result)
+    old, new = result.metrics.facts.leaderships
+    both = running(shown, (new.from_ns + 100 * MS) // 1000)
+
+    assert both["lock-server", "lease", new.node] == 3 * S
+    assert (old.node, "lease", "") in both
+    assert [old.node, "rate", 2 * S, 0.75] in shown["changes"]
+    assert sum(is_stale for *_, is_stale in shown["writes"]) == result.metrics["stale_writes"]
+    assert {outcome for _, outcome, _ in shown["kinds"]} == {"delivered", "cut"}
+
+
+@pytest.mark.parametrize(
+    ("protocol", "name", "length_s"),
+    [
+        ({"name": "lock-server", "ttl": "7s"}, "lease", 7),
+        ({"name": "kubernetes"}, "lease", 15),
+        ({"name": "zookeeper-election", "session_timeout": "8s"}, "session", 8),
+        ({"name": "etcd-election", "ttl": "9s"}, "session", 9),
+        ({"name": "consul-lock", "session_ttl": "10s"}, "lease", 20),  # Consul doubles the TTL
+    ],
+    ids=lambda value: value["name"] if isinstance(value, dict) else None,
+)
+def test_another_node_times_the_dead_leader(protocol: dict[str, str], name: str, length_s: int) -> None:
+    """This needs the notes from before the window, such as whose session it is."""
+    result = leadersim.run({**CRASH, "protocol": protocol})
+    assert result.excerpt is not None
+    leader = result.metrics.facts.leaderships[0].node
+    shown = animation(result.records, result.excerpt(20_400 * MS, 20_600 * MS), 20_400_000, 20_600_000, 1000)
+    timed = {key: length for key, length in running(shown, 20_500_000).items() if key[1:] == (name, leader)}
+
+    assert set(timed.values()) == {length_s * S}
+    assert leader not in {node for node, _, _ in running(shown, 20_500_000)}
+
+
+def test_the_client_of_a_lock_service_has_a_token_while_it_leads() -> None:
+    result = leadersim.run("02-zookeeper", trace="full")
+    old, new = result.metrics.facts.leaderships
+    terms = [(node, text) for node, _, _, text in whole(result)["terms"] if node.startswith("n")]
+
+    assert terms == [(old.node, f"token {old.term}"), (old.node, ""), (new.node, f"token {new.term}")]
+
+
+def test_a_window_is_bounded_by_its_messages() -> None:
+    result = leadersim.run("03-raft", trace="full")
+    from_us, to_us = window(result, 7 * S, 300)
+    part, cut_short = animation(result.records, result.details, from_us, to_us, 10**6), whole(result, 100)
+
+    assert from_us < 7 * S < to_us
+    assert 200 < len(part["messages"]) < 400
+    assert window(result, 7 * S, 10**6) == (0, 16 * S)
+    assert len(cut_short["messages"]) == 100
+    assert cut_short["messages"][-1][3] <= cut_short["to"] < 8 * S
+
+
+def test_a_replay_shows_what_a_full_trace_does() -> None:
+    """A notebook's result has no messages, so a part of its run is repeated."""
+    levels: tuple[Level, ...] = ("digest", "full")
+    replayed, traced = (leadersim.run("06-crashes", trace=level, overrides=LATE).close_up for level in levels)
+
+    assert replayed["animation"]["from"] > 0
+    for part in ("messages", "countdowns", "terms", "writes", "changes"):
+        assert sorted(map(json.dumps, replayed["animation"][part])) == sorted(
+            map(json.dumps, traced["animation"][part])
+        )
