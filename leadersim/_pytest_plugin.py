@@ -145,7 +145,7 @@ class _Collector:
         return ScenarioFile.from_parent(parent, path=file_path) if is_scenario else None
 
     def _recognises(self, path: Path) -> bool:
-        """Return whether a file is a scenario, by the rules in docs/ci.md ("Which files pytest collects").
+        """Return whether the keys of a file are those of a scenario or a step file, and not of another tool.
 
         The text is searched and not parsed, so that a scenario with a syntax error is reported too.
         """
