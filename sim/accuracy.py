@@ -64,7 +64,7 @@ class Deviation:
     no_warning: str = ""
 
     def __str__(self) -> str:
-        """Return the paragraph that `leadersim show` and the accuracy page have."""
+        """Return the paragraph that `leadersim show` prints."""
         if self.when is None:
             return f"{self.text} No warning: {self.no_warning}"
         return f"{self.text} Warning, if a run meets it: {self.warning}"

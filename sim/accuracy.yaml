@@ -75,7 +75,8 @@ protocols:
           neither of these two delays.
         no_warning: The figures are those of client-go 0.37, which is the release that was compared.
       - &tcp
-        text: The simulated TCP has neither fast retransmission nor congestion control.
+        text: The simulated TCP has neither fast retransmission nor congestion control, so results under heavy packet
+          loss may be too optimistic.
         name: packet-loss
         when: {fault: [heavy loss]}
         warning: Under heavy packet loss these figures may be too optimistic. The simulated TCP has no congestion
@@ -144,8 +145,8 @@ protocols:
 
   etcd-election:
     compared_with: [real processes]
-    agreement: With the mutex recipe, the median failover time after a kill is within 3 % of etcd 3.4.23. The default
-      recipe, election, and other faults were not measured.
+    agreement: With the mutex recipe, the median failover time after a kill is within 3 % of etcd 3.4.23. Neither
+      the default recipe (`election`) nor other faults were measured.
     deviations:
       - &etcd-members
         text: The members of etcd have the deviations of `etcd-cluster`, and always exchange datagrams among
@@ -351,8 +352,9 @@ protocols:
 
   raft:
     compared_with: [a paper, real processes]
-    agreement: It reproduces the election times in Figure 16 of the Raft paper to within 5 %, with fitted disk
-      latencies. Of the real programs, only PySyncObj was compared with it, by its preset.
+    agreement: With fitted disk latencies, it reproduces the mean election times in Figure 16 of the Raft paper to
+      within 5 %, except for timeout ranges of 5 ms or less, where it is up to about a fifth faster. Of the real
+      programs, only PySyncObj was compared with it, by its preset.
     deviations:
       - text: Servers exchange datagrams, as in the paper. The real programs use TCP, and lose their leader more often
           under heavy packet loss. For etcd, use `etcd-cluster`; for the Go library, `hashicorp-raft`.
@@ -476,7 +478,7 @@ protocols:
     agreement: Patroni itself runs unmodified. When the primary is killed, loses power or is partitioned, or when
       Patroni or PostgreSQL alone fails, median failover times are within 15 % of Patroni 4.1.5 with PostgreSQL 15 and
       etcd 3.4, and the period of lost writes is within 20 %. This includes timers that were reserved for validation.
-      The same outages of etcd demote the primary.
+      An outage of etcd demotes the primary in the same cases as on the real cluster.
     deviations:
       - text: Computing takes almost no time. A graceful stop took 1.8 s on the real cluster, and takes 1.4 s here.
         no_warning: The difference is smaller than that between real databases; set `shutdown_time` to yours.
@@ -501,12 +503,12 @@ protocols:
         when: {settings: {configured_store: [consul]}}
         warning: Patroni on Consul is not simulated, so your settings ran on another DCS. Failover times, outages and
           the writes lost in a partition may differ in either direction.
-      - text: So is the Kubernetes API.
+      - text: The Kubernetes API as the DCS is refused in the same way.
         name: other-dcs
         when: {settings: {configured_store: [kubernetes]}}
         warning: Patroni on the Kubernetes API is not simulated, so your settings ran on another DCS. Failover times,
           outages and the writes lost in a partition may differ in either direction.
-      - text: So are Patroni's own Raft and Exhibitor.
+      - text: Patroni's own Raft and Exhibitor are refused in the same way.
         name: other-dcs
         when: {settings: {configured_store: [raft, exhibitor]}}
         warning: Patroni on its own Raft or on Exhibitor is not simulated, so your settings ran on another DCS.

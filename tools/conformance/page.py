@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator
 
-from sim.accuracy import general, of_protocols
+from sim.accuracy import Deviation, general, of_protocols
 from tests.support.paths import ROOT
 from tools.conformance.build import release
 from tools.conformance.combinations import LIBRARIES
@@ -19,21 +20,42 @@ def _code(names: tuple[str, ...]) -> str:
     return ", ".join(f"`{name}`" for name in names)
 
 
+def _item(deviation: Deviation) -> str:
+    """Return a deviation. Its warning would repeat it, so that is left to the run and to `leadersim show`."""
+    if deviation.warning:
+        return f"- {deviation.text} *(warning)*"
+    return f"- {deviation.text}"
+
+
 def models() -> Iterator[str]:
-    """Yield the lines about each protocol and its presets."""
-    yield "### All protocols\n"
-    yield from (f"- {deviation}" for deviation in general())
-    yield ""
-    for each in {accuracy.names: accuracy for accuracy in of_protocols().values()}.values():
+    """Yield the lines about each protocol and its presets. A deviation that several have is listed once."""
+    entries = {accuracy.names: accuracy for accuracy in of_protocols().values()}.values()
+    owners: dict[str, list[tuple[str, ...]]] = defaultdict(list)
+    for each in entries:
+        for deviation in each.deviations:
+            owners[_item(deviation)].append(each.names)
+    for each in entries:
         yield f"### {', '.join(each.names)}\n\n**Compared with {each.evidence}.** {each.agreement}\n"
         if each.presets:
             yield from ("| preset | compared with | agreement |", "|---|---|---|")
             for preset in {preset.names: preset for preset in each.presets.values()}.values():
                 yield f"| {_code(preset.names)} | {preset.evidence} | {preset.agreement} |"
             yield ""
+        own = [item for item in map(_item, each.deviations) if len(owners[item]) == 1]
         yield "Known deviations:\n"
-        yield from (f"- {deviation}" for deviation in each.deviations)
+        yield from own
+        if len(own) < len(each.deviations):
+            yield "- Those that it [shares with other models](#shared-deviations)."
         yield ""
+    yield "### Shared deviations\n\nAll protocols:\n"
+    yield from map(_item, general())
+    shared: dict[str, list[str]] = defaultdict(list)
+    for item, groups in owners.items():
+        if len(groups) > 1:
+            shared[", ".join(map(_code, groups))].append(item)
+    for names, items in shared.items():
+        yield from (f"\n{names}:\n", *items)
+    yield ""
 
 
 def known() -> Iterator[str]:
