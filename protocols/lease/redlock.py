@@ -3,7 +3,7 @@
 Source: Redis documentation, "Distributed Locks with Redis", "The Redlock Algorithm", steps 1 to 5. A lock's
 random value identifies its holder but is unordered. A resource therefore cannot fence by comparing tokens
 (Kleppmann, "How to do distributed locking", 2016), only by compare-and-set (Sanfilippo, "Is Redlock safe?",
-2016; README.md).
+2016; `sim/workloads/fencing.py`).
 """
 
 from __future__ import annotations
