@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
-import leadersim
 from tools.pictures import comparison, fencing
 from tools.pictures.svg import FOLDER
 
@@ -13,13 +14,14 @@ def test_the_animation_is_current() -> None:
     assert (FOLDER / "fencing.svg").read_text("utf-8") == fencing.draw()
 
 
-def test_what_the_comparison_calls_defaults_are_the_defaults() -> None:
-    for _, _, protocol in comparison.GROUPS["With leadersim's defaults"]:
-        drawn, default = (
-            leadersim.from_dict({"schema": 2, "duration": "1s", "protocol": block}).protocol.parameters
-            for block in (protocol, protocol["name"])
-        )
-        assert drawn == default
+def test_the_comparison_has_the_medians_that_its_command_prints() -> None:
+    """The README's screen is itself checked, by tests/golden/test_documents.py."""
+    readme, chart = (path.read_text("utf-8") for path in (comparison.README, FOLDER / "comparison.svg"))
+    printed = re.findall(r"^  (\w+ \d+s) +([\d.]+ s) ", readme, re.MULTILINE)
+    drawn = re.findall(r">(\w+ \d+s)</text>.*?>([\d.]+ s)</text>", chart, re.DOTALL)
+
+    assert len(printed) == readme.count("--protocol")
+    assert drawn == printed
 
 
 @pytest.mark.soak

@@ -9,6 +9,8 @@ from statistics import median, median_low
 
 import yaml
 
+import leadersim
+from protocols.api import MS, SECOND
 from sim.accuracy import of_protocols
 from tests.support.paths import ROOT
 from tests.support.scenarios import scenario_file
@@ -99,14 +101,33 @@ def test_readme_quotes_the_largest_difference_of_the_held_out_trials() -> None:
         assert claim in prose(README)
 
 
-def test_readme_quotes_bugs_that_are_reproduced() -> None:
-    """Each has the library, the affected release and the title of a row of the full table."""
-    rows = table(ROOT / "docs" / "upstream-bugs.md", "| library | bug |")
-    bugs = [f"**{row[0]} {row[2]}**: {row[1][1:].partition(']')[0]}." for row in rows]
+def test_readme_quotes_bugs_that_were_found() -> None:
+    """Each has the release and the title of a row of the full table, and none is a mere reproduction."""
+    page = ROOT / "docs" / "upstream-bugs.md"
+    rows = list(table(page, "| release | bug |"))
+    found = {(release, link[1:].partition("]")[0]) for release, link, _ in rows}
+    quoted = re.findall(r"^- \*\*(.+)\*\*: (.+)\.$", README.read_text("utf-8"), re.MULTILINE)
 
-    assert len(bugs) == 9
-    assert "nine known bugs" in prose(README)
-    assert sum(bug in prose(README) for bug in bugs) == 3
+    assert quoted
+    assert set(quoted) <= found
+    assert [release.split()[0] for release, _, report in rows if report.startswith("[")] == ["kazoo"]
+    assert len(found) == len(list(table(page, "| library | bug |"))) == 9
+    for claim in ("found [nine bugs]", "One, in kazoo,", "reproduces nine known bugs"):
+        assert claim in prose(README)
+
+
+def test_readme_quotes_the_default_timeouts() -> None:
+    raft, lease, zookeeper = (
+        leadersim.from_dict({"schema": 2, "duration": "1s", "protocol": name}).protocol.parameters
+        for name in ("raft", "database-row", "zookeeper-election")
+    )
+    low, high = raft.election_timeout
+
+    assert [row[-1] for row in table(README, "| | it needs |")] == [
+        f"{low // MS} to {high // MS} ms",
+        f"{lease.ttl // SECOND} s",
+        f"{zookeeper.session_timeout // SECOND} s",
+    ]
 
 
 def test_only_what_was_measured_is_said_to_be_compared_with_real_processes() -> None:
