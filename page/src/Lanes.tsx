@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { type Drawing, type Excerpt, type Part, counted, excerptHue, formatInstant, formatPeriod, hue, onHue } from './drawing';
-import { type Band, type Layout, type Row, clockTicks, fitting, layout, shortened, textWidth, ticks, useWidth } from './layout';
+import { type Band, type Layout, type Row, type VictimLane, clockTicks, fitting, layout, shortened, textWidth, ticks, useWidth } from './layout';
 
 interface Props {
   drawing: Drawing;
@@ -21,6 +21,7 @@ export function Lanes({ drawing, fenced, open, onOpen, overlay, onBackground }: 
   // Memoised, so that dragging a fault redraws only the overlay.
   const run = useMemo(() => g && <g aria-hidden="true">
     <Patterns />
+    {g.victims.map(({ y, height, harms }) => harms.length > 0 && <rect key={y} class="harmed" x={g.left} width={g.x(g.end) - g.left} y={y} height={height} />)}
     <Axis g={g} />
     <Captions g={g} />
     <Annotations g={g} drawing={drawing} />
@@ -28,10 +29,11 @@ export function Lanes({ drawing, fenced, open, onOpen, overlay, onBackground }: 
     <OldLeaderWrites g={g} drawing={drawing} />
     {g.rows.map((row, lane) => (row.kind === 'store' ? <Store key="store" g={g} row={row} drawing={drawing} fenced={fenced} />
       : <Lane key={row.name} g={g} row={row} drawing={drawing} parts={drawing.parts.filter((part) => part[0] === lane)} />))}
+    {g.victims.map((lane) => <Victim key={lane.y} g={g} lane={lane} drawing={drawing} />)}
   </g>, [g, fenced, open]);
   const zoomButtons = useMemo(() => g && onOpen && nonOverlapping(g, drawing.excerpts).map((excerpt) =>
     <ZoomButton key={excerpt.join()} g={g} excerpt={excerpt} drawing={drawing} onOpen={onOpen} />), [g]);
-  const table = useMemo(() => <ScreenReaderTable drawing={drawing} />, [drawing]);
+  const table = useMemo(() => <ScreenReaderTable drawing={drawing} victims={g?.victims ?? []} />, [drawing, g]);
   return (
     <div class="lanes" ref={ref}>
       {g && (
@@ -114,7 +116,7 @@ function Captions({ g }: { g: Layout }) {
   })}</>;
 }
 
-/** The outages above the lanes, and a row for each kind of harm below them. */
+/** The outages above the lanes, and split brain below them. */
 function Annotations({ g, drawing }: { g: Layout; drawing: Drawing }) {
   const outages = drawing.outages.map(([from, to, what, downtime, remarks]) => {
     if (!downtime) return { from, to, labels: [what] };
@@ -122,16 +124,17 @@ function Annotations({ g, drawing }: { g: Layout; drawing: Drawing }) {
     const labels = remarks ? [`downtime ${downtime}, ${remarks}`, named, downtime] : [named, downtime];
     return { from, to, labels };
   });
+  const splitBrain = drawing.split_brain.map(([from, to, lasted]) => ({ from, to, labels: [`split brain ${lasted}`, 'split brain'] }));
   return <>
     <Bands g={g} kind="none" y={g.top - 24} bands={outages} />
-    {g.harms.map((harm) => <Bands key={harm.y} g={g} {...harm} />)}
+    <Bands g={g} kind="split-brain" y={g.splitBrainY} bands={splitBrain} />
   </>;
 }
 
 /** The width in pixels below which a band would be overlooked. */
 const VISIBLE = 5;
 
-/** One row of bands. Those of a harm reach up into the lanes. */
+/** One row of bands. Those of split brain reach up into the lanes. */
 function Bands({ g, kind, y, bands }: { g: Layout; kind: string; y: number; bands: Band[] }) {
   const boxes = bands.map(({ from, to }) => {
     const x = Math.min(g.x(from), g.width - VISIBLE);
@@ -179,7 +182,7 @@ function placeLabels(bands: Band[], boxes: Box[], width: number): (Label | undef
   return labels;
 }
 
-function Name({ g, row }: { g: Layout; row: Row }) {
+function Name({ g, row }: { g: Layout; row: Pick<Row, 'name' | 'y' | 'mid'> }) {
   if (g.namesAbove) return <text class="name" x={g.left} y={row.y - 2}>{row.name}</text>;
   return <text class="name" x={g.left - 9} y={row.mid + 4} text-anchor="end">{row.name}</text>;
 }
@@ -225,24 +228,24 @@ export function Segment({ x, to, y, part, thick }: { x: number; to: number; y: n
   );
 }
 
-/** Writes by deposed leaders, as lines to the store. Writes rejected by fencing stop short of it. */
+/** Writes by deposed leaders, as lines to the store or the subscriber. Writes rejected by fencing stop short of it. */
 function OldLeaderWrites({ g, drawing }: { g: Layout; drawing: Drawing }) {
-  const store = g.rows.at(-1)!;
-  if (store.kind !== 'store') return null;
-  const paths = (writes: Drawing['stale'], to: number) =>
-    [...new Set(writes.map(([lane, at]) => `M${g.x(at).toFixed(0)} ${g.rows[lane].mid + 9}V${to}`))].join('');
+  const paths = (writes: Drawing['stale'], beyond: number) => [...new Set(writes.map(([lane, at, target]) => {
+    const to = g.victims.find(({ members }) => members.includes(target));
+    return to ? `M${g.x(at).toFixed(0)} ${g.rows[lane].mid + 9}V${to.mid + beyond}` : '';
+  }))].join('');
   // Lower the opacity if there are many, so that the lanes stay readable.
   const weight = (writes: Drawing['stale']) => Math.max(0.25, 1 - writes.length / 50);
   return <>
-    <path class="write-path" d={paths(drawing.stale, store.mid + 7)} opacity={weight(drawing.stale)} />
-    <path class="write-path" d={paths(drawing.refused, store.mid - 11)} opacity={weight(drawing.refused)} />
+    <path class="write-path" d={paths(drawing.stale, 0)} opacity={weight(drawing.stale)} />
+    <path class="write-path" d={paths(drawing.refused, -11)} opacity={weight(drawing.refused)} />
   </>;
 }
 
 /** The store has the colour of its newest writer. Stale writes are red marks. */
 function Store({ g, row, drawing, fenced }: { g: Layout; row: Row; drawing: Drawing; fenced?: boolean }) {
   const top = row.mid - 7;
-  const staleMarks = [...new Set(drawing.stale.map(([, at]) => `M${g.x(at).toFixed(0)} ${top}v14`))].join('');
+  const stale = drawing.stale.filter(([, , target]) => target === drawing.resources[0]).map(([, at]) => at);
   return (
     <g class="store">
       <Name g={g} row={row} />
@@ -254,8 +257,42 @@ function Store({ g, row, drawing, fenced }: { g: Layout; row: Row; drawing: Draw
           {label && <text class="token" x={x + 6} y={row.mid + 4} style={{ fill: onHue(leadership) }}>{label}</text>}
         </g>;
       })}
-      <path class="stale-write" d={staleMarks} />
+      <path class="stale-write" d={marks(g, stale, row.mid)} />
       {fenced && <path class="fence" d={`M${g.left} ${top - 4}H${g.x(drawing.end)}`} />}
+    </g>
+  );
+}
+
+/** Return a path with a short upright line at each time. */
+const marks = (g: Layout, times: number[], mid: number) => [...new Set(times.map((at) => `M${g.x(at).toFixed(0)} ${mid - 7}v14`))].join('');
+
+/** The lane of whoever was harmed, with a red mark for each occurrence. The store has drawn its own name and bar. */
+function Victim({ g, lane, drawing }: { g: Layout; lane: VictimLane; drawing: Drawing }) {
+  const { name, members, mid, cuts, harms } = lane;
+  // The line of a stale write passes the lanes of other clients, so a dot shows where it ends.
+  const received = drawing.stale.filter(([, , target]) => members.includes(target) && drawing.clients.includes(target));
+  return (
+    <g class="victim">
+      {name && members[0] !== drawing.resources[0] && <><Name g={g} row={lane} /><line x1={g.left} x2={g.x(g.end)} y1={mid} y2={mid} /></>}
+      {cuts.map(({ from, to, labels }) => {
+        const x = g.x(from), w = Math.max(VISIBLE, g.x(to) - x), label = fitting(labels, w - 10);
+        return (
+          <g class="cut" key={from}>
+            <title>{`${name}: ${labels[0]} ${formatPeriod(from, to, g.timeOfDay)}`}</title>
+            <rect x={x} width={w} y={lane.y + 1} height={mid + 9 - lane.y} rx={Math.min(6, w / 2)} />
+            {label && <text x={x + 6} y={lane.y + 13}>{label}</text>}
+          </g>
+        );
+      })}
+      <path class="received" d={[...new Set(received.map(([, at]) => `M${g.x(at).toFixed(0)} ${mid}h0`))].join('')} />
+      {harms.map(({ what, times, mid, label }) => (
+        <g class="harm" key={what}>
+          <title>{`${name && `${name}: `}${what} ${formatPeriod(times[0], times.at(-1)!, g.timeOfDay)}`}</title>
+          <path d={marks(g, times, mid)} />
+          <rect x={label.x - 3} width={textWidth(what) + 6} y={label.mid - 7} height="14" rx="3" />
+          <text x={label.x} y={label.mid + 4}>{what}</text>
+        </g>
+      ))}
     </g>
   );
 }
@@ -310,14 +347,14 @@ function describe(drawing: Drawing, part: Part): string {
 }
 
 /** The same information as a table, for screen readers. */
-function ScreenReaderTable({ drawing }: { drawing: Drawing }) {
+function ScreenReaderTable({ drawing, victims }: { drawing: Drawing; victims: VictimLane[] }) {
   const { nodes, stale, refused } = drawing;
   const span = (from: number, to: number) => formatPeriod(from, to, drawing.time_of_day);
   const writes = (list: Drawing['stale'], what: string) => (list.length ? [`${counted(list.length, what)} ${span(list[0][1], list.at(-1)![1])}`] : []);
   const all = [
     ...drawing.outages.map(([from, to, what, downtime, remarks]) => [`${what} ${span(from, to)}`, downtime && `downtime ${downtime}`, remarks].filter(Boolean).join(', ')),
     ...drawing.split_brain.map(([from, to]) => `split brain ${span(from, to)}`),
-    ...drawing.anomalies.map(([when, what]) => `${what} ${span(when, when)}`), ...writes(stale, 'stale write'), ...writes(refused, 'refused write'),
+    ...writes(stale, 'stale write'), ...writes(refused, 'refused write'),
     ...drawing.faults.filter(([, , description]) => description).map(([, , description, , from, to]) => `${description} ${span(from, to)}`),
   ];
   return (
@@ -326,6 +363,10 @@ function ScreenReaderTable({ drawing }: { drawing: Drawing }) {
       <tbody>
         <tr><th scope="row">cluster</th><td>{all.join('; ') || 'one leader'}</td></tr>
         {nodes.map((name, lane) => <tr key={name}><th scope="row">{name}</th><td>{drawing.parts.filter((part) => part[0] === lane).map((part) => describe(drawing, part)).join('; ')}</td></tr>)}
+        {victims.map(({ name, cuts, harms }) => {
+          const events = [...cuts.map(({ from, to, labels }) => `${labels[0]} ${span(from, to)}`), ...harms.map(({ what, times }) => `${what} ${span(times[0], times.at(-1)!)}`)];
+          return events.length > 0 && <tr><th scope="row">{name || 'cluster'}</th><td>{events.join('; ')}</td></tr>;
+        })}
       </tbody>
     </table></div>
   );

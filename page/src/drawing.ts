@@ -41,6 +41,9 @@ export interface Drawing {
   nodes: string[];
   contenders: number;
   resources: string[];
+  clients: string[];
+  /** Each change of the nodes that a client is cut off from. Only the clients that a fault names are listed. */
+  client_cuts: [client: string, from: number, peers: string[]][];
   leaderships: Leadership[];
   /** The fencing token of each leadership. It is empty unless the store checks them. */
   tokens: string[];
@@ -53,9 +56,11 @@ export interface Drawing {
   /** Durations are text, so that they equal the summary's. A run that never had a leader has none. */
   outages: [from: number, to: number, what: string, downtime: string, remarks: string][];
   split_brain: [from: number, to: number, length: string][];
-  stale: [lane: number, at: number][];
-  refused: [lane: number, at: number][];
-  anomalies: [at: number, what: string][];
+  /** The target of a write is a store, a server or a subscriber. */
+  stale: [lane: number, at: number, target: string][];
+  refused: [lane: number, at: number, target: string][];
+  /** Each occurrence of a harm. `victim` is the name of a client, store or server, or ''. */
+  anomalies: [at: number, what: string, victim: string][];
   excerpts: Excerpt[];
 }
 

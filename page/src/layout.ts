@@ -7,11 +7,16 @@ export interface Row { name: string; kind: 'node' | 'server' | 'store'; y: numbe
 export interface Caption { description: string; y: number; occurrences: Fault[] }
 /** A period with its labels, the most complete first. */
 export interface Band { from: number; to: number; labels: string[] }
-/** A row below the lanes for one kind of harm. Below them, it does not move the lanes when it comes and goes in `play`. */
-export interface HarmRow { kind: 'split-brain' | 'anomaly'; y: number; bands: Band[] }
+/** A row for one kind of harm, with the time of each occurrence. */
+export interface HarmRow { what: string; times: number[]; mid: number; label: { x: number; mid: number } }
+/**
+ * The lane of whoever was harmed, or of a client that a fault names. That of the store begins with its row in `rows`,
+ * and harm without a victim has a lane without a name. These lanes come last, so that the others stay in place in `play`.
+ */
+export interface VictimLane { name: string; members: string[]; y: number; height: number; mid: number; harms: HarmRow[]; cuts: Band[] }
 export interface Layout {
   end: number; width: number; height: number; left: number; top: number; bottom: number; rows: Row[]; narrow: boolean;
-  harms: HarmRow[]; captions: Caption[]; timeOfDay: number | null;
+  victims: VictimLane[]; splitBrainY: number; captions: Caption[]; timeOfDay: number | null;
   /** Whether the names stand above their lanes, because they are too long to stand beside them. */
   namesAbove: boolean;
   x(us: number): number;
@@ -20,7 +25,8 @@ export interface Layout {
   lane(y: number): number;
 }
 
-const HEIGHT = { node: 48, server: 18, store: 30, name: 16, harm: 21, caption: 26 };
+const HEIGHT = { node: 48, server: 18, store: 30, name: 16, harm: 21, label: 14, caption: 26 };
+const MANY_CLIENTS = 7; // this many clients share one lane
 const MANY_NODES = 9; // with this many contenders, lanes are low and faults have no labels
 
 const ruler = document.createElement('canvas').getContext('2d')!;
@@ -49,22 +55,50 @@ export function margin(names: string[], width: number): { left: number; namesAbo
   return { left: Math.max(width < 560 ? 30 : 52, Math.ceil(needed)), namesAbove: false };
 }
 
-function harmsOf({ split_brain, stale, anomalies }: Drawing): Omit<HarmRow, 'y'>[] {
-  const harms: Omit<HarmRow, 'y'>[] = [];
-  if (split_brain.length) {
-    harms.push({ kind: 'split-brain', bands: split_brain.map(([from, to, lasted]) => ({ from, to, labels: [`split brain ${lasted}`, 'split brain'] })) });
+type Victim = Pick<VictimLane, 'name' | 'members'>;
+
+/** Return who gets a `VictimLane`, in order. The first is the store, if there is one. */
+function victimsOf({ resources, clients, client_cuts, stale, refused, anomalies }: Drawing): Victim[] {
+  const affected = new Set([...client_cuts.map(([client]) => client), ...[...stale, ...refused, ...anomalies].map(([, , name]) => name)]);
+  // Unlike a name that the user chose, a default one does not say what the lane is.
+  const alone = (name: string) => ({ name: name.replace(/^r1$/, 'store $&').replace(/^c\d+$/, 'client $&'), members: [name] });
+  const shown = clients.filter((name) => affected.has(name));
+  const others = [...affected].filter((name) => !clients.includes(name) && name !== resources[0]);
+  return [
+    ...resources.slice(0, 1).map(alone),
+    ...(shown.length < MANY_CLIENTS ? shown.map(alone) : [{ name: `${shown.length} clients`, members: shown }]),
+    ...others.sort((a, b) => Number(!a) - Number(!b)).map(alone),
+  ];
+}
+
+/** Return the times of each kind of harm to a victim. The stale writes to a client are shown only as lines. */
+function harmsOf({ stale, anomalies, clients }: Drawing, { members }: Victim): Map<string, number[]> {
+  const writes = stale.filter(([, , target]) => !clients.includes(target)).map(([, at, target]) => [at, 'stale writes', target] as const);
+  const harms = new Map<string, number[]>();
+  for (const [at, what, victim] of [...writes, ...anomalies]) {
+    if (!members.includes(victim)) continue;
+    if (!harms.has(what)) harms.set(what, []);
+    harms.get(what)!.push(at);
   }
-  // Only the first occurrence of these is marked, since there may be good times between it and the last.
-  if (stale.length) anomalies = [[stale[0][1], 'stale writes'], ...anomalies];
-  for (const [at, what] of anomalies) harms.push({ kind: 'anomaly', bands: [{ from: at, to: at, labels: [what] }] });
+  for (const times of harms.values()) times.sort((a, b) => a - b);
   return harms;
+}
+
+/** Return the periods in which a client was cut off from some nodes. A lane that clients share shows none. */
+function cutsOf({ client_cuts, end }: Drawing, { members }: Victim): Band[] {
+  const changes = client_cuts.filter(([client]) => members.length === 1 && client === members[0]);
+  return changes.flatMap(([, from, peers], i) => {
+    const to = changes[i + 1]?.[1] ?? end;
+    return peers.length && to > from ? [{ from, to, labels: [`cut off from ${peers.join(', ')}`, 'cut off'] }] : [];
+  });
 }
 
 export function layout(drawing: Drawing, width: number): Layout {
   const narrow = width < 560, right = narrow ? 4 : 12, top = 32;
-  // Unlike a name that the user chose, the default one does not say what the lane is.
-  const names = [...drawing.nodes, ...drawing.resources.slice(0, 1).map((name) => (name === 'r1' ? 'store r1' : name))];
-  const { left, namesAbove } = margin(names, width);
+  const affected = victimsOf(drawing), hasStore = drawing.resources.length > 0;
+  const names = hasStore ? [...drawing.nodes, affected[0].name] : drawing.nodes;
+  const { left, namesAbove } = margin([...names, ...affected.map(({ name }) => name)], width);
+  const scale = (width - left - right) / drawing.end, x = (us: number) => left + us * scale;
   const rows: Row[] = [];
   let y = top;
   names.forEach((name, i) => {
@@ -75,8 +109,27 @@ export function layout(drawing: Drawing, width: number): Layout {
     rows.push({ name, kind, y, height, mid: y + (height === HEIGHT.node ? 30 : height / 2) });
     y += height;
   });
-  const harms = harmsOf(drawing).map((harm, i) => ({ ...harm, y: y + 2 + i * HEIGHT.harm }));
-  y += harms.length * HEIGHT.harm;
+  /** Add a row. Its label stands after the marks or before them, or on a line of its own if it has room on neither side. */
+  const harmRow = (what: string, times: number[]): HarmRow => {
+    const w = textWidth(what), mid = y + HEIGHT.harm / 2, first = x(times[0]);
+    const beside = [x(times.at(-1)!) + 7, first - 7 - w].find((from) => from >= left && from + w <= width - right);
+    y += HEIGHT.harm;
+    if (beside !== undefined) return { what, times, mid, label: { x: beside, mid } };
+    y += HEIGHT.label;
+    return { what, times, mid, label: { x: Math.max(0, Math.min(first, width - right - w)), mid: mid + HEIGHT.label + 1 } };
+  };
+  const victims = affected.map((victim, i): VictimLane => {
+    const store = hasStore && i === 0 ? rows.at(-1) : undefined, cuts = cutsOf(drawing, victim);
+    if (!store) y += 3 + (namesAbove && victim.name ? HEIGHT.name : 0);
+    const laneTop = store?.y ?? y;
+    if (cuts.length) y += HEIGHT.label;
+    const mid = store?.mid ?? y + HEIGHT.harm / 2;
+    const harms = [...harmsOf(drawing, victim)].map(([what, times]) => harmRow(what, times));
+    if (!store && !harms.length) y += HEIGHT.harm;
+    return { ...victim, y: laneTop, height: y - laneTop, mid, harms, cuts };
+  });
+  const splitBrainY = y + 4;
+  if (drawing.split_brain.length) y += HEIGHT.harm + 2;
   const captions = new Map<number, Caption>();
   for (const fault of drawing.faults) {
     const [number, , description] = fault;
@@ -86,12 +139,11 @@ export function layout(drawing: Drawing, width: number): Layout {
     }
     captions.get(number)?.occurrences.push(fault);
   }
-  const scale = (width - left - right) / drawing.end;
   return {
     end: drawing.end, width, left, top, rows, narrow, bottom: y, height: y + 24,
-    harms, captions: [...captions.values()], timeOfDay: drawing.time_of_day, namesAbove,
-    x: (us) => left + us * scale,
-    at: (x) => (x - left) / scale,
+    victims, splitBrainY, captions: [...captions.values()], timeOfDay: drawing.time_of_day, namesAbove,
+    x,
+    at: (px) => (px - left) / scale,
     lane: (py) => rows.findIndex((row) => row.kind === 'node' && py >= row.y && py < row.y + row.height),
   };
 }

@@ -230,9 +230,11 @@ def _tuples(hint: Any, value: Any) -> Any:
         inner: Sequence[Any] = get_args(hint)
         if not isinstance(value, list):
             raise TypeError(f"found {type(value).__name__} instead of a list")
-        if inner[-1] is not ... and len(value) != len(inner):
+        if inner[-1] is ...:
+            return tuple(_tuples(inner[0], item) for item in value)
+        if len(value) != len(inner):
             raise TypeError(f"found a list of {len(value)} items instead of {len(inner)}")
-        return tuple(_tuples(inner[0], item) for item in value)
-    if hint is str and type(value) is not str:
-        raise TypeError(f"found {type(value).__name__} in a list of strings")
+        return tuple(map(_tuples, inner, value))
+    if hint in (str, int) and type(value) is not hint:
+        raise TypeError(f"found {type(value).__name__} in a list, instead of {hint.__name__}")
     return value

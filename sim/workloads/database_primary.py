@@ -266,7 +266,7 @@ class UpdateChecker(AnomalyChecker):
         if update in self._overwritten and update in self._acknowledged:
             node, term = self._overwritten[update]
             detail = f"update {update[1]} of {update[0]} was acknowledged"
-            self.count("updates_lost", RESOURCE, node, term, detail)
+            self.count("updates_lost", RESOURCE, node, term, detail, victims=((update[0], self.world.now),))
 
 
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:

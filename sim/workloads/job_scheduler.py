@@ -185,7 +185,8 @@ class ScheduleChecker(AnomalyChecker):
         last = due_ns // self._parameters.interval
         for job in range(self._first_job, last + 1):
             if job not in self._ran:
-                self.count("jobs_missed", RESOURCE, "", -1, f"job {job} never ran")
+                since_ns = job * self._parameters.interval
+                self.count("jobs_missed", RESOURCE, "", -1, f"job {job} never ran", since_ns=since_ns)
             if job % self.world.kernel.check_every == 0:
                 self.world.kernel.check_limits()
 

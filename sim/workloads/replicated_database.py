@@ -29,7 +29,7 @@ MISSED_CHECKS = 3
 class _Confirmation(NamedTuple):
     term: int
     at_ns: int
-    node: NodeId
+    client: NodeId
     positions: list[Position]  # one for each time that a retried write was executed
 
 
@@ -47,7 +47,7 @@ class LostWrites(AnomalyChecker):
 
     def confirmed(self, client: NodeId, serial: int, node: NodeId, term: int) -> None:
         """Record that a client has received the confirmation of a write."""
-        confirmation = _Confirmation(term, self.world.now, node, self._positions[client, serial])
+        confirmation = _Confirmation(term, self.world.now, client, self._positions[client, serial])
         self._confirmations[node].append(confirmation)
 
     def close(self) -> None:
@@ -61,9 +61,10 @@ class LostWrites(AnomalyChecker):
         for node, confirmations in self._confirmations.items():
             for term, group in groupby(confirmations, term_if_lost):
                 if term is not None:
-                    times = [write.at_ns for write in group]
+                    victims = tuple((write.client, write.at_ns) for write in group)
+                    times = [at_ns for _, at_ns in victims]
                     detail = f"confirmed until {times[-1] / SECOND:.1f} s"
-                    self.count("updates_lost", node, node, term, detail, len(times), times[0])
+                    self.count("updates_lost", node, node, term, detail, len(times), times[0], victims)
                     self.measure("lost_write_period", times[-1] - times[0])
                     self.world.tally.lost_later += sum(at_ns > self.world.tally.until_ns for at_ns in times)
 

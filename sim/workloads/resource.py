@@ -163,12 +163,15 @@ class AnomalyChecker:
         detail: str,
         amount: int = 1,
         since_ns: int = -1,
+        victims: tuple[tuple[NodeId, int], ...] = (),
     ) -> None:
         """Record `amount` occurrences of an anomaly that `node` caused in `term`; see `AnomalyDetected`."""
         self._counts[anomaly] += amount
         now = self.world.now
         self.world.trace.add_event(
-            AnomalyDetected(now, anomaly, resource, node, term, amount, detail, since_ns, self.made_at)
+            AnomalyDetected(
+                now, anomaly, resource, node, term, amount, detail, since_ns, self.made_at, victims
+            )
         )
 
     def measure(self, name: str, duration_ns: int) -> None:

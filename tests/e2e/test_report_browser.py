@@ -162,4 +162,4 @@ def test_labels_do_not_collide_and_a_short_split_brain_is_seen(
         )
     assert split_brain.locator(".cap").bounding_box()["width"] >= 4
     assert split_brain.locator("text").text_content() == "split brain 10.0 s"
-    assert opened.page.locator(".band.anomaly text").count() == 2
+    assert opened.page.locator(".harm text").count() == 2

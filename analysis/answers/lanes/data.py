@@ -10,11 +10,13 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from operator import attrgetter
 from typing import Any, Literal
 
 from analysis.answers.downtime import downtime_of, remarks_on
 from analysis.answers.finding import CODE_OF_ANOMALY, Finding
 from analysis.formatting import format_duration
+from analysis.grouping import group_by
 from analysis.measures.facts import Facts
 from analysis.measures.leaderships import Leadership, leaderships
 from analysis.measures.metrics import Metrics
@@ -27,6 +29,7 @@ from sim.trace.records import (
     LeaderKnown,
     Led,
     LinksCut,
+    LinksHealed,
     Record,
     Served,
     Violated,
@@ -119,17 +122,21 @@ def _split(part: LaneSegment, heard: Sequence[tuple[int, int]]) -> Iterator[Lane
 def roles(records: Sequence[Record]) -> list[str]:
     """Return the entries of a legend that say what the nodes are, such as "contenders: n1..n3"."""
     start = started(records)
-    # Clients have no lanes, but faults may name them.
-    targeted = {node for span in fault_spans(records) for node in span.start.targets}
     by_role = {
         "contenders": start.contenders,
         "coordination servers": [
             node for node in start.servers if node not in start.contenders + start.resources
         ],
         "store": start.resources,
-        "clients": [node for node in start.clients if node in targeted],
+        "clients": _named_clients(records),
     }
     return [f"{role}: {_abridged(nodes)}" for role, nodes in by_role.items() if nodes]
+
+
+def _named_clients(records: Sequence[Record]) -> list[str]:
+    """Return the clients that a fault names."""
+    targeted = {node for span in fault_spans(records) for node in span.start.targets}
+    return [node for node in started(records).clients if node in targeted]
 
 
 def _abridged(nodes: Sequence[str]) -> str:
@@ -211,6 +218,19 @@ def strikes(records: Sequence[Record]) -> list[Strike]:
     return occurrences
 
 
+def _client_cuts(records: Sequence[Record], peers: Sequence[str]) -> Iterator[tuple[str, int, list[str]]]:
+    """Yield (client, time in µs, the peers that it is now cut off from) for the clients that faults name."""
+    clients = _named_clients(records)
+    cut: set[tuple[str, str]] = set()
+    for record in records:
+        if isinstance(record, LinksCut | LinksHealed):
+            cut ^= set(record.links)  # both records list only the links that have changed
+            for client in clients:
+                if any(client in link for link in record.links):
+                    lost = [peer for peer in peers if (client, peer) in cut or (peer, client) in cut]
+                    yield client, _us(record.at_ns), lost
+
+
 # The viewer's input ------------------------------------------------------------------------------
 
 
@@ -229,6 +249,8 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
         "nodes": nodes,
         "contenders": len(start.contenders),
         "resources": list(start.resources),
+        "clients": list(start.clients),
+        "client_cuts": list(_client_cuts(records, [*nodes, *start.resources])),
         "leaderships": [
             [lane[node], *_span([item for item in led if (item.node, item.term) == (node, term)])]
             for node, term in places
@@ -251,9 +273,9 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
         "roles": roles(records),
         "outages": [[*_times(band), band.what, band.downtime, band.remarks] for band in outages(facts)],
         "split_brain": [[*_times(each), format_duration(each.duration_ns)] for each in facts.split_brain],
-        "stale": [[lane[r.node], _us(r.at_ns)] for r in judged if r.is_stale],
-        "refused": [[lane[r.node], _us(r.at_ns)] for r in judged if not r.accepted],
-        "anomalies": [[_us(mark.at_ns), mark.title] for mark in first_anomalies(records)],
+        "stale": [[lane[r.node], _us(r.at_ns), r.resource] for r in judged if r.is_stale],
+        "refused": [[lane[r.node], _us(r.at_ns), r.resource] for r in judged if not r.accepted],
+        "anomalies": [[_us(mark.at_ns), mark.title, mark.victim] for mark in _anomalies(records)],
         "excerpts": [
             [len(nodes) if title == STALE else lane[node], *map(_us, times), title, places[node, term]]
             for node, term, times, title in _excerpts(facts)
@@ -279,25 +301,36 @@ VISIBLE_IN_LANES = ("convergence", "stale_write", "exclusive_leadership")
 
 @dataclass(frozen=True, slots=True)
 class Mark:
-    """The first occurrence of a harm. `code` is that of its finding, or "" for a violated property."""
+    """An occurrence of a harm.
+
+    Attributes:
+        code: That of its finding, or "" for a violated property.
+        victim: The client, store or server that was harmed, or "" if the trace names none.
+    """
 
     at_ns: int
     code: str
     title: str
+    victim: str = ""
+
+
+def _anomalies(records: Sequence[Record]) -> Iterator[Mark]:
+    """Yield each occurrence of a violation or a serious anomaly that the lanes do not already show."""
+    for record in records:
+        if type(record) is Violated and record.property not in VISIBLE_IN_LANES:
+            yield Mark(record.at_ns, "", record.property.replace("_", " "))
+        elif type(record) is AnomalyDetected and record.anomaly in CODE_OF_ANOMALY:
+            finding = Finding(CODE_OF_ANOMALY[record.anomaly])
+            if finding.is_serious and finding.code != "stale-write":
+                since_ns = record.since_ns if record.since_ns >= 0 else record.at_ns
+                for victim, at_ns in record.victims or [(record.resource, since_ns)]:
+                    yield Mark(at_ns, finding.code, finding.title, victim)
 
 
 def first_anomalies(records: Sequence[Record]) -> list[Mark]:
     """Return the first occurrence of each violation or serious anomaly that the lanes do not already show."""
-    marks: dict[str, Mark] = {}
-    for record in records:
-        if type(record) is Violated and record.property not in VISIBLE_IN_LANES:
-            marks.setdefault(record.property, Mark(record.at_ns, "", record.property.replace("_", " ")))
-        elif type(record) is AnomalyDetected and record.anomaly in CODE_OF_ANOMALY:
-            finding = Finding(CODE_OF_ANOMALY[record.anomaly])
-            if finding.is_serious and finding.code != "stale-write":
-                at_ns = record.since_ns if record.since_ns >= 0 else record.at_ns
-                marks.setdefault(record.anomaly, Mark(at_ns, finding.code, finding.title))
-    return list(marks.values())
+    by_kind = group_by(_anomalies(records), attrgetter("code", "title"))
+    return [min(marks, key=attrgetter("at_ns")) for marks in by_kind.values()]
 
 
 # Trace excerpts ----------------------------------------------------------------------------------

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import re
+from pathlib import Path
 from typing import Any
 
 import pytest
 
 from analysis.answers.downtime import REASONS
+from analysis.answers.finding import Finding
 from analysis.answers.lanes import drawing, first_anomalies, outages, parts, roles, strikes
 from analysis.answers.lanes.messages import HIDDEN, messages
 from analysis.examples import split_brain, three_elections
 from analysis.measures.timeline import OutageReason
 from leadersim import run
 from protocols.api import MS
+from sim.trace.files import read, write_jsonl
 from sim.trace.records import AnomalyDetected, Message, Saved, Synced, TimerFired
 from tests.support.paths import ROOT
 
@@ -47,7 +50,7 @@ def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:
     found = drawing(split_brain().metrics)
 
     assert found["leaderships"] == [[0, 150_000, 8_010_000], [1, 5_250_000, 10_000_000]]
-    assert found["stale"] == [[0, 7_000_000]]
+    assert found["stale"] == [[0, 7_000_000, "store"]]
     assert [title for *_, title, _ in found["excerpts"]] == [
         "How n1 was elected",
         "How n2 was elected",
@@ -133,6 +136,53 @@ def test_only_serious_anomalies_are_marked_in_red() -> None:
     detected = [AnomalyDetected(MS, name, "r1", "n1", 1, 1, "") for name in anomalies]
 
     assert [mark.code for mark in first_anomalies([start, *detected])] == ["duplicate-job"]
+
+
+def victims(drawn: dict[str, Any], code: str) -> list[tuple[str, int]]:
+    """Return who suffered each occurrence of a harm, and when."""
+    return [(victim, at_us) for at_us, title, victim in drawn["anomalies"] if title == Finding(code).title]
+
+
+def test_each_lost_write_is_marked_at_its_client(tmp_path: Path) -> None:
+    """Only the client beside the old master loses writes, and a saved run still says so."""
+    result = run("sentinel-partition")
+    write_jsonl(tmp_path / "trace.jsonl", result.records)
+    drawn = drawing(result.metrics)
+    lost = victims(drawn, "lost-write")
+
+    assert [victim for victim, _ in lost] == ["c1"] * result.metrics["lost_writes"]
+    assert len({at_us for _, at_us in lost}) == len(lost)
+    assert first_anomalies(read(tmp_path / "trace.jsonl")) == first_anomalies(result.records)
+
+
+def test_an_overwritten_update_harms_its_client_when_the_stale_write_arrives() -> None:
+    drawn = drawing(run("11-database-primary").metrics)
+    stale_us = {at_us for _, at_us, _ in drawn["stale"]}
+
+    assert set(victims(drawn, "lost-write")) == {("c1", at_us) for at_us in stale_us}
+    assert set(victims(drawn, "overwritten-update")) == {("storage", at_us) for at_us in stale_us}
+
+
+def test_a_missed_job_is_marked_when_it_was_due() -> None:
+    """Nobody leads from 2 s on, which the checker finds out only at the end of the run."""
+    jobs = {"name": "job-scheduler", "interval": "500ms"}
+    faults = [{"at": "1.9s", "crash": "all"}]
+    drawn = drawing(run(SHORT | {"duration": "6s", "workload": jobs, "faults": faults}).metrics)
+
+    assert victims(drawn, "missed-job")[:2] == [("r1", 2_000_000), ("r1", 2_500_000)]
+
+
+def test_a_client_that_a_partition_names_is_cut_off_from_the_other_side() -> None:
+    """The partition lasts from 5.5 s to 13.5 s, and leaves the backend alone."""
+    drawn = drawing(run("15-rate-limiter").metrics)
+    leader = drawn["nodes"][drawn["leaderships"][0][0]]
+
+    assert drawn["client_cuts"] == [
+        ("c1", 5_500_000, [node for node in drawn["nodes"] if node != leader]),
+        ("c2", 5_500_000, [leader]),
+        ("c1", 13_500_000, []),
+        ("c2", 13_500_000, []),
+    ]
 
 
 def test_a_deposed_leader_does_not_follow_itself() -> None:
