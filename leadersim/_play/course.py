@@ -1,6 +1,7 @@
 """The lessons of `play`. Each is an example of scenarios/course, and an entry of course.yaml.
 
-A lesson consists of two setups of its example, before and after the student's one action.
+A lesson consists of two setups of its example, before and after the student's one action. The student
+predicts what the action will do, so nothing that the page shows before it may give the answer away.
 """
 
 from __future__ import annotations
@@ -8,12 +9,19 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache
+from importlib.resources import files
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any
 
 import yaml
 
+import leadersim
+import protocols
+import sim
 from sim.scenario.loading import folder
+
+_PACKAGES = {"leadersim": leadersim, "protocols": protocols, "sim": sim}
+"""The packages by their folders in a checkout. The wheel has them in other places."""
 
 
 @dataclass(frozen=True)
@@ -22,13 +30,16 @@ class Lesson:
 
     Attributes:
         part: The heading under which the menu lists the lesson.
-        prompt: What to think about before the action.
+        prompt: The question that the student answers before the action.
+        choices: Two to four short answers, by a key. The wrong ones are common misconceptions.
+        answer: The key of the right one.
         action: The label of the button.
-        notice: What to notice after the action.
+        watch: What to look at while the run is played.
+        notice: Why the answer is right.
+        code: The source files that implement the mechanism. The page can show these and no others.
         before: How the first setup differs from the file. By default, it lacks the file's last fault.
         after: How the setup after the action differs from the file.
         protocols: The title and the `protocol:` block of each tab. The file's own has an empty block.
-        magnify: The messages that the action opens: those of the last "election", or those of a "lease".
         harm: The code of the finding that the lesson is about, which becomes the headline.
         offers_fencing: Whether the page has the switch for fencing tokens.
         rows: For a table that compares the protocols: what each `needs`, and its most important `server`.
@@ -36,12 +47,15 @@ class Lesson:
 
     part: str
     prompt: str
+    choices: dict[str, str]
+    answer: str
     action: str
+    watch: str
     notice: str
+    code: list[str]
     before: dict[str, Any] | None = None
     after: dict[str, Any] = field(default_factory=dict)
     protocols: dict[str, tuple[str, dict[str, Any]]] = field(default_factory=lambda: {"own": ("", {})})
-    magnify: Literal["", "election", "lease"] = ""
     harm: str = ""
     offers_fencing: bool = True
     rows: dict[str, dict[str, Any]] = field(default_factory=dict)
@@ -51,9 +65,12 @@ class Lesson:
         before = {"faults": own["faults"][:-1]} if self.before is None else self.before
         return {
             "prompt": self.prompt,
+            "choices": self.choices,
+            "answer": self.answer,
             "action": self.action,
+            "watch": self.watch,
             "notice": self.notice,
-            "magnify": self.magnify,
+            "code": [{"path": path, "text": _source(path)} for path in self.code],
             "harm": self.harm,
             "offers_fencing": self.offers_fencing,
             "before": own | before,
@@ -67,6 +84,12 @@ class Lesson:
                 for key, row in self.rows.items()
             ],
         }
+
+
+def _source(path: str) -> str:
+    """Return the text of a source file, given its path in a checkout."""
+    package, _, within = path.partition("/")
+    return files(_PACKAGES[package]).joinpath(within).read_text("utf-8")
 
 
 def _cells(setup: dict[str, Any], server: str | None) -> dict[str, dict[str, Any] | None]:

@@ -3,8 +3,8 @@ schema: 2
 name: 01-why-a-leader
 title: Why does a cluster need a leader?
 description: >-
-  Three servers can update one record in a database: each reads it, changes it, and writes it back. Without an
-  election, they would overwrite each other's updates. With one, a single leader does the work, and no update is lost.
+  Three servers can update one record in a database: each reads it, changes it, and writes it back. Here the lock
+  server s1 has made one of them the leader, which does all the work. Its lane in the timeline is the thick one.
 duration: 10s
 names: {r1: database}
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}

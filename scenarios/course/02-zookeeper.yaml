@@ -3,9 +3,9 @@ schema: 2
 name: 02-zookeeper
 title: How does ZooKeeper pick a leader?
 description: >-
-  Each of the nodes n1 to n3 tries to create the same entry, a znode, in ZooKeeper. The one that succeeds leads, and
-  the others watch the znode. It is ephemeral: ZooKeeper deletes it when its owner has been silent for the session
-  timeout of 4 s.
+  Three nodes try to create the same entry, a znode, in ZooKeeper, and the one that succeeds leads. The others set a
+  watch, a request to be notified when the znode is deleted. The znode lasts as long as its owner's session, which
+  pings keep alive and which has a timeout of 4 s.
 duration: 16s
 names: {s1: zookeeper}
 protocol: {name: zk-create-watch, servers: 1, session_timeout: 4s}

@@ -4,7 +4,7 @@ name: 04-lease
 title: How does a lease work?
 description: >-
   A lease is a lock with a time limit, its TTL. One node acquires it from a lock server for 3 s, and renews it every
-  second. The other asks for it every second, and is refused until it expires.
+  second. The other node asks for it every second.
 duration: 12s
 seed: 4  # any seed will do, but the messages are easier to read if n1 leads first
 names: {s1: lock-server}

@@ -3,8 +3,8 @@ schema: 2
 name: 06-crashes
 title: How many crashes can a cluster survive?
 description: >-
-  Raft needs a majority of all its nodes, a quorum: here two of three. One leader has crashed, and the other two nodes
-  have replaced it. Until it is back, the cluster has no node to spare.
+  Three nodes run Raft. The first leader has crashed and stays down for 12 s, and the other two nodes have elected a
+  successor.
 duration: 24s
 protocol: {name: raft, nodes: 3, election_timeout: [1s, 2s], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -3,9 +3,8 @@ schema: 2
 name: 09-pause
 title: Can a timeout protect against a pause?
 description: >-
-  A careful leader checks that it still leads, then prepares a write, and then sends it. But a process can freeze
-  between any two steps, for a garbage collection or while its virtual machine is moved. It does not notice that time
-  has passed.
+  A careful leader checks that its lease of 3 s is still valid, then prepares a write, and then sends it to the store.
+  But a process can freeze at any moment, for a garbage collection or while its virtual machine is moved.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -1,11 +1,10 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: 10-fencing
-title: How does a fencing token stop an old leader?
+title: What does a fencing token change?
 description: >-
-  A paused leader wakes up and writes, although it has been replaced. Only the store can stop that write. With
-  fencing, each new leader gets a higher number, its token, and the store rejects any token below the highest that it
-  has seen.
+  A paused leader wakes up and writes (the red line), although it has been replaced. With fencing, each new leader
+  gets a higher number, its token, and sends it along with every request.
 duration: 16s
 names: {s1: lock-server}
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}

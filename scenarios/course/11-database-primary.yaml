@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: 11-database-primary
-title: What does an old leader do to a database?
+title: What does a pause do to a database?
 description: >-
   Clients send their updates to the primary, which holds a lease. It reads a row from shared storage, changes it, and
   writes it back. The clients rely on every update that it has acknowledged.

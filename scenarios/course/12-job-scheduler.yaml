@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: 12-job-scheduler
-title: Can a scheduled job run twice?
+title: What does a pause do to a job scheduler?
 description: >-
   A job, such as sending an invoice, is due twice a second. Three schedulers share a lease, so that only one of them
   starts it. A new leader catches up on the jobs that nobody has started.

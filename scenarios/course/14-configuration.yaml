@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: 14-configuration
-title: Can an old configuration replace a newer one?
+title: What does a partition do to a configuration service?
 description: >-
-  The leader numbers each configuration, saves it in a registry, and pushes it to subscribers. Raft elects that
-  leader. But the configurations bypass Raft's log, so publishing one needs no majority.
+  The leader numbers each configuration, saves it in a registry, and pushes it over TCP to the subscribers c1 to c3.
+  Raft elects that leader, but the configurations do not go through its log.
 duration: 16s
 names: {r1: registry}
 protocol: {name: raft, nodes: 3, election_timeout: [1s, 2s], heartbeat_interval: 100ms}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: 15-rate-limiter
-title: Can a rate limiter exceed its limit?
+title: What does a partition do to a rate limiter?
 description: >-
   The leader lets five requests a second through to a backend, and refuses the rest. Raft elects it, but for speed it
   counts the requests in its own memory. Two clients each send more than the limit.

@@ -3,9 +3,8 @@ schema: 2
 name: 16-comparison
 title: Which approach should you choose?
 description: >-
-  Here a database gets its primary from a lease of 4 s. It could also use etcd, ZooKeeper or
-  a database row, which is a lease kept in an SQL table as an owner and an expiry time. All of these only elect a
-  node, whereas Raft also keeps the data in its own log.
+  Here a database gets its primary from a lease of 4 s. It could also use etcd, ZooKeeper or a database row, which is
+  a lease kept in an SQL table, each with the same timeout. Or it could run Raft itself, with a timeout of 1 to 2 s.
 duration: 24s
 protocol: {name: lock-server, ttl: 4s, poll_interval: 250ms}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -75,41 +75,39 @@ class Play(Page):
 SAFE = "Nothing unsafe happened"
 LESSONS = [
     # The button, and a part of the verdict before and after it is clicked.
-    ("Elect a leader", "The cluster lost", SAFE),
+    ("Switch off the election", SAFE, "The cluster lost"),
     ("Crash the leader", SAFE, "downtime"),
     ("Crash the leader", SAFE, "downtime"),
     ("Crash the holder", SAFE, "downtime"),
-    ("Use the correct recipe", "More than one node", SAFE),
+    ("Use the recipe of the tutorials", SAFE, "More than one node"),
     ("Crash the second leader", SAFE, SAFE),
     ("Partition the leader", SAFE, SAFE),
     ("Slow the holder's clock", SAFE, "had been replaced"),
     ("Pause the leader", SAFE, "had been replaced"),
     ("Switch on fencing tokens", "had been replaced", SAFE),
-    ("Pause the primary", SAFE, "overwrote"),
+    ("Pause the primary", SAFE, "The cluster lost"),
     ("Pause the scheduler", SAFE, "already started"),
     ("Pause the holder", SAFE, "critical section"),
     ("Partition the publisher", SAFE, "after a newer one"),
     ("Partition the leader and one client", SAFE, "over its limit"),
     ("Measure all five", SAFE, SAFE),
 ]
-MAGNIFIED = {2: "watch fired", 3: "vote granted", 4: "lock refused"}
 
 
 def test_a_student_takes_the_course_on_a_phone(browser: Any, server: PlayServer) -> None:
-    opened = Play(browser, server, "scenario=01-why-a-leader", viewport={"width": 400, "height": 860})
+    opened = Play(browser, server, "scenario=01-why-a-leader", viewport={"width": 390, "height": 860})
     page, verdict = opened.page, opened.page.locator(".verdict")
     for number, (entry, (action, before, after)) in enumerate(zip(menu(), LESSONS, strict=True), 1):
         opened.headline(entry["title"])
         digest = opened.shown()
         assert before in verdict.inner_text()
         assert not page.locator(".notice").is_visible()
+        assert page.locator(".protocols small").count() == 0  # outcomes would give the answer away
         page.get_by_role("button", name=action).click()
         opened.shown(digest)
         assert after in verdict.inner_text()
-        assert page.get_by_role("heading", name="What to notice").is_visible()
-        if number in MAGNIFIED:
-            page.locator(".message", has_text=MAGNIFIED[number]).first.wait_for(state="attached")
-        assert page.evaluate("document.documentElement.scrollWidth") <= 400
+        assert page.locator(".notice").is_visible()
+        assert page.evaluate("document.documentElement.scrollWidth") <= 390
         if number < len(LESSONS):
             page.get_by_role("button", name="Continue").click()
 
@@ -121,18 +119,51 @@ def test_a_student_takes_the_course_on_a_phone(browser: Any, server: PlayServer)
     assert opened.complaints == []
 
 
+def test_a_student_predicts_and_reads_the_code_with_the_keyboard(browser: Any, server: PlayServer) -> None:
+    """The first choice of the lesson is right, and the second is wrong."""
+    opened = Play(browser, server, "scenario=03-raft", reduced_motion="reduce")
+    page, feedback = opened.page, opened.page.locator(".answer small")
+
+    def press(*keys: str) -> None:
+        for key in keys:
+            page.keyboard.press(key)
+
+    page.get_by_role("button", name="raft.py").focus()
+    press("Enter")
+    assert "class " in page.get_by_role("dialog", name="leadersim/examples/raft.py").inner_text()
+    press("Escape", "Tab", "ArrowDown", "Tab", "Enter")
+    assert "You predicted: Collecting the votes" in feedback.inner_text()
+    press("Tab", "Tab", "Enter")  # Start over
+    assert page.locator(".choices :checked").count() == 0
+    press("Tab", "Space", "Tab", "Enter")
+    assert "right" in feedback.inner_text()
+    press("Tab", "Enter")  # Continue
+    opened.headline("lease")
+    assert page.locator(".choices :checked").count() == 0
+    assert opened.complaints == []
+
+
+def test_whoever_is_harmed_has_a_lane(browser: Any, server: PlayServer) -> None:
+    opened = Play(browser, server, "scenario=14-configuration&protocol=own&seed=1&0=@5.5:5")
+
+    for name in ("client c1", "client c2"):
+        lane = opened.page.locator(".victim", has=opened.page.locator(".name", has_text=name))
+        assert lane.locator(".harm text").text_content() == "configurations out of order"
+        assert lane.locator(".cut text").text_content().startswith("cut off from n")
+
+
 def test_a_lesson_follows_the_ordinary_controls_and_the_history(browser: Any, server: PlayServer) -> None:
     opened = Play(browser, server, "scenario=12-job-scheduler")
     page = opened.page
     page.get_by_role("button", name="Pause", exact=True).click()
-    page.get_by_role("heading", name="What to notice").wait_for()
+    page.locator(".notice").wait_for()
     page.locator("label.fence").click()
     opened.until(lambda: "fence=on" in page.url)
     digest = opened.shown()
     page.get_by_label("Lesson", exact=True).select_option("03-raft")
     opened.headline("Raft")
     page.go_back()
-    page.get_by_role("heading", name="Before your own changes").wait_for()
+    page.get_by_text("Before your own changes").wait_for()
     assert opened.shown() == digest
     page.get_by_role("button", name="Start over").click()
     page.get_by_role("button", name="Pause the scheduler").wait_for()

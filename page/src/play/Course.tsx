@@ -1,5 +1,6 @@
 // The course: its menu, the text of a lesson, and the table that compares the approaches.
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { counted } from '../drawing';
 import { ask } from './engine';
 import { type Lesson, type Outcome, type Setup, type Start, isSame, tone } from './setup';
 import { type State, act, change, restart, set, visit } from './state';
@@ -22,28 +23,80 @@ export function Menu({ start: { menu, name, free_play } }: { start: Start }) {
   );
 }
 
-/** Both steps share one place, as high as the higher of them, so that the lanes do not shift. */
-export function LessonText({ state: { start, setup, acted }, lesson }: { state: State; lesson: Lesson }) {
+interface LessonProps {
+  state: State;
+  lesson: Lesson;
+  /** Whether the run is being played after the action, so that the answer has to wait. */
+  watching: boolean;
+  /** Called when the student asks for the answer before the run has been played. */
+  reveal: () => void;
+}
+
+/** The student predicts, watches, and reads the answer. The steps share one place, as high as the highest, so that the lanes do not shift. */
+export function LessonText({ state: { start, setup, acted }, lesson, watching, reveal }: LessonProps) {
+  const [prediction, predict] = useState(''), steps = useRef<HTMLDivElement>(null);
   const next = start.menu[start.menu.findIndex(({ name }) => name === start.name) + 1];
   const isChanged = !lesson.rows.length && !isSame(setup, lesson.after);
+  let step = 'predict';
+  if (acted) step = watching ? 'watch' : 'answer';
+  const shownIn = (name: string) => ({ class: step === name ? name : `${name} hidden`, tabindex: -1 });
+  // The button that had the focus is now hidden. The next button does not get it, or one key press too many would skip a step.
+  useLayoutEffect(() => {
+    if (steps.current!.contains(document.activeElement)) steps.current!.querySelector<HTMLElement>(`.${step}`)!.focus({ preventScroll: true });
+  }, [step]);
   return (
-    <section class="lesson">
-      <div><h1>{start.title}</h1><p>{start.description}</p></div>
-      <div class="steps" aria-live="polite">
-        <div class={acted ? 'hidden' : ''}>
-          <h2>Try it</h2>
-          <p>{lesson.prompt}</p>
-          <button class="primary" onClick={act}>{lesson.action}</button>
+    <section class="lesson" data-step={step}>
+      <div>
+        <h1>{start.title}</h1>
+        <p>{start.description}</p>
+        <div class="code">How to implement it: {lesson.code.map((file) => <Source key={file.path} {...file} />)}</div>
+      </div>
+      <div class="steps" ref={steps} aria-live="polite">
+        <div {...shownIn('predict')}>
+          <h2 id="prompt">{lesson.prompt}</h2>
+          <div class="choices" role="radiogroup" aria-labelledby="prompt">
+            {Object.entries(lesson.choices).map(([key, text]) => (
+              <label key={key}><input type="radio" name="prediction" checked={key === prediction} onChange={() => predict(key)} />{text}</label>
+            ))}
+          </div>
+          <p class="buttons"><button class="primary" onClick={act}>{lesson.action}</button><small>{!prediction && 'Predict first, if you like.'}</small></p>
         </div>
-        <div class={acted ? '' : 'hidden'}>
-          <h2>{isChanged ? 'Before your own changes' : 'What to notice'}</h2>
-          <p class="notice">{lesson.notice}</p>
-          <button class="primary" onClick={() => visit(next?.name ?? start.free_play)}>{next ? 'Continue' : 'Go on to free play'}</button>
-          <button class="link" onClick={restart}>Start over</button>
+        <div {...shownIn('watch')}>
+          <h2>{lesson.prompt}</h2>
+          {prediction && <p class="prediction">Your prediction: {lesson.choices[prediction]}</p>}
+          <p>{lesson.watch}</p>
+          <p class="buttons"><button class="primary" onClick={reveal}>Show the answer</button></p>
+        </div>
+        <div {...shownIn('answer')}>
+          <h2><span>Answer:</span> {lesson.choices[lesson.answer]}</h2>
+          <p class="notice">{isChanged && <b>Before your own changes: </b>}{lesson.notice}</p>
+          <p class="buttons">
+            <button class="primary" onClick={() => visit(next?.name ?? start.free_play)}>{next ? 'Continue' : 'Go on to free play'}</button>
+            <button class="link" onClick={() => { predict(''); restart(); }}>Start over</button>
+            <Feedback prediction={prediction} lesson={lesson} />
+          </p>
         </div>
       </div>
     </section>
   );
+}
+
+function Feedback({ prediction, lesson }: { prediction: string; lesson: Lesson }) {
+  if (!prediction) return <small />;
+  if (prediction === lesson.answer) return <small><b class="right">✓ Your prediction was right.</b></small>;
+  return <small><b class="warning">✗ You predicted:</b> {lesson.choices[prediction]}</small>;
+}
+
+/** A button that shows a source file. The file comes with the lesson, so that no network is needed. */
+function Source({ path, text }: Lesson['code'][number]) {
+  const dialog = useRef<HTMLDialogElement>(null), length = counted(text.trimEnd().split('\n').length, 'line');
+  return <>
+    <button class="link" aria-haspopup="dialog" onClick={() => dialog.current!.showModal()}>{path.split('/').at(-1)} ({length})</button>
+    <dialog ref={dialog} aria-label={path} onClick={(e) => e.target === e.currentTarget && dialog.current!.close()}>
+      <header><b>{path}</b> {length}<button class="link" onClick={() => dialog.current!.close()}>Close</button></header>
+      <pre tabindex={0} autofocus>{text}</pre>
+    </dialog>
+  </>;
 }
 
 const SEEDS = 5, STAGGER = 0.4;

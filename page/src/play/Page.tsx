@@ -20,7 +20,7 @@ export function Page({ state }: { state: State }) {
   return (
     <main class={state.late ? 'late' : ''} data-digest={view && of === setup ? view.digest : ''}>
       {start.menu.length > 0 && <Menu start={start} />}
-      {lesson ? <LessonText state={state} lesson={lesson} /> : <Subject state={state} />}
+      {lesson ? <LessonText key={start.name} state={state} lesson={lesson} watching={false} reveal={() => {}} /> : <Subject state={state} />}
       {lesson && lesson.rows.length > 0 && state.acted && <Comparison state={state} rows={lesson.rows} />}
       {view && <Run state={state} />}
       {!view && (error ? <ErrorMessage error={error}><button class="link" onClick={() => change(start.setup)}>Start from the scenario file</button></ErrorMessage> : <p>Simulating…</p>)}
@@ -84,7 +84,7 @@ function Subject({ state: { start, setup } }: { state: State }) {
   return <p class="subject">{start.title && <b>{start.title} </b>}<span class={isOutdated ? 'outdated' : ''}>{start.description}</span></p>;
 }
 
-/** The protocol selector. Below each name is the outcome of the current faults on that protocol. */
+/** The protocol selector. Below each name is the outcome of the current faults on that protocol, unless it would give a lesson's answer away. */
 function Protocols({ state: { start, setup, view, outcomes } }: { state: State }) {
   return (
     <fieldset class="protocols">
@@ -92,7 +92,7 @@ function Protocols({ state: { start, setup, view, outcomes } }: { state: State }
       {Object.entries(start.protocols).map(([key, name]) => (
         <label key={key}>
           <input type="radio" name="protocol" checked={key === setup.protocol} onChange={() => change({ protocol: key })} />
-          <span class={key === setup.protocol || outcomes[key]?.of === setup ? '' : 'old'}>{name}<OutcomeLabel of={key === setup.protocol ? view.outcome : outcomes[key]?.outcome} /></span>
+          <span class={key === setup.protocol || outcomes[key]?.of === setup ? '' : 'old'}>{name}{!start.lesson && <OutcomeLabel of={key === setup.protocol ? view.outcome : outcomes[key]?.outcome} />}</span>
         </label>
       ))}
     </fieldset>

@@ -9,7 +9,7 @@ export interface Setup { protocol: string; seed: number; fenced: boolean | null;
 export interface Timeout { name: string; doc: string; seconds: boolean; values: number[] }
 export interface Start {
   name: string; title: string; description: string; duration: number; setup: Setup;
-  /** The names of the clients, which have no lanes. */
+  /** The names of the clients. Faults cannot be dragged onto them. */
   clients: string[];
   protocols: Record<string, string>; timeouts: Record<string, Timeout[]>; notes: Record<string, string>;
   /** Outside the course, the menu is empty. `free_play` names the example that follows the lessons. */
@@ -17,7 +17,8 @@ export interface Start {
 }
 /** See leadersim/_play/course.py. The keys of `cells` are the titles of the columns. */
 export interface Lesson {
-  prompt: string; action: string; notice: string; magnify: '' | 'election' | 'lease'; harm: string; offers_fencing: boolean; before: Setup; after: Setup;
+  prompt: string; choices: Record<string, string>; answer: string; action: string; watch: string; notice: string;
+  code: { path: string; text: string }[]; harm: string; offers_fencing: boolean; before: Setup; after: Setup;
   rows: { protocol: string; needs: string; cells: Record<string, Setup | null> }[];
 }
 export type Severity = 'unsafe' | 'error' | 'inconclusive' | 'warning' | 'note' | 'detail';

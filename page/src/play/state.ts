@@ -2,7 +2,7 @@
 import type { Cue } from '../cluster/Player';
 import type { Animation, CloseUp, Excerpt } from '../drawing';
 import { ask } from './engine';
-import { type Lesson, type Outcome, type RunView, type FaultSetup, type Setup, type Start, fromAddress, isSame, toAddress } from './setup';
+import { type Outcome, type RunView, type FaultSetup, type Setup, type Start, fromAddress, isSame, toAddress } from './setup';
 
 export interface State {
   start: Start;
@@ -160,18 +160,12 @@ async function settle() {
     set({ steps: state.steps + 1 });
   }
   const again = panel && view.excerpts.find((excerpt) => excerpt[4] === panel.excerpt[4]);
-  if (start.lesson?.magnify && view.excerpts.length && isSame({ ...setup, timeouts: {} }, start.lesson.after)) void openExcerpt(magnified(view, start.lesson));
-  else if (panel) void (again ? openExcerpt(again) : set({ panel: null }));
+  if (panel) void (again ? openExcerpt(again) : set({ panel: null }));
+  if (start.lesson) return; // its tabs show no outcomes
   await Promise.all(Object.keys(start.protocols).map(async (protocol) => {
     const outcome = await ask('glance', start.name, { ...setup, protocol }).catch((error: Error) => error.message);
     if (state.setup === setup) set({ outcomes: { ...state.outcomes, [protocol]: { of: setup, outcome } } });
   }));
-}
-
-/** Return the last election, or for a lease also the renewals before it. The first second would add only TCP handshakes. */
-function magnified(view: RunView, lesson: Lesson): Excerpt {
-  const election = view.excerpts.at(-1)!, [row, at, , , , leadership] = election;
-  return lesson.magnify === 'lease' ? [row, at, 1e6, at + 1e6, 'Renew, expire, acquire', leadership] : election;
 }
 
 export async function openExcerpt(excerpt: Excerpt) {

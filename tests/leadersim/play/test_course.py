@@ -10,16 +10,27 @@ from typing import Any
 
 import pytest
 
+from analysis.answers.finding import Finding
+from analysis.answers.lanes import drawing
 from leadersim import run
 from leadersim._cli import status
 from leadersim._play.course import lessons, menu
 from leadersim._play.playground import FREE_PLAY, Playground, example, shipped
 from sim.scenario import find
+from sim.trace.records import Campaigned
+from tests.support.paths import ROOT
 
 
 @cache
 def start(name: str) -> dict[str, Any]:
     return shipped(name).start()
+
+
+def check_answer(name: str, is_true: dict[str, bool]) -> None:
+    """Check that the lesson's answer is the only choice that the run bears out."""
+    lesson = start(name)["lesson"]
+
+    assert is_true == {key: key == lesson["answer"] for key in lesson["choices"]}
 
 
 @dataclass(frozen=True)
@@ -46,7 +57,7 @@ class Student:
         return self.outcome(name, step, **changes)[0]
 
     def election(self, name: str) -> tuple[str, int, dict[str, Any]]:
-        """Return the winner of the last election, its time in microseconds, and the magnified view."""
+        """Return the winner of the last election, its time in microseconds, and the messages around it."""
         drawn = shipped(name).draw(self.setup(name))
         lane, at_us, from_us, to_us, *_ = drawn["excerpts"][-1]
         return drawn["nodes"][lane], at_us, shipped(name).look(self.setup(name), from_us, to_us)
@@ -72,6 +83,15 @@ def test_lessons_are_few_and_short() -> None:
     for path in lessons():
         assert start(path.stem)["title"].endswith("?")
         assert len(re.findall(r"\.(?: |$)", start(path.stem)["description"])) in (2, 3)
+        assert 2 <= len(start(path.stem)["lesson"]["choices"]) <= 4
+
+
+def test_a_lesson_comes_with_the_source_files_that_it_names() -> None:
+    for path, lesson in lessons().items():
+        assert lesson.code
+        assert start(path.stem)["lesson"]["code"] == [
+            {"path": name, "text": (ROOT / name).read_text("utf-8")} for name in lesson.code
+        ]
 
 
 def test_an_example_with_other_settings_is_no_lesson() -> None:
@@ -80,69 +100,119 @@ def test_an_example_with_other_settings_is_no_lesson() -> None:
 
 
 def test_a_leader_prevents_lost_updates(student: Student) -> None:
-    assert {"lost-write", "split-brain"} <= student.harms("01-why-a-leader", "before")
-    assert student.harms("01-why-a-leader") == set()
+    before, after = (student.metrics("01-why-a-leader", step) for step in ("before", "after"))
+    kept = after["detail.writes.accepted"] - after["lost_writes"]
+
+    assert student.harms("01-why-a-leader", "before") == set()
+    assert after["split_brain_time"] > 0
+    check_answer(
+        "01-why-a-leader",
+        {
+            "faster": kept > 2 * before["detail.writes.accepted"],
+            "rejected": after["detail.writes.refused"] > 0,
+            "lost": after["lost_writes"] > 0,
+        },
+    )
 
 
 def test_a_write_that_two_others_overwrite_is_lost_once() -> None:
     """Each of three servers needs at least 200 ms and a gap of 100 ms for a write, and has 10 s."""
-    assert Student(1, 0).metrics("01-why-a-leader", "before")["lost_writes"] <= 3 * 10 / 0.3
+    assert Student(1, 0).metrics("01-why-a-leader")["lost_writes"] <= 3 * 10 / 0.3
 
 
 def test_both_watchers_try_to_create_the_znode(student: Student) -> None:
-    labels = [message[3] for message in student.election("02-zookeeper")[2]["messages"]]
+    messages = student.election("02-zookeeper")[2]["messages"]
+    labels = [message[3] for message in messages]
+    fired_us = min(message[6] for message in messages if message[3].startswith("watch fired"))
+    waited = fired_us / 1e6 - student.setup("02-zookeeper")["faults"][0]["at"]
     harms, downtime = student.outcome("02-zookeeper")
 
     assert sum(label.startswith("watch fired") for label in labels) == 2
     assert sum(label.startswith("create ") for label in labels) == 2
     assert harms == set()
     assert 4 - 1.4 < downtime < 4 + 2.1  # less the age of a ping, or rounded up to a tick
+    check_answer(
+        "02-zookeeper", {"at-once": waited < 0.1, "first-ping": 0.1 <= waited < 2, "expiry": waited >= 2}
+    )
 
 
 def test_raft_waits_for_long_and_votes_quickly(student: Student) -> None:
     winner, at_us, seen = student.election("03-raft")
     votes = [m for m in seen["messages"] if m[1] == winner and m[7].get("vote_granted") and m[6] <= at_us]
     expired_us = max(to for node, *_, to, _, has_fired in seen["timers"] if node == winner and has_fired)
+    crash_us = student.setup("03-raft")["faults"][0]["at"] * 1e6
+    campaigns_us = (each.at_ns / 1000 for each in student.metrics("03-raft").facts.of(Campaigned))
+    share = (min(each for each in campaigns_us if each > crash_us) - crash_us) / (at_us - crash_us)
 
     assert len(votes) == 2  # and its own
     assert at_us - expired_us < 50_000
-    assert student.metrics("03-raft")["downtime"] >= 0.9
+    check_answer("03-raft", {"noticing": share > 0.9, "voting": share < 0.1, "both": 0.1 <= share <= 0.9})
 
 
 @pytest.mark.parametrize("ttl", [3, 6])
 def test_a_crash_costs_the_rest_of_the_lease(student: Student, ttl: int) -> None:
     """The lease is renewed after a third of its time, and the others ask for it every second."""
-    assert (
-        ttl * 2 / 3 <= student.metrics("04-lease", timeouts={"own": {"ttl": [ttl]}})["downtime"] <= ttl + 1.1
-    )
+    downtime = student.metrics("04-lease", timeouts={"own": {"ttl": [ttl]}})["downtime"]
+
+    assert ttl * 2 / 3 <= downtime <= ttl + 1.1
+    if ttl == 3:
+        check_answer(
+            "04-lease",
+            {"next-request": downtime <= 1, "expiry": 2 <= downtime <= 4.1, "release": downtime >= 8},
+        )
 
 
 def test_all_lead_with_the_recipe_of_the_tutorials(student: Student) -> None:
     before, after = (student.metrics("05-etcd-recipe", step) for step in ("before", "after"))
+    leaders = len({each.node for each in after.facts.leaderships if each.to_ns >= after.facts.duration_ns})
 
-    assert (before["detail.leaderships"], after["detail.leaderships"]) == (3, 1)
-    assert before["split_brain_time"] > after["split_brain_time"] == 0
+    assert (before["detail.leaderships"], before["split_brain_time"]) == (1, 0)
+    check_answer("05-etcd-recipe", {"one": leaders == 1, "two": leaders == 2, "three": leaders == 3})
 
 
 def test_three_nodes_survive_one_crash_but_not_two(student: Student) -> None:
     """The crashes overlap for 6 s."""
     before, after = (student.metrics("06-crashes", step) for step in ("before", "after"))
+    alone_ns = range(round((10 + student.delay_s) * 1e9), round((16 + student.delay_s) * 1e9))
+    campaigns = sum(each.at_ns in alone_ns for each in after.facts.of(Campaigned))
+    leads = any(each.from_ns in alone_ns for each in after.facts.leaderships)
 
+    check_answer("06-crashes", {"leads": leads, "campaigns": campaigns > 1, "waits": campaigns == 0})
     assert before["downtime"] < 6 <= after["downtime"] - before["downtime"]
     assert after["lost_writes"] == 0
 
 
 def test_a_partitioned_raft_leader_is_harmless(student: Student) -> None:
-    assert 0 < student.metrics("07-partition")["stale_leader_time"] < 8
+    after = student.metrics("07-partition")
+    overlap, lost = after["stale_leader_time"], after["lost_writes"]
+
+    assert overlap < 8
     assert student.harms("07-partition") == set()
+    check_answer(
+        "07-partition", {"steps-down": overlap == 0, "harmless": overlap > 0 and not lost, "lost": lost > 0}
+    )
 
 
 def test_a_slow_clock_outlasts_the_lease(student: Student) -> None:
     after = student.metrics("08-clock-drift")
+    harms, downtime = student.outcome("08-clock-drift", "before")
 
-    assert student.harms("08-clock-drift", "before") == set()
+    assert harms == set()
     assert 0.8 < after["split_brain_time"] < 3 / 0.75 - 3
-    assert after["stale_writes"] > 0
+    check_answer(
+        "08-clock-drift",
+        {
+            "nothing": after["split_brain_time"] == 0,
+            "early": after["downtime"] > downtime,
+            "late": after["stale_writes"] > 0,
+        },
+    )
+
+
+def fate_of_the_old_write(metrics: Any) -> dict[str, bool]:
+    """Return what became of the write that a leader had prepared before its pause."""
+    accepted, rejected = metrics["stale_writes"], metrics["detail.writes.refused"]
+    return {"dropped": accepted + rejected == 0, "rejected": rejected > 0, "accepted": accepted > 0}
 
 
 def test_no_timeout_cures_a_pause(student: Student) -> None:
@@ -150,7 +220,7 @@ def test_no_timeout_cures_a_pause(student: Student) -> None:
     longer = [start("09-pause")["setup"]["faults"][0] | {"at": 1.25, "for": 12}]
 
     assert student.harms("09-pause", "before") == set()
-    assert "stale-write" in student.harms("09-pause")
+    check_answer("09-pause", fate_of_the_old_write(student.metrics("09-pause")))
     assert "stale-write" in student.harms("09-pause", protocol="etcd")
     assert student.harms("09-pause", timeouts=patient) == {"safety-not-guaranteed"}
     assert "stale-write" in student.harms("09-pause", timeouts=patient, faults=longer)
@@ -160,7 +230,61 @@ def test_fencing_rejects_the_write_and_leaves_the_outage(student: Student) -> No
     before, after = (student.metrics("10-fencing", step) for step in ("before", "after"))
 
     assert (before["stale_writes"], after["stale_writes"], after["detail.writes.refused"]) == (1, 0, 1)
-    assert after["downtime"] == pytest.approx(before["downtime"], abs=0.01)  # a round trip
+    is_true = fate_of_the_old_write(after)
+    assert not is_true.pop("accepted")
+    is_true["sooner"] = after["downtime"] != pytest.approx(before["downtime"], abs=0.01)  # a round trip
+    check_answer("10-fencing", is_true)
+
+
+def test_an_old_primary_overwrites_acknowledged_updates(student: Student) -> None:
+    after = student.metrics("11-database-primary")
+    overwritten, lost = after["detail.anomalies.updates_overwritten"], after["lost_writes"]
+
+    check_answer(
+        "11-database-primary",
+        {
+            "nothing": after["detail.writes.refused"] > 0,
+            "unacknowledged": overwritten > lost == 0,
+            "acknowledged": lost > 0,
+        },
+    )
+
+
+def test_the_interrupted_job_runs_twice(student: Student) -> None:
+    after = student.metrics("12-job-scheduler")
+    missed, twice = after["detail.anomalies.jobs_missed"], after["detail.anomalies.jobs_run_twice"]
+
+    check_answer("12-job-scheduler", {"never": missed > 0, "once": missed + twice == 0, "twice": twice == 1})
+
+
+def test_a_paused_holder_overwrites_the_edits_of_the_next(student: Student) -> None:
+    after = student.metrics("13-distributed-lock")
+
+    check_answer(
+        "13-distributed-lock",
+        {
+            "untouched": after["detail.anomalies.two_in_critical_section"] == 0,
+            "overwritten": after["stale_writes"] > 0 and after["lost_writes"] > 0,
+            "discarded": after["stale_writes"] == 0,
+        },
+    )
+
+
+def test_old_configurations_arrive_after_the_partition(student: Student) -> None:
+    """A subscriber that got nothing during the 5 s of the partition would have been stale for 4.5 s."""
+    after = student.metrics("14-configuration")
+    title, healed_us = Finding("configuration-out-of-order").title, (10.5 + student.delay_s) * 1e6
+    marks = drawing(after)["anomalies"]
+    harmed = {victim for at_us, what, victim in marks if what == title and at_us > healed_us}
+
+    check_answer(
+        "14-configuration",
+        {
+            "ordered": not harmed,
+            "reordered": harmed >= {"c1", "c2"},
+            "nothing": after["detail.anomalies.staleness.max"] >= 4.5,
+        },
+    )
 
 
 @pytest.mark.parametrize(
@@ -182,9 +306,11 @@ def test_each_use_has_its_own_harm(student: Student, name: str, cured: str) -> N
 def test_the_second_rate_limiter_admits_the_limit_again(student: Student) -> None:
     """The limit is five a second, and the first and last second of the split brain may be incomplete."""
     after = student.metrics("15-rate-limiter")
+    excess = after["detail.anomalies.admitted_over_limit"]
 
-    assert after["detail.anomalies.admitted_over_limit"] / 5 == pytest.approx(
-        after["split_brain_time"], abs=2
+    assert excess / 5 == pytest.approx(after["split_brain_time"], abs=2)
+    check_answer(
+        "15-rate-limiter", {"none": after["downtime"] >= 8, "limit": excess == 0, "double": excess > 0}
     )
 
 
@@ -197,7 +323,7 @@ def test_a_row_of_the_comparison(student: Student, protocol: str) -> None:
 
     assert 0.4 * timeout < downtimes[0] < 2 * timeout
     assert harms[0] == set()
-    if protocol != "zookeeper":  # the next test has it
+    if protocol != "zookeeper":  # which escapes harm in some runs
         assert ("stale-write" in harms[1]) == (protocol != "raft")
     assert harms[2].isdisjoint({"stale-write", "lost-write"})
     if protocol != "raft":  # a single server is down for 10 s, of which the lease bridges at most 4 s
@@ -213,12 +339,18 @@ def test_the_last_column_crashes_a_server_and_no_contender() -> None:
         assert len(drawn["nodes"]) - drawn["contenders"] == {"one": 1, "three": 3}[row["needs"].split()[0]]
 
 
-def test_a_pause_harms_zookeeper_in_some_runs() -> None:
-    """The lesson claims that it is not safe, and the table says in how many runs."""
-    (row,) = (row for row in start("16-comparison")["lesson"]["rows"] if row["protocol"] == "zookeeper")
-    harms = (Student(seed, 0).harms("16-comparison", **row["cells"]["Leader pauses"]) for seed in range(1, 6))
+def test_a_pause_harms_all_but_raft_in_some_runs() -> None:
+    """The table says in how many of five runs. Raft has a test for each seed above."""
+    safe = set()
+    for row in start("16-comparison")["lesson"]["rows"]:
+        pause, seeds = row["cells"]["Leader pauses"], [1] if row["protocol"] == "raft" else range(1, 6)
+        if not any("stale-write" in Student(seed, 0).harms("16-comparison", **pause) for seed in seeds):
+            safe.add(row["protocol"])
 
-    assert any("stale-write" in found for found in harms)
+    check_answer(
+        "16-comparison",
+        {"consensus": safe == {"raft", "etcd", "zookeeper"}, "raft": safe == {"raft"}, "none": not safe},
+    )
 
 
 @pytest.mark.parametrize("kind", ["partition", "pause"])
