@@ -9,19 +9,21 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache
-from importlib.resources import files
 from pathlib import Path
 from typing import Any
 
 import yaml
 
-import leadersim
 import protocols
 import sim
 from sim.scenario.loading import folder
 
-_PACKAGES = {"leadersim": leadersim, "protocols": protocols, "sim": sim}
-"""The packages by their folders in a checkout. The wheel has them in other places."""
+_PACKAGES = {
+    "leadersim": Path(__file__).parents[1],
+    "protocols": Path(protocols.__file__).parent,
+    "sim": Path(sim.__file__).parent,
+}
+"""The folders of the packages, by their names in a checkout. The wheel has them in other places."""
 
 
 @dataclass(frozen=True)
@@ -89,7 +91,7 @@ class Lesson:
 def _source(path: str) -> str:
     """Return the text of a source file, given its path in a checkout."""
     package, _, within = path.partition("/")
-    return files(_PACKAGES[package]).joinpath(within).read_text("utf-8")
+    return (_PACKAGES[package] / within).read_text("utf-8")
 
 
 def _cells(setup: dict[str, Any], server: str | None) -> dict[str, dict[str, Any] | None]:

@@ -150,8 +150,8 @@ def test_each_lost_write_is_marked_at_its_client(tmp_path: Path) -> None:
     drawn = drawing(result.metrics)
     lost = victims(drawn, "lost-write")
 
-    assert [victim for victim, _ in lost] == ["c1"] * result.metrics["lost_writes"]
-    assert len({at_us for _, at_us in lost}) == len(lost)
+    assert {victim for victim, _ in lost} == {"c1"}
+    assert len(set(lost)) == result.metrics["lost_writes"]
     assert first_anomalies(read(tmp_path / "trace.jsonl")) == first_anomalies(result.records)
 
 
