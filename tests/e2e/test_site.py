@@ -72,10 +72,10 @@ def test_the_landing_page_opens_with_a_live_diagram(browser: Any, site: Path) ->
     """This site has no playground, so the diagram cannot depend on Python."""
     opened = Page(browser, (site / "index.html").as_uri(), viewport={"width": 1280, "height": 720})
     frame = opened.page.locator(".runs iframe:visible")
-    elections = frame.content_frame.get_by_role("button", name="was elected")
-    assert elections.last.bounding_box()["y"] < 720
-    assert (elections.count(), frame.content_frame.locator(".harm").count()) == (2, 0)  # a plain failover
-    elections.last.click()
+    election = frame.content_frame.get_by_role("button", name="was elected")
+    assert election.bounding_box()["y"] < 720
+    assert frame.content_frame.locator(".harm").count() == 0  # a plain failover
+    election.click()
     frame.content_frame.locator(".excerpt").wait_for()
     opened.page.get_by_role("button", name="With fencing").click()
     frame.content_frame.get_by_text("write rejected by fencing").wait_for()
