@@ -269,8 +269,9 @@ const marks = (g: Layout, times: number[], mid: number) => [...new Set(times.map
 /** The lane of whoever was harmed, with a red mark for each occurrence. The store has drawn its own name and bar. */
 function Victim({ g, lane, drawing }: { g: Layout; lane: VictimLane; drawing: Drawing }) {
   const { name, members, mid, cuts, harms } = lane;
-  // The line of a stale write passes the lanes of other clients, so a dot shows where it ends.
-  const received = drawing.stale.filter(([, , target]) => members.includes(target) && drawing.clients.includes(target));
+  // The line of a write passes the lanes of other clients, so a dot shows where it ends, or a short fence if it was rejected.
+  const isOwn = ([, , target]: Drawing['stale'][number]) => members.includes(target) && drawing.clients.includes(target);
+  const ends = (writes: Drawing['stale'], shape: string) => [...new Set(writes.filter(isOwn).map(([, at]) => `M${g.x(at).toFixed(0)} ${mid}${shape}`))].join('');
   return (
     <g class="victim">
       {name && members[0] !== drawing.resources[0] && <><Name g={g} row={lane} /><line x1={g.left} x2={g.x(g.end)} y1={mid} y2={mid} /></>}
@@ -284,7 +285,8 @@ function Victim({ g, lane, drawing }: { g: Layout; lane: VictimLane; drawing: Dr
           </g>
         );
       })}
-      <path class="received" d={[...new Set(received.map(([, at]) => `M${g.x(at).toFixed(0)} ${mid}h0`))].join('')} />
+      <path class="received" d={ends(drawing.stale, 'h0')} />
+      <path class="fence" d={ends(drawing.refused, 'm-7 -10h14')} />
       {harms.map(({ what, times, mid, label }) => (
         <g class="harm" key={what}>
           <title>{`${name && `${name}: `}${what} ${formatPeriod(times[0], times.at(-1)!, g.timeOfDay)}`}</title>

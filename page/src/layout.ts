@@ -84,11 +84,12 @@ function harmsOf({ stale, anomalies, clients }: Drawing, { members }: Victim): M
   return harms;
 }
 
-/** Return the periods in which a client was cut off from some nodes. A lane that clients share shows none. */
+/** Return the periods in which a client was cut off from some nodes. A lane that clients share shows them only if they are the same for all. */
 function cutsOf({ client_cuts, end }: Drawing, { members }: Victim): Band[] {
-  const changes = client_cuts.filter(([client]) => members.length === 1 && client === members[0]);
-  return changes.flatMap(([, from, peers], i) => {
-    const to = changes[i + 1]?.[1] ?? end;
+  const [changes, ...others] = members.map((name) => client_cuts.filter(([client]) => client === name).map(([, from, peers]) => ({ from, peers })));
+  if (others.some((other) => JSON.stringify(other) !== JSON.stringify(changes))) return [];
+  return changes.flatMap(({ from, peers }, i) => {
+    const to = changes[i + 1]?.from ?? end;
     return peers.length && to > from ? [{ from, to, labels: [`cut off from ${peers.join(', ')}`, 'cut off'] }] : [];
   });
 }
