@@ -199,7 +199,6 @@ class Playground:
             "title": self.own.title,
             "description": self.own.description,
             "duration": self.own.duration_ns / 1e9,
-            "clients": [self.own.names.get(node, node) for node in Topology(self.own).group.clients],
             "protocols": {key: title for key, (title, _) in self.protocols.items()},
             "timeouts": {key: _timeouts(topology) for key, topology in topologies.items()},
             "notes": {key: _store_note(topology) for key, topology in topologies.items()},

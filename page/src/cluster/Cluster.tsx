@@ -23,8 +23,7 @@ interface Wire { a: string; b: string; line: [Point, Point]; middle: Point; isQu
 interface Scene { boxes: Map<string, Box>; links: Wire[]; height: number; showsLog: boolean; hidden: number }
 
 function sceneOf({ drawing, animation, flights, writes }: Recording, width: number): Scene {
-  const { nodes, contenders, resources } = drawing, servers = nodes.slice(contenders).filter((node) => !resources.includes(node));
-  const clients = animation.nodes.filter((node) => !nodes.includes(node) && !resources.includes(node));
+  const { nodes, contenders, resources, clients } = drawing, servers = nodes.slice(contenders).filter((node) => !resources.includes(node));
   const wanted = [...new Set([...nodes.slice(0, contenders), ...resources, ...servers, ...clients.slice(0, MAX_CLIENTS)])], shown = wanted.slice(0, MAX_CARDS);
   const showsLog = clients.length > 0 && !resources.length && animation.changes.some(([, what]) => what === 'committed');
   const isSmall = shown.length > MAX_FULL_CARDS, w = Math.min(132, Math.floor(width * 0.3));

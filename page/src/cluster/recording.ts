@@ -58,7 +58,7 @@ export function record(drawing: Drawing, animation: Animation): Recording {
 function flightsOf(drawing: Drawing, { nodes, kinds, messages, writes, from }: Animation, latency: number, timeout: number): Flight[] {
   // Heartbeats and renewals repeat well within a timeout, and attempts at an election do not.
   const lately = 0.6 * timeout, lastSent = new Map<string, number>();
-  const isClient = (node: string) => !drawing.nodes.includes(node) && !drawing.resources.includes(node);
+  const isClient = (node: string) => drawing.clients.includes(node);
   const harmful = new Set(firstHarmful(writes).map(([resource, node, at]) => `${linkOf(node, resource)} ${at}`));
   return messages.map(([sender, receiver, kind, sent, arrived]) => {
     const source = nodes[sender], target = nodes[receiver], [whole, outcome, isTcp] = kinds[kind], label = withoutLongPath(whole);
@@ -146,7 +146,8 @@ function eventsOf(recording: Recording): RunEvent[] {
     ...effects,
     ...firstHarmful(animation.writes).map(([resource, node, at, , isAccepted]) =>
       ({ at, text: `${nameOf(resource)} ${isAccepted ? 'accepts a stale write' : 'rejects a write'} from ${node}` })),
-    ...drawing.anomalies.map(([at, what]) => ({ at, text: `Harm is done: ${what}` })),
+    ...[...groupBy(drawing.anomalies, ([, what, victim]) => linkOf(what, victim)).values()].map(([[at, what, victim]]) =>
+      ({ at, text: victim ? `Harm to ${nameOf(victim)}: ${what}` : `Harm: ${what}` })),
   ];
   return events.filter(({ at }) => at <= drawing.end).sort((a, b) => a.at - b.at);
 }

@@ -8,7 +8,7 @@ import { TOOLS, type RunView, type FaultSetup, type Setup } from './setup';
 import { leaderAt, now, editFault as change, editSelected, remove, set } from './state';
 
 const SHORTEST = 0.5, FIRST = 0.3;
-const isClient = (name: string) => now().start.clients.includes(name) || now().view.resources.includes(name);
+const isClient = (name: string) => [...now().view.clients, ...now().view.resources].includes(name);
 const clamp = (value: number, low: number, high: number) => Math.min(high, Math.max(low, value));
 
 /** Return the spans of a fault. `view` is the run of the setup `of`; during a drag, `setup` is newer and takes precedence. */

@@ -4,7 +4,7 @@ import { useMemo, useRef } from 'preact/hooks';
 import { Player, openingTime } from '../cluster/Player';
 import { Lanes } from '../Lanes';
 import { ExcerptPanel } from '../ExcerptPanel';
-import { hue } from '../drawing';
+import { type Excerpt, hue } from '../drawing';
 import { layout } from '../layout';
 import { Comparison, LessonText, Menu } from './Course';
 import { EditableFault, Suggestion, spansOf } from './EditableFault';
@@ -20,13 +20,15 @@ export function Page({ state }: { state: State }) {
   return (
     <main class={state.late ? 'late' : ''} data-digest={view && of === setup ? view.digest : ''}>
       {start.menu.length > 0 && <Menu start={start} />}
-      {lesson ? <LessonText key={start.name} state={state} lesson={lesson} watching={false} reveal={() => {}} /> : <Subject state={state} />}
+      {lesson ? <LessonText key={start.name} state={state} lesson={lesson} watching={state.watching} reveal={showAnswer} /> : <Subject state={state} />}
       {lesson && lesson.rows.length > 0 && state.acted && <Comparison state={state} rows={lesson.rows} />}
       {view && <Run state={state} />}
       {!view && (error ? <ErrorMessage error={error}><button class="link" onClick={() => change(start.setup)}>Start from the scenario file</button></ErrorMessage> : <p>Simulating…</p>)}
     </main>
   );
 }
+
+const showAnswer = () => set({ watching: false });
 
 /** The run and its controls. In a lesson the controls come last, so that the text and the lanes fit on one screen. */
 function Run({ state }: { state: State }) {
@@ -48,16 +50,16 @@ function Run({ state }: { state: State }) {
     <>
       {Object.keys(start.protocols).length > 1 && <Protocols state={state} />}
       {lesson ? <Verdict state={state} /> : <><Headline state={state} />{controls}</>}
-      <Player drawing={view} animation={animation?.data ?? null} isOutdated={animation?.of !== view || of !== setup} load={of === setup ? (at) => void loadAnimation(at) : () => {}}
-        cue={state.cue ?? opening} editor={editor}>
-      <div ref={stage} class="stage">
-        <Lanes drawing={view} fenced={of.fenced ?? false} open={panel?.excerpt} onOpen={(excerpt) => { set({ cue: { from: excerpt[2] } }); void openExcerpt(excerpt).then(reveal); }} onBackground={() => set({ selected: null })}
-          overlay={(g) => <>
-            {shown.flatMap(({ fault, spans }, i) => spans.map((span, k) => <EditableFault key={`${i} ${k}`} g={g} all={all} span={span} fault={fault} view={view} selected={fault === selected} />))}
-            {!shown.length && !lesson && <Suggestion g={g} view={view} activate={(at, length) => add('partition', at, length, ['leader'])} />}
-          </>} />
-      </div>
-      {panel && <ExcerptPanel key={panel.excerpt.join()} drawing={view} {...panel} hidesFields={!!lesson} close={() => set({ panel: null })} />}
+      <Player drawing={view} animation={animation?.data ?? null} isOutdated={animation?.of !== view || of !== setup} load={(at) => void loadAnimation(at)}
+        cue={state.cue ?? opening} editor={editor} reveal={state.watching ? showAnswer : undefined}>
+        <div ref={stage} class="stage">
+          <Lanes drawing={view} fenced={of.fenced ?? false} open={panel?.excerpt} onOpen={magnify} onBackground={() => set({ selected: null })}
+            overlay={(g) => <>
+              {shown.flatMap(({ fault, spans }, i) => spans.map((span, k) => <EditableFault key={`${i} ${k}`} g={g} all={all} span={span} fault={fault} view={view} selected={fault === selected} />))}
+              {!shown.length && !lesson && <Suggestion g={g} view={view} activate={(at, length) => add('partition', at, length, ['leader'])} />}
+            </>} />
+        </div>
+        {panel && <ExcerptPanel key={panel.excerpt.join()} drawing={view} {...panel} hidesFields={!!lesson} close={() => set({ panel: null })} />}
       </Player>
       {lesson && controls}
       {!state.error && (lesson ? <details class="more"><summary>All results of this run</summary><Figures rows={view.answer.figures} /><Findings state={state} /></details> : <Findings state={state} />)}
@@ -74,8 +76,11 @@ function Run({ state }: { state: State }) {
   );
 }
 
-/** Scroll to the excerpt once it is drawn. On a phone it opens below the edge of the screen. */
-const reveal = () => setTimeout(() => document.querySelector('.excerpt')?.scrollIntoView({ block: 'nearest' }), 100);
+/** Open an excerpt, and move the cursor to its start. On a phone it opens below the edge of the screen, so scroll there. */
+function magnify(excerpt: Excerpt) {
+  set({ cue: { from: excerpt[2] }, watching: false });
+  void openExcerpt(excerpt).then(() => setTimeout(() => document.querySelector('.excerpt')?.scrollIntoView({ block: 'nearest' }), 100));
+}
 
 /** The title and the description of the file. The description tells of its faults, so it is hidden once they have changed. */
 function Subject({ state: { start, setup } }: { state: State }) {

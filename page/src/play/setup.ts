@@ -9,8 +9,6 @@ export interface Setup { protocol: string; seed: number; fenced: boolean | null;
 export interface Timeout { name: string; doc: string; seconds: boolean; values: number[] }
 export interface Start {
   name: string; title: string; description: string; duration: number; setup: Setup;
-  /** The names of the clients. Faults cannot be dragged onto them. */
-  clients: string[];
   protocols: Record<string, string>; timeouts: Record<string, Timeout[]>; notes: Record<string, string>;
   /** Outside the course, the menu is empty. `free_play` names the example that follows the lessons. */
   lesson: Lesson | null; menu: { name: string; part: string; title: string }[]; free_play: string;

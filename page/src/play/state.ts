@@ -19,6 +19,7 @@ export interface State {
   outcomes: Record<string, { of: Setup; outcome: Outcome | string }>; // the outcome of the current faults on each protocol
   runs: [seed: number, outcome: Outcome][] | null;
   acted: boolean; // the action of the lesson has been taken
+  watching: boolean; // its run is being played, and the answer is held back
   steps: number; // the number of changes that can be undone
 }
 
@@ -61,20 +62,25 @@ async function followAddress() {
   }
   const setup = fromAddress(address, start), acted = start.lesson !== null && !isSame(setup, start.lesson.before);
   history.replaceState(null, '', '#' + toAddress(start.name, setup));
-  set({ steps: Math.max(0, state.steps - 1), selected: null, leaving: false, acted });
+  set({ steps: Math.max(0, state.steps - 1), selected: null, leaving: false, acted, watching: false });
   change(setup);
 }
 
 /** Take the action of the lesson. */
 export function act() {
   const { after } = state.start.lesson!, { seed, fenced } = state.setup;
-  set({ acted: true });
+  beginWatching();
   change({ ...after, seed, fenced: fenced || after.fenced });
+}
+
+/** The run is played once it has been drawn. A lesson with a table has no single run to watch. */
+function beginWatching() {
+  set({ acted: true, watching: !state.start.lesson!.rows.length, cue: null });
 }
 
 /** Return to the beginning of the lesson. */
 export function restart() {
-  set({ acted: false, panel: null, selected: null });
+  set({ acted: false, watching: false, cue: null, panel: null, selected: null });
   change(state.start.lesson!.before);
 }
 
@@ -85,7 +91,7 @@ export function change(part: Partial<Setup>) {
   set({ setup: { ...state.setup, ...part }, runs: null });
   // A student may also take the action with the ordinary controls, such as a tab or the switch for fencing.
   const { lesson } = state.start;
-  if (lesson && isSame(state.setup, lesson.after)) set({ acted: true });
+  if (lesson && !state.acted && isSame(state.setup, lesson.after)) beginWatching();
   waiting = true;
   if (!busy) void rerun();
 }
@@ -125,6 +131,7 @@ async function rerun() {
     try {
       const view = await ask('draw', start.name, of);
       if (state.start === start) set({ view, of, error: '', late: false });
+      if (state.watching && !state.cue && of === state.setup) set({ cue: consequences(view, of) });
     } catch (error) {
       if (state.start === start) set({ error: (error as Error).message, late: true });
     }
@@ -132,6 +139,15 @@ async function rerun() {
   }
   busy = false;
   settleTimer = window.setTimeout(() => void settle(), 250);
+}
+
+/** Return the part of a lesson's run that shows what its action does: from before its last fault to the last change of leader or new harm. */
+function consequences(view: RunView, { faults }: Setup): Cue {
+  const margin = view.end / 16, from = Math.max(0, (faults.at(-1)?.at ?? 0) * 1e6 - margin);
+  const firstHarms = [...new Set(view.anomalies.map(([, what]) => what))].map((kind) => view.anomalies.find(([, what]) => what === kind)![0]);
+  const changes = view.leaderships.flatMap(([, began, ended]) => [began, ended]).filter((at) => at < view.end);
+  const last = Math.max(from + 3 * margin, ...firstHarms, ...changes, view.stale[0]?.[1] ?? 0, view.refused[0]?.[1] ?? 0);
+  return { from, to: Math.min(view.end, last + margin / 2) };
 }
 
 /** Return the lane of the leader at a time in seconds, or -1 if there is none. */
@@ -175,7 +191,8 @@ export async function openExcerpt(excerpt: Excerpt) {
 
 /** Fetch the messages and timers of the run on screen, around a time in µs. */
 export async function loadAnimation(at: number) {
-  const { start, view, of } = state;
+  const { start, view, of, setup } = state;
+  if (of !== setup) return; // another run is about to replace it
   try {
     const data = await ask('watch', start.name, of, Math.round(at));
     if (state.view === view) set({ animation: { of: view, data } });
