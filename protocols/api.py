@@ -1000,7 +1000,7 @@ NOTES: dict[str, tuple[str, ...]] = {
     "session_renewed": ("session", "length"),  # the leader extended it to `length` ns from now
     "session_inherited": ("session", "length"),  # a new leader lets it last for `length` ns from now
     "session_expired": ("session",),  # the leader found it expired, and will close it
-    # By this process's clock, that node's lease now ends `length` ns from now. `play` shows the countdown.
+    # By this process's clock, that node's lease now ends `length` ns from now, or is gone if that is 0.
     "lease_observed": ("holder", "length"),
     # The process detected that the condition of a guarantee (`ProtocolSpec.conditions`) no longer holds.
     "condition_broken": ("property",),

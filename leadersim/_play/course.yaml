@@ -16,7 +16,7 @@
     lost: Some updates vanish, without any error.
   answer: lost
   action: Switch off the election
-  watch: Watch the three servers read the record and write it back.
+  watch: Watch who writes to the database, and what it answers.
   harm: lost-write
   offers_fencing: false
   notice: >-

@@ -25,7 +25,7 @@ export interface Animation {
   from: number; to: number;
   /** All nodes, with the stores and the clients. */
   nodes: string[];
-  kinds: [label: string, outcome: string, isTcp: boolean][];
+  kinds: [label: string, outcome: string, isMinor: boolean][];
   /** Indices in `nodes` and `kinds`, in the order of sending. */
   messages: [source: number, target: number, kind: number, sent: number, arrived: number][];
   countdowns: Countdown[]; terms: Change[]; changes: Change[]; writes: Write[];

@@ -28,7 +28,7 @@ function Embedded({ data }: { data: Data }) {
     {messages && <ExcerptPanel key={index} drawing={data} excerpt={open} messages={messages} close={() => setIndex(-1)} />}
   </>;
   return <>
-    <button class="watch" aria-expanded={showsCluster} onClick={() => showCluster(!showsCluster)}>{showsCluster ? 'Hide the cluster' : 'Watch the cluster'}</button>
+    <button class="cluster-toggle" aria-expanded={showsCluster} onClick={() => showCluster(!showsCluster)}>{showsCluster ? 'Hide the cluster' : 'Watch the cluster'}</button>
     {showsCluster ? <Player drawing={data} animation={data.animation} cue={cue}>{lanes}</Player> : lanes}
     {/* The list also offers the excerpts whose buttons are hidden because they would overlap. */}
     {available.length > 0 && (

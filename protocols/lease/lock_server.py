@@ -386,12 +386,14 @@ class LockServer(TcpServer):
     def on_acquire(self, source: NodeId, asked: Acquire) -> None:
         """Grant the lock if possible, and persist a new grant before the reply."""
         now, table = self.clock(), self.table
-        last_token = table.token
+        last_token, last_grant = table.token, table.grant
         self._narrate_lock(now, asked.owner)
         granted = now >= self._silent_until and table.acquire(now, asked)
         if table.grant is not None and table.token != last_token:
             self._waiters.pop(asked.owner, None)
             self._save(table.grant)
+            if last_grant is not None:
+                self.host.note("lease_observed", last_grant.owner, 0)
             self._note_lease()
             self._watch_expiry()
         elif asked.notify and not granted:

@@ -17,7 +17,6 @@ from sim.trace.records import (
     ClockChanged,
     Crashed,
     Followed,
-    LeaderKnown,
     Led,
     LinksCut,
     LinksHealed,
@@ -78,10 +77,12 @@ def animation(
     sent = sorted(visible, key=attrgetter("sent_at_ns"))
     if len(sent) > max_messages:
         to_us = min(to_us, max(from_us, sent[max_messages].sent_at_ns // 1000))
+    service = _lock_service(start)
     kinds: dict[tuple[str, str, bool], int] = {}
     messages = []
     for each in sent[:max_messages]:
-        kind = kinds.setdefault((each.label[:MAX_LABEL], each.outcome, each.type in TCP), len(kinds))
+        is_minor = each.type in TCP or {each.source, each.target} <= service
+        kind = kinds.setdefault((each.label[:MAX_LABEL], each.outcome, is_minor), len(kinds))
         messages.append(
             [index[each.source], index[each.target], kind, each.sent_at_ns // 1000, each.at_ns // 1000]
         )
@@ -107,6 +108,11 @@ def animation(
             if type(each) in (LinksCut, LinksHealed)
         ],
     }
+
+
+def _lock_service(start: RunStarted) -> set[str]:
+    """Return the servers from which the contenders get a lock. What they tell each other is a detail."""
+    return set() if start.replication else {*start.servers} - {*start.contenders, *start.resources}
 
 
 def merged(records: Sequence[Record], details: Sequence[Record], to_us: int) -> list[Record]:
@@ -167,32 +173,29 @@ def _settings(trace: Sequence[Record]) -> Iterator[tuple[Record, _Key, int]]:
 def terms(trace: Sequence[Record], from_us: int) -> list[list[Any]]:
     """Return [node, "term", time, text] for the term of each node at `from_us`, and for each later change.
 
-    The client of a lock service has a token, and only while it leads. What the service calls that number,
-    such as a czxid, would mean nothing to a student.
+    The client of a lock service has no term, but a token while it leads, which only a store has a use for.
+    What the service calls that number, such as a czxid, would mean nothing to a student.
     """
     return _since(from_us, _terms(trace))
 
 
 def _terms(trace: Sequence[Record]) -> Iterator[list[Any]]:
     start = started(trace)
-    has_tokens = not start.replication and bool({*start.servers} - {*start.contenders, *start.resources})
+    holders = start.contenders if _lock_service(start) else ()
     for record in trace:
-        if type(record) is Noted and record.note == "term_seen":
-            term = record.values["term"]
-        elif type(record) in (Led, ServiceLed, Campaigned, LeaderKnown, Followed):
-            term = record.term
-        else:
-            continue
-        if record.node in start.contenders and has_tokens:
-            if type(record) in (Led, Followed) and start.term_name:
-                yield [
-                    record.node,
-                    "term",
-                    record.at_ns // 1000,
-                    f"token {term}" if type(record) is Led else "",
-                ]
-        elif type(record) is not Followed and (name := _term_name(start, record.node)):
-            yield [record.node, "term", record.at_ns // 1000, f"{name} {term}"]
+        at_us = record.at_ns // 1000
+        match record:
+            case Led() if record.node in holders and start.resources and start.term_name:
+                yield [record.node, "term", at_us, f"token {record.term}"]
+            case Followed() if record.node in holders:
+                yield [record.node, "term", at_us, ""]
+            case (
+                Led(term=term)
+                | ServiceLed(term=term)
+                | Campaigned(term=term)
+                | Noted(note="term_seen" | "leader_known", values={"term": term})
+            ) if record.node not in holders and (name := _term_name(start, record.node)):
+                yield [record.node, "term", at_us, f"{name} {term}"]
 
 
 def _term_name(start: RunStarted, node: str) -> str:
@@ -206,14 +209,17 @@ def _changes(trace: Sequence[Record]) -> Iterator[list[Any]]:
         at_us = record.at_ns // 1000
         if type(record) in _CONDITIONS:
             yield [record.node, "condition", at_us, _CONDITIONS[type(record)]]
-        elif type(record) is ClockChanged:
-            yield [record.node, "rate", at_us, 1 + record.rate_ppm / 1e6]
-        elif type(record) is Noted and record.note == "committed":
-            yield [record.node, "committed", at_us, record.values["index"]]
-        elif type(record) is Noted and record.note == "vote_granted":
-            yield [record.node, "vote", at_us, record.values["candidate"]]
-        elif type(record) is LeaderKnown or (type(record) is Noted and record.note == "term_seen"):
-            yield [record.node, "vote", at_us, ""]  # that election is over
+        match record:
+            case ClockChanged():
+                yield [record.node, "rate", at_us, 1 + record.rate_ppm / 1e6]
+            case Noted(note="committed"):
+                yield [record.node, "committed", at_us, record.values["index"]]
+            case Crashed():  # a process learns again what is committed
+                yield [record.node, "committed", at_us, ""]
+            case Noted(note="vote_granted"):
+                yield [record.node, "vote", at_us, record.values["candidate"]]
+            case Noted(note="leader_known" | "term_seen"):  # that election is over
+                yield [record.node, "vote", at_us, ""]
 
 
 def _since(from_us: int, changes: Iterator[list[Any]]) -> list[list[Any]]:

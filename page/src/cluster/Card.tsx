@@ -32,10 +32,10 @@ export function stateOf(recording: Recording, node: string, at: number, showsLog
   if (part[0] < drawing.contenders || !hasOneServer(drawing)) state.term = String(known('term') ?? '');
   state.lines = [roleLine(recording, part, rate), countdown ? countdownLine(countdown, left!) : []];
   if (known('vote') && state.role === 'follows' && condition !== 'paused') {
-    state.lines[0] = [`voted for ${known('vote')}`, 'has voted'];
+    state.lines[0] = known('vote') === node ? ['candidate'] : [`voted for ${known('vote')}`, 'has voted'];
     state.leadership = -1;
   }
-  if (showsLog && committed !== undefined) state.lines.push([`${committed} committed`]);
+  if (showsLog && committed) state.lines.push([`${committed} committed`]);
   if (countdown) state.left = left! / longest(recording, countdown);
   return state;
 }
@@ -90,7 +90,7 @@ export function Card({ box, state, recording }: { box: Box; state: NodeState; re
   const x = box.x - box.w / 2, y = box.y - box.h / 2, room = box.w - 2 * PADDING, bottom = y + box.h;
   // A small card has room for the name only, and a short name leaves room for the term.
   const lines = state.lines.slice(0, Math.floor((box.h - 26) / LINE));
-  const shownTerm = term && fitting([term, term.replace(/\D+/, '')], room - Math.min(textWidth(name, 12), room / 2) - 4);
+  const shownTerm = term && fitting([term, term.replace(/\d+(\d{3})$/, '…$1'), term.replace(/\D+/, '')], room - Math.min(textWidth(name, 12), room / 2) - 4);
   const isHarmed = writes?.some((write) => write[5]);
   return (
     <g class={`node is-${role} is-${condition.replace(' ', '-')} ${isHarmed ? 'is-harmed' : ''}`} style={{ '--hue': hue(leadership), '--on': onHue(leadership) }}>

@@ -14,8 +14,8 @@ export interface Editor { ofNode(node: string, at: number): Action[]; ofLink(one
 
 /** How long an arrow stays after its message has arrived, in µs of playback. */
 const AFTERGLOW = 0.7e6;
-/** With more arrows than this, those of clients and of TCP have no labels. */
-const MAX_MINOR_LABELS = 4;
+/** With more arrows than this, the minor ones have no labels, and the routine ones have each label once. */
+const FEW_ARROWS = 6;
 const MAX_CLIENTS = 4, MAX_FULL_CARDS = 13, MAX_CARDS = 32;
 
 /** A link. `middle` is where it is marked if it is cut, and where messages are lost. A `quiet` one is drawn only then. */
@@ -26,11 +26,13 @@ function sceneOf({ drawing, animation, flights, writes }: Recording, width: numb
   const { nodes, contenders, resources, clients } = drawing, servers = nodes.slice(contenders).filter((node) => !resources.includes(node));
   const wanted = [...new Set([...nodes.slice(0, contenders), ...resources, ...servers, ...clients.slice(0, MAX_CLIENTS)])], shown = wanted.slice(0, MAX_CARDS);
   const showsLog = clients.length > 0 && !resources.length && animation.changes.some(([, what]) => what === 'committed');
-  const isSmall = shown.length > MAX_FULL_CARDS, w = Math.min(132, Math.floor(width * 0.3));
-  const onTop = shown.length > contenders ? contenders : 1;
-  const { boxes, height } = isSmall ? ring(shown.length, onTop, width, 56, 32, 6) : ring(shown.length, onTop, width, w, 32 + LINE * (showsLog ? 3 : 2), 26);
-  // A client only has to say that it is one.
-  const placed = new Map(shown.map((node, i) => [node, !isSmall && clients.includes(node) && !writes.has(node) ? { ...boxes[i], w: 64, h: 40 } : boxes[i]]));
+  const isSmall = shown.length > MAX_FULL_CARDS, isPlainClient = (node: string) => clients.includes(node) && !writes.has(node);
+  const sizes = shown.map((node) => {
+    if (isSmall) return { w: 56, h: 32 };
+    return isPlainClient(node) ? { w: 60, h: 40 } : { w: Math.min(132, Math.floor(width * 0.3)), h: 32 + LINE * (showsLog ? 3 : 2) };
+  });
+  const { boxes, height } = ring(sizes, shown.length > contenders ? contenders : 1, width, isSmall ? 6 : 26);
+  const placed = new Map(shown.map((node, i) => [node, boxes[i]]));
   const used = new Set(flights.flatMap(({ source, target }) => [linkOf(source, target), linkOf(target, source)]));
   // Followers talk to each other only in an election, and only a leader writes, but their links are there all along.
   const isPeer = (node: string) => (servers.length ? servers.includes(node) : nodes.includes(node)), isContender = (node: string) => nodes.slice(0, contenders).includes(node);
@@ -39,7 +41,7 @@ function sceneOf({ drawing, animation, flights, writes }: Recording, width: numb
   const links = shown.flatMap((a, i) => shown.slice(i + 1).filter((b) => isLinked(a, b)).map((b) => {
     const line = lineBetween(placed.get(a)!, placed.get(b)!), middle = clearPoint(line, taken);
     taken.push({ x: middle[0], y: middle[1], w: 10, h: 10 });
-    return { a, b, line, middle, isQuiet: isSmall || (clients.includes(b) && !writes.has(b)) };
+    return { a, b, line, middle, isQuiet: isSmall || isPlainClient(b) };
   }));
   return { boxes: placed, links, height, showsLog, hidden: new Set([...wanted, ...clients]).size - shown.length };
 }
@@ -116,11 +118,15 @@ function Arrows({ recording, pace, at, scene: { boxes, links, height }, taken, w
     return { from, to, head: between(from, to, at >= flight.arrived ? 1 : (at - flight.sent) / (flight.arrived - flight.sent)) };
   };
   // Labels are placed in an order that does not depend on the time, so that they stay where they are.
+  const said = new Set<string>();
   const arrows = [...latest].sort(([a, one], [b, other]) => rank(other) - rank(one) || (a < b ? -1 : 1)).map(([link, flight]) => {
     const { from, to, head } = course(flight), text = shortened(flight.label, 170);
-    const isWorthLabel = !flight.isMinor || latest.size <= MAX_MINOR_LABELS;
+    const isWorthLabel = flight.isNew || latest.size <= FEW_ARROWS || (!flight.isMinor && !said.has(text));
     const label = isWorthLabel && placeLabel([from, to], textWidth(text, 11, 400) + 4, 14, taken, width, height);
-    if (label) taken = [...taken, label];
+    if (label) {
+      taken = [...taken, label];
+      said.add(text);
+    }
     const leadership = partAt(recording.drawing, flight.source, flight.sent);
     const color = leadership?.[1] === 'leads' ? hue(leadership[3]) : `var(--${flight.isNew ? 'ink' : 'soft'})`;
     return { link, flight, from, to, head, text, label, color };

@@ -10,11 +10,15 @@ export const between = ([x1, y1]: Point, [x2, y2]: Point, share: number): Point 
 const MARGIN = 4, SAMPLES = 720;
 
 /**
- * Return a box for each of `count` cards, clockwise, and the height that they need.
+ * Return a box for each card of these sizes, clockwise, and the height that they need.
  * The first `onTop` are centred at the top. The ellipse grows downwards until the cards are at least `gap` apart.
  */
-export function ring(count: number, onTop: number, width: number, w: number, h: number, gap: number): { boxes: Box[]; height: number } {
-  for (let height = count > 2 ? Math.round(Math.min(360, 0.85 * width)) : 200; ; height += 20) {
+export function ring(sizes: { w: number; h: number }[], onTop: number, width: number, gap: number): { boxes: Box[]; height: number } {
+  const w = Math.max(...sizes.map((size) => size.w)), h = Math.max(...sizes.map((size) => size.h));
+  // Each card has a share of the circumference that is in proportion to its width.
+  const total = sizes.reduce((sum, size) => sum + size.w, 0), centres = sizes.map((size, i) => sizes.slice(0, i).reduce((sum, other) => sum + other.w, size.w / 2));
+  const atTop = (centres[0] + centres[Math.min(onTop, sizes.length) - 1]) / 2;
+  for (let height = sizes.length > 2 ? Math.round(Math.min(360, 0.85 * width)) : 200; ; height += 20) {
     const rx = (width - w) / 2 - MARGIN, ry = (height - h) / 2 - MARGIN;
     const points = Array.from({ length: SAMPLES + 1 }, (_, i): Point => [rx * Math.sin((2 * Math.PI * i) / SAMPLES), -ry * Math.cos((2 * Math.PI * i) / SAMPLES)]);
     // Distances are measured in cards, which are wider than they are high.
@@ -22,12 +26,12 @@ export function ring(count: number, onTop: number, width: number, w: number, h: 
     for (let i = 1; i <= SAMPLES; i++) {
       distances.push(distances[i - 1] + Math.max(Math.abs(points[i][0] - points[i - 1][0]) / (w + gap), Math.abs(points[i][1] - points[i - 1][1]) / (h + gap)));
     }
-    const boxes = Array.from({ length: count }, (_, i) => {
-      const share = ((i - (onTop - 1) / 2) / count + 1) % 1, [x, y] = points[distances.findIndex((distance) => distance >= share * distances[SAMPLES])];
-      return { x: width / 2 + x, y: height / 2 + y, w, h };
+    const boxes = sizes.map((size, i) => {
+      const share = ((centres[i] - atTop) / total + 1) % 1, [x, y] = points[distances.findIndex((distance) => distance >= share * distances[SAMPLES])];
+      return { x: width / 2 + x, y: height / 2 + y, ...size };
     });
     if (height < 2000 && boxes.some((a, i) => boxes.slice(i + 1).some((b) => overlap(a, b, gap)))) continue;
-    const top = Math.min(...boxes.map(({ y }) => y)) - h / 2 - MARGIN, bottom = Math.max(...boxes.map(({ y }) => y)) + h / 2 + MARGIN;
+    const top = Math.min(...boxes.map((box) => box.y - box.h / 2)) - MARGIN, bottom = Math.max(...boxes.map((box) => box.y + box.h / 2)) + MARGIN;
     // Cards in a single row leave no room for labels above and below them.
     const spare = Math.max(0, 140 - (bottom - top)) / 2;
     return { boxes: boxes.map((box) => ({ ...box, y: box.y - top + spare })), height: bottom - top + 2 * spare };

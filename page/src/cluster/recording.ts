@@ -3,7 +3,7 @@ import { type Animation, type Change, type Countdown, type Drawing, type Part, t
 
 export interface Flight {
   source: string; target: string; label: string; outcome: string; sent: number; arrived: number;
-  /** It is a client's or TCP's own, and so says little about the election. */
+  /** It is a client's, TCP's own or internal to a lock service, and so says little about the election. */
   isMinor: boolean;
   /** Its link has not carried such a message lately. The playback slows down for these, and steps stop at them. */
   isNew: boolean;
@@ -61,10 +61,10 @@ function flightsOf(drawing: Drawing, { nodes, kinds, messages, writes, from }: A
   const isClient = (node: string) => drawing.clients.includes(node);
   const harmful = new Set(firstHarmful(writes).map(([resource, node, at]) => `${linkOf(node, resource)} ${at}`));
   return messages.map(([sender, receiver, kind, sent, arrived]) => {
-    const source = nodes[sender], target = nodes[receiver], [whole, outcome, isTcp] = kinds[kind], label = withoutLongPath(whole);
+    const source = nodes[sender], target = nodes[receiver], [whole, outcome, isDetail] = kinds[kind], label = withoutLongPath(whole);
     const key = `${linkOf(source, target)} ${label.replace(/\d+/g, '')} ${outcome}`, previous = lastSent.get(key) ?? (from || -Infinity);
     lastSent.set(key, sent);
-    const isHarmful = harmful.has(`${linkOf(source, target)} ${arrived}`), isMinor = !isHarmful && (isTcp || isClient(source) || isClient(target));
+    const isHarmful = harmful.has(`${linkOf(source, target)} ${arrived}`), isMinor = !isHarmful && (isDetail || isClient(source) || isClient(target));
     // The trace has no time of flight for a message that is lost as it is sent. It gets half way.
     if (outcome in LOSSES) arrived = Math.max(arrived, sent + Math.ceil(latency / 2));
     return { source, target, label, outcome, sent, arrived, isMinor, isNew: isHarmful || (!isMinor && sent - previous > lately) };

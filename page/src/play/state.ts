@@ -143,7 +143,7 @@ async function rerun() {
 
 /** Return the part of a lesson's run that shows what its action does: from before its last fault to the last change of leader or new harm. */
 function consequences(view: RunView, { faults }: Setup): Cue {
-  const margin = view.end / 16, from = Math.max(0, (faults.at(-1)?.at ?? 0) * 1e6 - margin);
+  const margin = view.end / 16, from = Math.max(0, (faults.at(-1)?.at ?? 0) * 1e6 - 1.5 * margin);
   const firstHarms = [...new Set(view.anomalies.map(([, what]) => what))].map((kind) => view.anomalies.find(([, what]) => what === kind)![0]);
   const changes = view.leaderships.flatMap(([, began, ended]) => [began, ended]).filter((at) => at < view.end);
   const last = Math.max(from + 3 * margin, ...firstHarms, ...changes, view.stale[0]?.[1] ?? 0, view.refused[0]?.[1] ?? 0);

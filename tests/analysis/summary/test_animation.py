@@ -56,6 +56,7 @@ def test_a_slow_holder_still_counts_on_a_lease_that_the_server_has_given_away() 
     both = running(shown, (new.from_ns + 100 * MS) // 1000)
 
     assert both["lock-server", "lease", new.node] == 3 * S
+    assert ("lock-server", "lease", old.node) not in both
     assert (old.node, "lease", "") in both
     assert [old.node, "rate", 2 * S, 0.75] in shown["changes"]
     assert sum(is_stale for *_, is_stale in shown["writes"]) == result.metrics["stale_writes"]
@@ -86,7 +87,7 @@ def test_another_node_times_the_dead_leader(protocol: dict[str, str], name: str,
 
 
 def test_the_client_of_a_lock_service_has_a_token_while_it_leads() -> None:
-    result = leadersim.run("02-zookeeper", trace="full")
+    result = leadersim.run("02-zookeeper", trace="full", overrides={"workload": "external-store"})
     old, new = result.metrics.facts.leaderships
     terms = [(node, text) for node, _, _, text in whole(result)["terms"] if node.startswith("n")]
 
