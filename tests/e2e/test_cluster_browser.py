@@ -196,7 +196,7 @@ def test_a_report_plays_the_users_own_protocol_offline(browser: Any, tmp_path: P
     """The report has only a part of a long run, and says so elsewhere."""
     scenario = {"duration": "120s", "faults": [{"at": "60s", "crash": "leader"}]}
     result = leadersim.run(scenario, protocol="leadersim.examples.raft:SPEC")
-    leadersim.report(result, tmp_path / "report.html")
+    (tmp_path / "report.html").write_text(leadersim.report(result), "utf-8")
     opened = Page(browser, (tmp_path / "report.html").as_uri(), offline=True, reduced_motion="reduce")
     opened.page.get_by_role("button", name="Watch the cluster").click()
     cluster = Cluster(opened)

@@ -95,7 +95,13 @@ LESSONS = [
 
 
 def test_a_student_takes_the_course_on_a_phone(browser: Any, server: PlayServer) -> None:
-    opened = Play(browser, server, "scenario=01-why-a-leader", viewport={"width": 390, "height": 860})
+    opened = Play(
+        browser,
+        server,
+        "scenario=01-why-a-leader",
+        viewport={"width": 390, "height": 860},
+        reduced_motion="reduce",
+    )
     page, verdict = opened.page, opened.page.locator(".verdict")
     for number, (entry, (action, before, after)) in enumerate(zip(menu(), LESSONS, strict=True), 1):
         opened.headline(entry["title"])
@@ -105,6 +111,9 @@ def test_a_student_takes_the_course_on_a_phone(browser: Any, server: PlayServer)
         assert page.locator(".protocols small").count() == 0  # outcomes would give the answer away
         page.get_by_role("button", name=action).click()
         opened.shown(digest)
+        if number < len(LESSONS):  # the last one has a table to watch
+            assert not verdict.is_visible()
+            page.get_by_role("button", name="Show the answer").click()
         assert after in verdict.inner_text()
         assert page.locator(".notice").is_visible()
         assert page.evaluate("document.documentElement.scrollWidth") <= 390
@@ -132,10 +141,11 @@ def test_a_student_predicts_and_reads_the_code_with_the_keyboard(browser: Any, s
     press("Enter")
     assert "class " in page.get_by_role("dialog", name="leadersim/examples/raft.py").inner_text()
     press("Escape", "Tab", "ArrowDown", "Tab", "Enter")
+    press("Tab", "Enter")  # Show the answer
     assert "You predicted: Collecting the votes" in feedback.inner_text()
     press("Tab", "Tab", "Enter")  # Start over
     assert page.locator(".choices :checked").count() == 0
-    press("Tab", "Space", "Tab", "Enter")
+    press("Tab", "Space", "Tab", "Enter", "Tab", "Enter")
     assert "right" in feedback.inner_text()
     press("Tab", "Enter")  # Continue
     opened.headline("lease")
@@ -156,7 +166,7 @@ def test_a_lesson_follows_the_ordinary_controls_and_the_history(browser: Any, se
     opened = Play(browser, server, "scenario=12-job-scheduler")
     page = opened.page
     page.get_by_role("button", name="Pause", exact=True).click()
-    page.locator(".notice").wait_for()
+    page.get_by_role("button", name="Show the answer").click()
     page.locator("label.fence").click()
     opened.until(lambda: "fence=on" in page.url)
     digest = opened.shown()
@@ -246,7 +256,7 @@ def test_a_fault_is_dragged_in_and_moved(browser: Any, server: PlayServer) -> No
     """By the mouse: from the tools to a lane, on to another time, and longer; each time the lanes follow."""
     opened = Play(browser, server)
     digests = [opened.shown()]
-    fault = opened.page.get_by_role("slider")
+    fault = opened.page.locator(".stage").get_by_role("slider")
     opened.drag(opened.page.get_by_role("button", name="Pause"), 0.5, 0.2)
     digests.append(opened.shown(digests[-1]))
     assert "n1 paused from" in fault.get_attribute("aria-label")
@@ -271,14 +281,14 @@ def test_a_paused_drag_keeps_its_fault(browser: Any, server: PlayServer, setup: 
     opened.until(lambda: "pause=leader@" in opened.page.url)
     opened.move(0.5, 0.2)
 
-    assert "n1 paused from" in opened.page.get_by_role("slider").get_attribute("aria-label")
+    assert "n1 paused from" in opened.page.locator(".stage").get_by_role("slider").get_attribute("aria-label")
     assert opened.complaints == []
 
 
 def test_a_fault_moves_by_keyboard(browser: Any, server: PlayServer) -> None:
     """Arrows move it in time and to other nodes, Shift stretches it, Enter adds a node, Delete removes it."""
     opened = Play(browser, server, "seed=1&partition=n2@12:18")
-    fault = opened.page.get_by_role("slider")
+    fault = opened.page.locator(".stage").get_by_role("slider")
     fault.focus()
     for key, text in (
         ("ArrowRight", "n2 partitioned from 13.0 s for 18.0 s"),
@@ -302,7 +312,7 @@ def test_a_phone_is_enough(browser: Any, server: PlayServer) -> None:
     assert opened.page.evaluate("document.documentElement.scrollWidth") <= 400
     assert opened.page.locator(".protocols").evaluate("tabs => tabs.scrollWidth <= tabs.clientWidth")
 
-    fault = opened.page.get_by_role("slider").first
+    fault = opened.page.locator(".stage").get_by_role("slider").first
     box = fault.locator(".frame").bounding_box()
     finger = opened.context.new_cdp_session(opened.page)
     x, y, before = box["x"] + box["width"] / 2, box["y"] + 8, opened.shown()
@@ -384,7 +394,7 @@ def test_seeds_are_dots_that_open_their_run(browser: Any, server: PlayServer) ->
 def test_a_screen_reader_gets_all_information(browser: Any, server: PlayServer) -> None:
     """Chromium tells a screen reader what happened, and the role and name of all that can be done."""
     opened = Play(browser, server, "seed=1&partition=leader@12:18")
-    opened.page.get_by_role("slider").focus()
+    opened.page.locator(".stage").get_by_role("slider").focus()
     opened.page.get_by_role("button", name="How n2 was elected").press("Enter")
     opened.page.locator(".excerpt").wait_for()
     opened.page.get_by_role("button", name="Try 100 seeds").press("Enter")

@@ -60,9 +60,11 @@ def test_the_engine_runs_in_the_browser(browser: Any, address: str) -> None:
     opened.until(lambda: opened.page.locator(".seeds circle").count() >= 4)
 
     opened.page.goto(f"{address}#")  # the same page, so Python need not start again
-    opened.page.locator(".verdict .anomaly").wait_for()
-    opened.page.get_by_role("button", name="Elect a leader").click()
     opened.page.locator(".verdict", has_text="Nothing unsafe").wait_for()
+    opened.page.get_by_role("button", name="Switch off the election").click()
+    opened.page.locator(".cluster .arrow").first.wait_for(state="attached")
+    opened.page.get_by_role("button", name="Show the answer").click()
+    opened.page.locator(".verdict .anomaly").wait_for()
     opened.page.get_by_label("Lesson", exact=True).select_option("16-comparison")
     opened.page.get_by_role("button", name="Measure all five").click()
     opened.page.locator(".comparison tr", has_text="Lease").locator(".anomaly").wait_for()

@@ -1,4 +1,4 @@
-/* built by `make page` from sources with a hash of 973dd3493f9062dc46ce0ae099c4ec4167f6235760be1de55f8385ff2e368704
+/* built by `make page` from sources with a hash of 34240e9df47faf112ef2901b7392a484183c53809a59a98988022cb435dd6790
   With Preact:
   The MIT License (MIT)
   

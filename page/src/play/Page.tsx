@@ -30,7 +30,7 @@ export function Page({ state }: { state: State }) {
 
 const showAnswer = () => set({ watching: false });
 
-/** The run and its controls. In a lesson the controls come last, so that the text and the lanes fit on one screen. */
+/** The run and its controls. The faults are next to the lanes, onto which they are dragged. */
 function Run({ state }: { state: State }) {
   const stage = useRef<HTMLDivElement>(null);
   const { start, setup, view, of, panel, selected, runs, animation } = state, { lesson } = start;
@@ -49,7 +49,7 @@ function Run({ state }: { state: State }) {
   return (
     <>
       {Object.keys(start.protocols).length > 1 && <Protocols state={state} />}
-      {lesson ? <Verdict state={state} /> : <><Headline state={state} />{controls}</>}
+      {lesson ? <Verdict state={state} /> : <Headline state={state} />}
       <Player drawing={view} animation={animation?.data ?? null} isOutdated={animation?.of !== view || of !== setup} load={(at) => void loadAnimation(at)}
         cue={state.cue ?? opening} editor={editor} reveal={state.watching ? showAnswer : undefined}>
         <div ref={stage} class="stage">
@@ -60,8 +60,8 @@ function Run({ state }: { state: State }) {
             </>} />
         </div>
         {panel && <ExcerptPanel key={panel.excerpt.join()} drawing={view} {...panel} hidesFields={!!lesson} close={() => set({ panel: null })} />}
+        {controls}
       </Player>
-      {lesson && controls}
       {!state.error && (lesson ? <details class="more"><summary>All results of this run</summary><Figures rows={view.answer.figures} /><Findings state={state} /></details> : <Findings state={state} />)}
       {runs && <Seeds runs={runs} seed={setup.seed} />}
       <footer>
@@ -172,7 +172,7 @@ export const ErrorMessage = ({ error, children }: { error: string; children?: Co
 const NoFaults = ({ view }: { view: RunView }) => (
   <div class="conclusion">
     <h1><b style={{ '--hue': hue(view.leaderships.length - 1) }}>{view.nodes[view.leaderships.at(-1)![0]]}</b> leads. Break it.</h1>
-    <p>Drag a fault onto a lane. The simulation reruns while you move it.</p>
+    <p>Press Play and click a node, or drag a fault onto a lane. Each change is simulated at once.</p>
   </div>
 );
 
