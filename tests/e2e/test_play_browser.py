@@ -62,6 +62,7 @@ class Play(Page):
 
     def take(self, what: Any) -> None:
         """Press the mouse in the middle of something."""
+        what.scroll_into_view_if_needed()
         box = what.bounding_box()
         self.page.mouse.move(box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
         self.page.mouse.down()
@@ -313,6 +314,7 @@ def test_a_phone_is_enough(browser: Any, server: PlayServer) -> None:
     assert opened.page.locator(".protocols").evaluate("tabs => tabs.scrollWidth <= tabs.clientWidth")
 
     fault = opened.page.locator(".stage").get_by_role("slider").first
+    fault.scroll_into_view_if_needed()
     box = fault.locator(".frame").bounding_box()
     finger = opened.context.new_cdp_session(opened.page)
     x, y, before = box["x"] + box["width"] / 2, box["y"] + 8, opened.shown()

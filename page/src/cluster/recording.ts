@@ -26,6 +26,8 @@ export interface Recording {
 export const NO_ANIMATION: Animation = { from: 0, to: 0, nodes: [], kinds: [], messages: [], countdowns: [], terms: [], changes: [], writes: [], links: [] };
 /** What a lost message's `outcome` means. */
 export const LOSSES: Record<string, string> = { cut: 'is lost at the partition', lost: 'is lost', down: 'finds nobody there' };
+/** This many messages of one kind on one link are routine, unless they follow an unusually long silence. */
+const MANY_MESSAGES = 12;
 export const linkOf = (source: string, target: string) => `${source}\n${target}`;
 
 function groupBy<T>(items: T[], keyOf: (item: T) => string): Map<string, T[]> {
@@ -56,19 +58,26 @@ export function record(drawing: Drawing, animation: Animation): Recording {
 }
 
 function flightsOf(drawing: Drawing, { nodes, kinds, messages, writes, from }: Animation, latency: number, timeout: number): Flight[] {
-  // Heartbeats and renewals repeat well within a timeout, and attempts at an election do not.
-  const lately = 0.6 * timeout, lastSent = new Map<string, number>();
-  const isClient = (node: string) => drawing.clients.includes(node);
-  const harmful = new Set(firstHarmful(writes).map(([resource, node, at]) => `${linkOf(node, resource)} ${at}`));
-  return messages.map(([sender, receiver, kind, sent, arrived]) => {
-    const source = nodes[sender], target = nodes[receiver], [whole, outcome, isDetail] = kinds[kind], label = withoutLongPath(whole);
-    const key = `${linkOf(source, target)} ${label.replace(/\d+/g, '')} ${outcome}`, previous = lastSent.get(key) ?? (from || -Infinity);
-    lastSent.set(key, sent);
-    const isHarmful = harmful.has(`${linkOf(source, target)} ${arrived}`), isMinor = !isHarmful && (isDetail || isClient(source) || isClient(target));
+  const flights = messages.map(([sender, receiver, kind, sent, arrived]): Flight => {
+    const source = nodes[sender], target = nodes[receiver], [label, outcome, isDetail] = kinds[kind];
+    const isMinor = isDetail || drawing.clients.includes(source) || drawing.clients.includes(target);
     // The trace has no time of flight for a message that is lost as it is sent. It gets half way.
     if (outcome in LOSSES) arrived = Math.max(arrived, sent + Math.ceil(latency / 2));
-    return { source, target, label, outcome, sent, arrived, isMinor, isNew: isHarmful || (!isMinor && sent - previous > lately) };
+    return { source, target, label: withoutLongPath(label), outcome, sent, arrived, isMinor, isNew: false };
   });
+  const kindOf = ({ source, target, label, outcome }: Flight) => `${linkOf(source, target)} ${label.replace(/\d+/g, '')} ${outcome}`;
+  const campaigns = ({ source, target, sent }: Flight) => [source, target].some((node) => partAt(drawing, node, sent)?.[1] === 'campaigns');
+  for (const alike of groupBy(flights.filter(({ isMinor }) => !isMinor), kindOf).values()) {
+    const gaps = alike.map(({ sent }, i) => sent - (alike[i - 1]?.sent ?? (from || -Infinity)));
+    // Heartbeats and renewals repeat well within a timeout, and attempts at an election do not. A workload has its own rhythm.
+    const rhythm = alike.length >= MANY_MESSAGES ? 5 * median([...gaps])! : 0;
+    alike.forEach((flight, i) => { flight.isNew = gaps[i] > 0.6 * timeout && (gaps[i] > rhythm || campaigns(flight)); });
+  }
+  for (const [resource, node, at] of firstHarmful(writes)) {
+    const flight = flights.find(({ source, target, arrived }) => source === node && target === resource && arrived === at);
+    if (flight) Object.assign(flight, { isNew: true, isMinor: false });
+  }
+  return flights;
 }
 
 /** A path, such as that of a sequential znode, can be longer than a link. */
