@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from operator import attrgetter, itemgetter
-from typing import Any
+from typing import Any, NamedTuple
 
 from analysis.answers.lanes.messages import HIDDEN, MAX_LABEL
 from analysis.measures.state_history import end_ns, nodes_of, started
@@ -98,9 +98,7 @@ def animation(
         "changes": _since(from_us, _changes(trace)),
         "writes": [
             [each.resource, each.node, each.at_ns // 1000, each.term, each.accepted, each.is_stale]
-            for each in trace
-            if type(each) is WriteJudged
-            and (each.at_ns >= from_us * 1000 or each.is_stale or not each.accepted)
+            for each in _writes(trace, from_us)
         ],
         "links": [
             [each.at_ns // 1000, type(each) is LinksCut, each.links]
@@ -108,6 +106,19 @@ def animation(
             if type(each) in (LinksCut, LinksHealed)
         ],
     }
+
+
+def _writes(trace: Sequence[Record], from_us: int) -> Iterator[WriteJudged]:
+    """Yield the writes since `from_us`. Of the earlier ones, a store shows the harmful ones and the last."""
+    writes = [each for each in trace if type(each) is WriteJudged]
+    last = {each.resource: each for each in writes if each.at_ns < from_us * 1000 and not _is_harmful(each)}
+    for each in writes:
+        if each.at_ns >= from_us * 1000 or _is_harmful(each) or each is last[each.resource]:
+            yield each
+
+
+def _is_harmful(write: WriteJudged) -> bool:
+    return write.is_stale or not write.accepted
 
 
 def _lock_service(start: RunStarted) -> set[str]:
@@ -123,8 +134,14 @@ def merged(records: Sequence[Record], details: Sequence[Record], to_us: int) -> 
 
 # Timeouts and leases -----------------------------------------------------------------------------
 
-_Key = tuple[str, str, str]
-"""The node that counts down, the name of the countdown, and the holder if it is a lease or a session."""
+
+class _Key(NamedTuple):
+    """What identifies a countdown. A client that has restarted has two sessions until the old one expires."""
+
+    node: str  # the one that counts down
+    name: str
+    holder: str = ""  # of a lease or a session
+    session: str = ""
 
 
 def countdowns(trace: Sequence[Record], from_us: int, to_us: int) -> list[list[Any]]:
@@ -139,32 +156,36 @@ def countdowns(trace: Sequence[Record], from_us: int, to_us: int) -> list[list[A
         if ended := running.pop(key, None):
             ended[4], ended[6] = at_us, type(record) is TimerFired
         if length_ns > 0:
-            running[key] = [*key, at_us, to_us, length_ns // 1000, False]
+            running[key] = [key.node, key.name, key.holder, at_us, to_us, length_ns // 1000, False]
             found.append(running[key])
     return [each for each in found if each[4] > max(from_us, each[3])]
 
 
 def _settings(trace: Sequence[Record]) -> Iterator[tuple[Record, _Key, int]]:
     """Yield each record that starts or ends a countdown, with the new length, or 0 if it has ended."""
-    clients: dict[Any, str] = {}  # by session
-    kept: dict[_Key, None] = {}  # the countdowns that are no timers, and so are not cancelled by a crash
+    clients: dict[str, str] = {}  # by the text of the session's id, which may be a list
+    noted: dict[_Key, None] = {}  # the countdowns that are no timers, and so are not cancelled by a crash
     for record in trace:
         match record:
             case TimerSet() if record.name in TIMERS:
-                yield record, (record.node, TIMERS[record.name], ""), record.after_ns
+                yield record, _Key(record.node, TIMERS[record.name]), record.after_ns
             case TimerFired() if record.name in TIMERS:
-                yield record, (record.node, TIMERS[record.name], ""), 0
-            case Noted(note="session_granted"):
-                clients[record.values["session"]] = record.values["client"]
+                yield record, _Key(record.node, TIMERS[record.name]), 0
+            case Noted(note="session_granted", values={"session": session, "client": client}):
+                clients[str(session)] = client
             case Noted(note="lease_observed", values={"holder": holder, "length": length_ns}):
-                kept[record.node, "lease", holder] = None
-                yield record, (record.node, "lease", holder), length_ns
-            case Noted(note="session_renewed" | "session_inherited" | "session_expired", values=values):
-                if holder := clients.get(values["session"]):
-                    kept[record.node, "session", holder] = None
-                    yield record, (record.node, "session", holder), values.get("length", 0)
+                key = _Key(record.node, "lease", holder)
+                noted[key] = None
+                yield record, key, length_ns
+            case Noted(
+                note="session_renewed" | "session_inherited" | "session_expired" | "session_closed",
+                values={"session": session},
+            ) if str(session) in clients:
+                key = _Key(record.node, "session", clients[str(session)], str(session))
+                noted[key] = None
+                yield record, key, record.values.get("length", 0)
             case Crashed() | ServiceFollowed():
-                yield from ((record, key, 0) for key in kept if key[0] == record.node)
+                yield from ((record, key, 0) for key in noted if key.node == record.node)
 
 
 # The state of the nodes --------------------------------------------------------------------------

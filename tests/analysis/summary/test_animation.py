@@ -11,6 +11,7 @@ import leadersim
 from analysis.answers.lanes.animation import animation, window
 from protocols.api import MS
 from sim.engine.recorder import Level
+from sim.trace.records import Noted
 
 S = 1_000_000  # in µs
 LATE = {"faults": [{"at": "15s", "crash": "leader"}]}
@@ -29,6 +30,15 @@ def running(shown: dict[str, Any], at_us: int) -> dict[tuple[str, str, str], int
         for node, name, holder, since, to, length, _ in shown["countdowns"]
         if since <= at_us < to
     }
+
+
+def run_out(shown: dict[str, Any]) -> list[tuple[str, int]]:
+    """Return the holder and the time of each lease or session that reached zero on an exact clock."""
+    return [
+        (holder, since + length)
+        for _, _, holder, since, to, length, _ in shown["countdowns"]
+        if holder and since + length <= to
+    ]
 
 
 def test_every_follower_counts_down_and_one_timeout_starts_the_election() -> None:
@@ -84,6 +94,34 @@ def test_another_node_times_the_dead_leader(protocol: dict[str, str], name: str,
 
     assert set(timed.values()) == {length_s * S}
     assert leader not in {node for node, _, _ in running(shown, 20_500_000)}
+
+
+def test_a_session_whose_id_is_a_list_can_expire() -> None:
+    """That of Consul is one. The note is both in the full trace and before the window of the replay."""
+    result = leadersim.run({**CRASH, "duration": "50s", "protocol": {"name": "consul-lock"}}, trace="full")
+    assert result.excerpt is not None
+    expiry = next(each for each in result.details if type(each) is Noted and each.note == "session_expired")
+
+    assert whole(result)["countdowns"]
+    assert expiry in result.excerpt(49_000 * MS, 50_000 * MS)
+
+
+def test_the_old_session_of_a_restarted_client_runs_out_beside_its_new_one() -> None:
+    faults = [{"at": "5s", "crash": "leader", "restart_after": "1s"}]
+    protocol = {"name": "zookeeper-election", "session_timeout": "8s"}
+    result = leadersim.run({"duration": "20s", "protocol": protocol, "faults": faults}, trace="full")
+    old = result.metrics.facts.leaderships[0].node
+
+    assert [holder for holder, _ in run_out(whole(result))] == [old]
+
+
+def test_a_store_shows_its_last_write_before_the_window() -> None:
+    result = leadersim.run("08-clock-drift", trace="full")
+    assert result.excerpt is not None
+    last = [write for write in whole(result)["writes"] if write[2] < 2 * S][-1]
+
+    for details in (result.details, result.excerpt(2000 * MS, 2000 * MS)):
+        assert animation(result.records, details, 2 * S, 2 * S, 100)["writes"] == [last]
 
 
 def test_the_client_of_a_lock_service_has_a_token_while_it_leads() -> None:
