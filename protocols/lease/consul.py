@@ -374,7 +374,13 @@ class Endpoints(Service):
                 self._renew(asked.session)
             elif asked.operation == "destroy" and result.ok:
                 self._delayed_until = self.host.now() + min(self.parameters.lock_delay, LOCK_DELAY_MAX)
+            if asked.operation == "destroy" and self._is_ready:
+                self._note_if_last(asked.session)
             self.restored(index)
+
+    def _note_if_last(self, destroyed: Session) -> None:
+        if all(session.node != destroyed.node for session in self.store.sessions):
+            self.host.note("lease_observed", destroyed.node, 0)
 
     def restored(self, index: int) -> None:
         """Answer the blocking queries that the state has overtaken."""

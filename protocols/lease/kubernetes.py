@@ -458,6 +458,7 @@ class LeaderElector(TcpContender):
         self.observed: StoredLease | None = None  # observedRecord, with its resourceVersion
         self.observed_time = 0
         self._compared: LeaderElectionRecord | None = None  # observedRawRecord
+        self._noted_holder: NodeId | None = None  # of the last `lease_observed`
         self._pinged_at: int | None = None
         self._health = host.timer("health check", self._check_health)
         self._slack = parameters.unnoticed + (assume(parameters).delay_ns or 0)
@@ -653,9 +654,12 @@ class LeaderElector(TcpContender):
     def _observed_now(self) -> None:
         assert self.observed is not None
         self.observed_time, record = self.clock(), self.observed.record
-        if record.holder_identity:
-            holder = self._node_of(record.holder_identity)
+        holder = self._node_of(record.holder_identity) if record.holder_identity else None
+        if self._noted_holder not in (None, holder):
+            self.host.note("lease_observed", self._noted_holder, 0)
+        if holder is not None:
             self.host.note("lease_observed", holder, record.lease_duration_seconds * SECOND)
+        self._noted_holder = holder
         if self.parameters.is_leader == "identity":
             if self._is_leader():
                 self._lead()

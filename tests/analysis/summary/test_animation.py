@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from operator import itemgetter
 from typing import Any
 
 import pytest
@@ -94,6 +95,17 @@ def test_another_node_times_the_dead_leader(protocol: dict[str, str], name: str,
 
     assert set(timed.values()) == {length_s * S}
     assert leader not in {node for node, _, _ in running(shown, 20_500_000)}
+
+
+@pytest.mark.parametrize(
+    "protocol",
+    [{"name": "lock-server"}, {"name": "consul-lock"}, {"name": "kubernetes", "release_on_cancel": True}],
+    ids=itemgetter("name"),
+)
+def test_a_lease_that_was_released_does_not_run_out(protocol: dict[str, Any]) -> None:
+    scenario = {"duration": "45s", "protocol": protocol, "faults": [{"at": "5s", "stop": "leader"}]}
+
+    assert run_out(whole(leadersim.run(scenario, trace="full"))) == []
 
 
 def test_a_session_whose_id_is_a_list_can_expire() -> None:
