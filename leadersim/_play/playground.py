@@ -244,7 +244,7 @@ class Playground:
         assert result.excerpt is not None
         from_us, to_us = window(result, int(at_us), ANIMATED_MESSAGES)
         details = result.excerpt(from_us * 1000, to_us * 1000)
-        return animation(result.records, details, from_us, to_us, 3 * ANIMATED_MESSAGES)
+        return animation(result.records, details, from_us, to_us, 3 * ANIMATED_MESSAGES, int(at_us))
 
     def _run(self, setup: Setup) -> Result:
         return run(self.scenario(setup), seed=int(setup["seed"]))

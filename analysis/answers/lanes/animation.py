@@ -6,6 +6,7 @@ the nodes are those of the lanes. `Animation` in page/src/drawing.ts describes t
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from operator import attrgetter, itemgetter
 from typing import Any, NamedTuple
@@ -56,7 +57,12 @@ def window(run: Run, at_us: int, messages: int) -> tuple[int, int]:
 
 
 def animation(
-    records: Sequence[Record], details: Sequence[Record], from_us: int, to_us: int, max_messages: int
+    records: Sequence[Record],
+    details: Sequence[Record],
+    from_us: int,
+    to_us: int,
+    max_messages: int,
+    at_us: int = 0,
 ) -> dict[str, Any]:
     """Return what happened between two times.
 
@@ -65,7 +71,8 @@ def animation(
         details: The details of a full trace, or the result of `sim.run.excerpt` for these times.
         from_us: The start of the window.
         to_us: Its end.
-        max_messages: The window ends early if it would have more messages than this.
+        max_messages: The window shrinks if it would have more messages than this.
+        at_us: A time that stays in the window if it shrinks.
     """
     start = started(records)
     nodes = list(dict.fromkeys((*nodes_of(records), *start.resources, *start.clients)))
@@ -75,12 +82,16 @@ def animation(
         each for each in arrived if each.type not in HIDDEN and {each.source, each.target} <= index.keys()
     )
     sent = sorted(visible, key=attrgetter("sent_at_ns"))
-    if len(sent) > max_messages:
-        to_us = min(to_us, max(from_us, sent[max_messages].sent_at_ns // 1000))
+    before = bisect_right(sent, at_us * 1000, key=attrgetter("sent_at_ns"))
+    first = max(0, min(before - max_messages * 2 // 3, len(sent) - max_messages))
+    if first > 0:
+        from_us = max(from_us, sent[first - 1].sent_at_ns // 1000)
+    if first + max_messages < len(sent):
+        to_us = min(to_us, max(from_us, sent[first + max_messages].sent_at_ns // 1000))
     service = _lock_service(start)
     kinds: dict[tuple[str, str, bool], int] = {}
     messages = []
-    for each in sent[:max_messages]:
+    for each in sent[first : first + max_messages]:
         is_minor = each.type in TCP or {each.source, each.target} <= service
         kind = kinds.setdefault((each.label[:MAX_LABEL], each.outcome, is_minor), len(kinds))
         messages.append(

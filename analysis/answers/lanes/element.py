@@ -125,7 +125,7 @@ def close_up_of(metrics: Metrics, excerpt: Excerpt | None) -> dict[str, Any]:
         "excerpts": []
         if index is None
         else [[index, messages(_between(details, from_us, to_us), _cluster(run))]],
-        "animation": animation(run.records, details, first_us, last_us, 3 * ANIMATED_MESSAGES),
+        "animation": animation(run.records, details, first_us, last_us, 3 * ANIMATED_MESSAGES, at_us),
     }
 
 

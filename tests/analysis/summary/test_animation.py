@@ -156,6 +156,15 @@ def test_a_window_is_bounded_by_its_messages() -> None:
     assert cut_short["messages"][-1][3] <= cut_short["to"] < 8 * S
 
 
+def test_a_window_with_too_many_messages_shrinks_around_the_time_that_was_asked_for() -> None:
+    """Otherwise a report would lack its event, and the playback in `play` would wait for ever."""
+    result = leadersim.run("03-raft", trace="full")
+    shown = animation(result.records, result.details, 0, 16 * S, 100, at_us=12 * S)
+
+    assert len(shown["messages"]) == 100
+    assert 0 < shown["from"] < 12 * S < shown["to"] < 16 * S
+
+
 def test_a_replay_shows_what_a_full_trace_does() -> None:
     """A notebook's result has no messages, so a part of its run is repeated."""
     levels: tuple[Level, ...] = ("digest", "full")
