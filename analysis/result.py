@@ -31,7 +31,16 @@ from sim.file_kinds import FileKind, mismatch
 from sim.files import open_file, write_text
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Condition
-from sim.trace.records import TRACE_EVENTS, Operation, Record, RunStarted, Served, Violated, WriteJudged
+from sim.trace.records import (
+    TRACE_EVENTS,
+    Message,
+    Operation,
+    Record,
+    RunStarted,
+    Served,
+    Violated,
+    WriteJudged,
+)
 from sim.trace.run_data import Run
 
 if TYPE_CHECKING:
@@ -433,8 +442,11 @@ def read_run(path: Path, leave_out: Collection[str] = ()) -> Result:
     for record in trace:
         (records if _is_always_recorded(record) else details).append(record)
     result = _with_sums(traces[0].with_name("result.json"), records, details)
-    if saved_close_up := _read_json(traces[0].with_name(CLOSE_UP)):
-        result.close_up = saved_close_up
+    match _read_json(traces[0].with_name(CLOSE_UP)):
+        # Earlier versions saved another format. A full trace has all that the file does.
+        case {"excerpts": [] | [[int(), list()]], "animation": dict()} as saved:
+            if not any(type(record) is Message for record in details):
+                result.close_up = saved
     return result
 
 

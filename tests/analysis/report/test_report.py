@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from analysis.answers.lanes.element import element
 from analysis.examples import nothing_happened, split_brain, three_elections
 from analysis.measures.metrics import format_metric
 from analysis.report import report
@@ -17,6 +18,7 @@ from analysis.result import Result
 from leadersim import read, run
 from leadersim._cli import status
 from protocols.api import MS, SECOND
+from sim.engine.recorder import Level
 from sim.trace.records import Message, Violated
 
 pytestmark = pytest.mark.slow
@@ -153,6 +155,23 @@ def test_results_in_files_have_the_same_story(tmp_path: Path) -> None:
     assert found.close_up["excerpts"][0][1]
     assert found.close_up["animation"]["messages"]
     assert json.dumps(read(tmp_path).close_up, default=str) == json.dumps(found.close_up, default=str)  # type: ignore[union-attr]
+
+
+@pytest.mark.parametrize(
+    ("level", "saved"),
+    [
+        ("digest", [[0, []]]),  # as in version 3
+        ("digest", {"excerpts": [1], "animation": {}}),
+        ("full", {"excerpts": [[999, []]], "animation": {}}),
+    ],
+)
+def test_a_saved_close_up_that_does_not_fit_is_left_out(level: Level, saved: object, tmp_path: Path) -> None:
+    run("03-raft", trace=level).write(tmp_path)
+    (tmp_path / "close-up.json").write_text(json.dumps(saved))
+    found = read(tmp_path)
+    assert isinstance(found, Result)
+
+    assert "<leader-lanes>" in element(found.metrics, found.close_up, every_excerpt=level == "full")
 
 
 def test_run_in_which_nothing_happened_has_a_report() -> None:
