@@ -60,6 +60,31 @@ def test_every_follower_counts_down_and_one_timeout_starts_the_election() -> Non
     assert len(votes) == 4  # all but the crashed node
 
 
+def test_the_nodes_show_the_crash_and_the_outcome_of_the_election() -> None:
+    result = leadersim.run("03-raft", trace="full", overrides={"faults": [{"at": "5s", "crash": "leader"}]})
+    shown = whole(result)
+    old, new = result.metrics.facts.leaderships
+    final = {(node, what): value for node, what, _, value in (*shown["terms"], *shown["changes"])}
+    lost = [target for _, target, kind, *_ in shown["messages"] if shown["kinds"][kind][1] == "down"]
+
+    assert [node for node in shown["nodes"] if final[node, "condition"] == "down"] == [old.node]
+    for node in set(shown["nodes"]) - {old.node}:
+        assert final[node, "term"] == f"term {new.term}"
+    assert {final[node, "vote"] for node in set(shown["nodes"]) - {old.node, new.node}} == {""}
+    assert final[new.node, "committed"] == 2  # the empty entry of each leader
+    assert {shown["nodes"][target] for target in lost} == {old.node}
+
+
+def test_only_the_messages_within_a_lock_service_and_those_of_tcp_are_minor() -> None:
+    shown = whole(leadersim.run({"duration": "3s", "protocol": {"name": "zookeeper-election"}}, trace="full"))
+    minor: dict[bool, set[bool]] = {True: set(), False: set()}
+    for source, target, kind, *_ in shown["messages"]:
+        is_internal = shown["nodes"][source].startswith("s") and shown["nodes"][target].startswith("s")
+        minor[is_internal].add(shown["kinds"][kind][2])
+
+    assert minor == {True: {True}, False: {True, False}}
+
+
 def test_a_slow_holder_still_counts_on_a_lease_that_the_server_has_given_away() -> None:
     result = leadersim.run("08-clock-drift", trace="full")
     shown = whole(result)
@@ -71,6 +96,7 @@ def test_a_slow_holder_still_counts_on_a_lease_that_the_server_has_given_away() 
     assert (old.node, "lease", "") in both
     assert [old.node, "rate", 2 * S, 0.75] in shown["changes"]
     assert sum(is_stale for *_, is_stale in shown["writes"]) == result.metrics["stale_writes"]
+    assert shown["links"][0][1] is True  # cut, not restored
     assert {outcome for _, outcome, _ in shown["kinds"]} == {"delivered", "cut"}
 
 
@@ -99,7 +125,12 @@ def test_another_node_times_the_dead_leader(protocol: dict[str, str], name: str,
 
 @pytest.mark.parametrize(
     "protocol",
-    [{"name": "lock-server"}, {"name": "consul-lock"}, {"name": "kubernetes", "release_on_cancel": True}],
+    [
+        {"name": "lock-server"},
+        {"name": "consul-lock"},
+        {"name": "zookeeper-election", "close_on_stop": True},
+        {"name": "kubernetes", "release_on_cancel": True},
+    ],
     ids=itemgetter("name"),
 )
 def test_a_lease_that_was_released_does_not_run_out(protocol: dict[str, Any]) -> None:
@@ -149,7 +180,7 @@ def test_a_window_is_bounded_by_its_messages() -> None:
     from_us, to_us = window(result, 7 * S, 300)
     part, cut_short = animation(result.records, result.details, from_us, to_us, 10**6), whole(result, 100)
 
-    assert from_us < 7 * S < to_us
+    assert 7 * S - from_us == pytest.approx(2 * (to_us - 7 * S), abs=3)
     assert 200 < len(part["messages"]) < 400
     assert window(result, 7 * S, 10**6) == (0, 16 * S)
     assert len(cut_short["messages"]) == 100
