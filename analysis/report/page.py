@@ -71,8 +71,7 @@ def of_only_run(sweep: Sweep, analysis: Analysis | None = None) -> Answer | None
         return None
     steps = analysis.steps if analysis else run._answer().steps
     answer = replace(sweep._answer(), steps=_with_replay(steps, run.replay))
-    # An analysis has its own lanes with all messages, so the run need not be repeated for them.
-    picture = Lanes(run.metrics, {} if analysis else run.close_up)
+    picture = Lanes(run.metrics, run.close_up)
     details = [*_details(run), *_settings(sweep, summary)]
     return incident_page(picture, answer, details, analysis, replay=run.replay, remedy=usual_remedy(run))
 

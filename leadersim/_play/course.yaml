@@ -154,9 +154,9 @@
   action: Pause the leader for 6 s
   watch: Watch another node take the lease, and then the old leader wake up.
   notice: >-
-    The old leader checked its lease before the pause, and the store knows nothing of leases. So the write (the red
-    line) takes effect long after its sender was replaced. An election through etcd fares no better. You can raise the
-    TTL, but a pause can always be longer still.
+    The old leader steps down as it wakes, but this write has already passed its check, and the store knows nothing of
+    leases. So the write (the red line) takes effect long after its sender was replaced. An election through etcd fares
+    no better. You can raise the TTL, but a pause can always be longer still.
   code: [leadersim/examples/lease.py]
 
 10-fencing:

@@ -32,6 +32,7 @@ SPEC = ProtocolSpec(
     name="no-election",
     summary="UNSAFE: every replica acts as the leader",
     parameters=Parameters,
+    term_name="",
     roles=(Role("contender", "n", lambda parameters: parameters.nodes, Replica),),
     check=lambda parameters: (),
     quorum_rules=lambda parameters: NoQuorum(),

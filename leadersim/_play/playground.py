@@ -390,7 +390,7 @@ def _targeting(kind: str, before: Any, who: list[str]) -> Any:
     if kind == "cut":  # in both directions
         return {"from": who, "to": who}
     target = who if len(who) != 1 else who[0]
-    return {"rate": SLOW, **(before or {}), "of": target} if kind == "clock" else target
+    return {**(before or {"rate": SLOW}), "of": target} if kind == "clock" else target
 
 
 def _for_page(index: int, fault: Fault, entry: Mapping[str, Any]) -> dict[str, Any]:

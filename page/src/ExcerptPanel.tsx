@@ -49,6 +49,8 @@ export function ExcerptPanel({ drawing, excerpt, messages, terms = [], timers = 
   );
 }
 
+/** When a timer ran out or would have. A wrong clock moves that, which is known only if it did run out. */
+const deadlineOf = ([, , , since, until, length, hasFired]: Countdown) => (hasFired ? until : since + length);
 const hasExpired = (timer: Countdown) => timer[6];
 
 const Callout = ({ g, from, to }: { g: Layout; from: number; to: number }) => (
@@ -76,12 +78,12 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
   const x = (us: number) => left + ((us - from) / (to - from)) * (width - left - 8);
   const y = (name: string) => top + 8 + participants.indexOf(name) * step;
   const height = top + participants.length * step - (timers.length ? 26 : 12);
-  const longest = Math.max(...timers.map(([, , , since, , length]) => since + length - Math.max(since, from)));
+  const longest = Math.max(...timers.map((timer) => deadlineOf(timer) - Math.max(timer[3], from)));
   // Terms are written above a lane and timers below it. Of two labels that would overlap, the first is left out.
   const annotations = participants.flatMap((name) => [
     terms.filter(([node]) => node === name).map(([, , since, text]) => ({ kind: 'term', text: String(text), x: x(since), y: y(name) - 9 })),
     timers.filter(([node]) => node === name).flatMap((timer) => {
-      const [, , , since, until, length] = timer, first = Math.max(since, from), left = since + length - first;
+      const [, , , since, until] = timer, first = Math.max(since, from), left = deadlineOf(timer) - first;
       const text = (since > from ? '↻' : '') + (left < 1e6 ? `${Math.round(left / 1000)} ms` : formatDuration(left));
       return hasExpired(timer) && x(until) - x(first) < 30 ? [] : [{ kind: 'left', text, x: x(first), y: y(name) + 17 }];
     }),
@@ -104,8 +106,8 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
         {namesAbove ? <text class="name" x={left} y={y(name) - (terms.length ? 22 : 10)}>{name}</text>
           : <text class="name" x={left - 8} y={y(name) + 4} text-anchor="end">{name}</text>}
         <g clip-path="url(#within)">
-          {timers.filter(([node]) => node === name).map(([, , , since, until, length]) => {
-            const first = Math.max(since, from), depth = (us: number) => y(name) + 3 + (20 * Math.max(0, since + length - us)) / longest;
+          {timers.filter(([node]) => node === name).map((timer) => {
+            const [, , , since, until] = timer, first = Math.max(since, from), depth = (us: number) => y(name) + 3 + (20 * Math.max(0, deadlineOf(timer) - us)) / longest;
             return <g class="countdown"><path d={`M${x(first)} ${y(name) + 3}V${depth(first)}L${x(until)} ${depth(until)}V${y(name) + 3}Z`} /></g>;
           })}
           {drawing.parts.filter((part) => drawing.nodes[part[0]] === name && part[5] > from && part[4] < to).map((part) =>

@@ -28,9 +28,9 @@ export interface Animation {
   kinds: [label: string, outcome: string, isMinor: boolean][];
   /** Indices in `nodes` and `kinds`, in the order of sending. */
   messages: [source: number, target: number, kind: number, sent: number, arrived: number][];
-  countdowns: Countdown[]; terms: Change[]; changes: Change[]; writes: Write[];
-  /** These cover the whole run. */
-  links: [at: number, isCut: boolean, links: [source: string, target: string][]][];
+  countdowns: Countdown[]; terms: Change[]; writes: Write[];
+  /** The votes and commit indices. */
+  changes: Change[];
 }
 
 export interface Drawing {
@@ -44,6 +44,9 @@ export interface Drawing {
   clients: string[];
   /** Each change of the nodes that a client is cut off from. Only the clients that a fault names are listed. */
   client_cuts: [client: string, from: number, peers: string[]][];
+  links: [at: number, isCut: boolean, links: [source: string, target: string][]][];
+  /** The rates of the clocks, and the conditions of the nodes that have no `parts`. */
+  changes: Change[];
   leaderships: Leadership[];
   /** The fencing token of each leadership. It is empty unless the store checks them. */
   tokens: string[];

@@ -43,6 +43,7 @@ class Member:
         self.leading: int | None = None  # the term in which this member leads
         self.leader: NodeId | None = None
         self.leader_term = 0  # the term of the latest known leader
+        self._is_candidate = False  # as far as the trace knows
         self.heartbeat = host.timer("heartbeat", self.beat)
 
     def term(self, round_: int) -> int:
@@ -81,13 +82,18 @@ class Member:
             self.heartbeat.set(self.parameters.heartbeat_interval)
 
     def follow(self, leader: NodeId, term: int, reason: str) -> None:
-        """Follow a leader, and report it if it is a new one."""
+        """Follow a leader, and report it if it is a new one, or if that ends a candidacy."""
         if self.leading is not None:
             self.host.narrate("learned that {leader} was the leader", leader=leader)
         self.step_down(reason)
-        if (leader, term) != (self.leader, self.leader_term):
-            self.leader, self.leader_term = leader, term
+        if self._is_candidate or (leader, term) != (self.leader, self.leader_term):
+            self.leader, self.leader_term, self._is_candidate = leader, term, False
             self.host.note("leader_known", leader, term)
+
+    def note_candidacy(self, term: int) -> None:
+        """Report that this member campaigns, which it does until it leads or follows."""
+        self._is_candidate = True
+        self.host.note("campaigned", term)
 
     def step_down(self, reason: str) -> None:
         """Stop leading, if this member leads."""

@@ -140,7 +140,7 @@ class Bully(Member):
         self.electing = True
         self._failure.cancel()
         self._coordinator.cancel()
-        self.host.note("campaigned", self.term(self.round + 1))
+        self.note_candidacy(self.term(self.round + 1))
         higher = self.members[self.rank + 1 :]
         for member in higher:
             self.host.send(member, Election(self.round + 1))

@@ -202,7 +202,7 @@ class RingMember(Member):
     def _launch(self) -> None:
         self.participant = True
         self.host.narrate("sent its identity around the ring")
-        self.host.note("campaigned", self.term(self.round))
+        self.note_candidacy(self.term(self.round))
         if self.parameters.fault_tolerant:
             self._failure.set(self.parameters.failure_timeout)
         self._pass_on(Probe(self.round, self.identity, 1, 0))

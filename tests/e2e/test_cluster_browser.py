@@ -22,7 +22,7 @@ RAFT = "scenario=03-raft&seed=1"
 TEXTS = """svg => [...svg.querySelectorAll('text')].filter((text) => text.textContent).map((text) => {
   const { x, y, width, height } = text.getBBox();
   const card = text.closest('.node')?.querySelector('.body').getBBox();
-  const room = card ?? { x: -1, width: svg.clientWidth + 2 };
+  const room = card ?? { x: -1, width: svg.viewBox.baseVal.width + 2 };
   const isInside = x >= room.x && x + width <= room.x + room.width;
   return { text: text.textContent, x, y: y + 1, width, height: height - 2, isInside };
 })"""
@@ -131,6 +131,23 @@ def test_a_click_cuts_one_link_and_messages_are_lost_there(browser: Any, server:
     assert opened.complaints == []
 
 
+def test_a_second_node_joins_the_side_of_a_partition(browser: Any, server: PlayServer) -> None:
+    """Two of five nodes are a minority, so six of the ten links are cut, and the majority elects a leader."""
+    opened = Play(browser, server, RAFT, reduced_motion="reduce")
+    digest, cluster, page = opened.shown(), Cluster(opened), opened.page
+    (leader,), follower = cluster.nodes("leader,"), cluster.nodes("follower,")[0]
+    for node, action in ((leader, "Partition"), (follower, f"Join the side of {leader}")):
+        page.locator(f"[data-node={node}]").click()
+        page.get_by_role("menuitem", name=action).click()
+        digest = opened.shown(digest)
+        cluster.loaded()
+        cluster.step()
+    cluster.step_to("becomes the leader")
+
+    assert page.locator(".wire.cut").count() == 6
+    assert set(cluster.nodes("term 1")) == {leader, follower}
+
+
 def test_a_lesson_plays_by_itself_and_then_gives_its_answer(browser: Any, server: PlayServer) -> None:
     opened = Play(browser, server, "scenario=04-lease", viewport=PROJECTOR)
     cluster, page = Cluster(opened), opened.page
@@ -160,6 +177,7 @@ def test_nothing_plays_by_itself_with_reduced_motion(browser: Any, server: PlayS
 
     assert page.get_by_role("button", name="Play", exact=True).is_visible()
     cluster.step_to("rejects a write")
+    assert "write, token 1" in page.locator(".cluster .label").all_text_contents()
     assert cluster.nodes("has seen token 2") == cluster.nodes("rejected from") == ["r1"]
 
 

@@ -15,21 +15,15 @@ from analysis.answers.lanes.messages import HIDDEN, MAX_LABEL
 from analysis.measures.state_history import end_ns, nodes_of, started
 from sim.trace.records import (
     Campaigned,
-    ClockChanged,
     Crashed,
     Followed,
     Led,
-    LinksCut,
-    LinksHealed,
     Message,
     Noted,
-    Paused,
     Record,
-    Resumed,
     RunStarted,
     ServiceFollowed,
     ServiceLed,
-    Started,
     TimerFired,
     TimerSet,
     WriteJudged,
@@ -45,7 +39,6 @@ TIMERS = {
 }
 TCP = frozenset({"Open", "Opened", "Reset", "Close", "KeepAliveProbe"})
 """The messages that only open, test and close connections. They are shown, but never slow the playback."""
-_CONDITIONS = {Started: "", Resumed: "", Crashed: "down", Paused: "paused"}
 
 
 def window(run: Run, at_us: int, messages: int) -> tuple[int, int]:
@@ -110,11 +103,6 @@ def animation(
         "writes": [
             [each.resource, each.node, each.at_ns // 1000, each.term, each.accepted, each.is_stale]
             for each in _writes(trace, from_us)
-        ],
-        "links": [
-            [each.at_ns // 1000, type(each) is LinksCut, each.links]
-            for each in records
-            if type(each) in (LinksCut, LinksHealed)
         ],
     }
 
@@ -236,14 +224,10 @@ def _term_name(start: RunStarted, node: str) -> str:
 
 
 def _changes(trace: Sequence[Record]) -> Iterator[list[Any]]:
-    """Yield [node, what, time, value] for a process's condition, clock rate, commit index and vote."""
+    """Yield [node, what, time, value] for a process's commit index and vote."""
     for record in trace:
         at_us = record.at_ns // 1000
-        if type(record) in _CONDITIONS:
-            yield [record.node, "condition", at_us, _CONDITIONS[type(record)]]
         match record:
-            case ClockChanged():
-                yield [record.node, "rate", at_us, 1 + record.rate_ppm / 1e6]
             case Noted(note="committed"):
                 yield [record.node, "committed", at_us, record.values["index"]]
             case Crashed():  # a process learns again what is committed

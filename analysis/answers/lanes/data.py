@@ -24,14 +24,18 @@ from analysis.measures.state_history import end_ns, fault_spans, nodes_of, start
 from sim.trace.records import (
     AnomalyDetected,
     Campaigned,
+    ClockChanged,
     Crashed,
     Exited,
     LeaderKnown,
     Led,
     LinksCut,
     LinksHealed,
+    Paused,
     Record,
+    Resumed,
     Served,
+    Started,
     Violated,
     WriteJudged,
 )
@@ -251,6 +255,19 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
         "resources": list(start.resources),
         "clients": list(start.clients),
         "client_cuts": list(_client_cuts(records, [*nodes, *start.resources])),
+        "links": [
+            [_us(r.at_ns), type(r) is LinksCut, r.links]
+            for r in records
+            if type(r) in (LinksCut, LinksHealed)
+        ],
+        "changes": [
+            *([r.node, "rate", _us(r.at_ns), 1 + r.rate_ppm / 1e6] for r in facts.of(ClockChanged)),
+            *(
+                [r.node, "condition", _us(r.at_ns), _CONDITIONS[type(r)]]
+                for r in records
+                if type(r) in _CONDITIONS and r.node not in lane
+            ),
+        ],
         "leaderships": [
             [lane[node], *_span([item for item in led if (item.node, item.term) == (node, term)])]
             for node, term in places
@@ -281,6 +298,10 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
             for node, term, times, title in _excerpts(facts)
         ],
     }  # fmt: skip
+
+
+_CONDITIONS: dict[type, Condition] = {Started: "", Resumed: "", Crashed: "down", Paused: "paused"}
+"""The condition of a store or a client after each record. Those of the other nodes are in `parts`."""
 
 
 def _us(at_ns: int) -> int:

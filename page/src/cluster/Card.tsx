@@ -2,7 +2,7 @@
 import { type Countdown, type Drawing, type Part, type Write, counted, hue, onHue } from '../drawing';
 import { fitting, shortened, textWidth } from '../layout';
 import type { Box } from './geometry';
-import { type Recording, countdownAt, nameOf, partAt, timeLeft, valueAt } from './recording';
+import { type Recording, countdownAt, nameOf, partAt, timeLeft, valueAt, writerOf } from './recording';
 
 /** What a card says. Each line is a list of wordings, of which the first that fits is shown. */
 export interface NodeState {
@@ -18,7 +18,7 @@ export function stateOf(recording: Recording, node: string, at: number, showsLog
   const { drawing, animation } = recording, part = partAt(drawing, node, at);
   const isRecorded = animation.from <= at && at <= animation.to && animation.to > 0;
   const known = (what: Parameters<typeof valueAt>[2]) => (isRecorded ? valueAt(recording, node, what, at) : undefined);
-  const condition = part?.[2] ?? String(known('condition') ?? '');
+  const condition = part?.[2] ?? String(valueAt(recording, node, 'condition', at) ?? '');
   const state: NodeState = { name: nameOf(node), term: '', lines: [], role: part?.[1] ?? 'follows', condition, leadership: part?.[3] ?? -1 };
   if (condition === 'down' || condition === 'not started') return { ...state, lines: [[condition]] };
   if (!part) {
@@ -27,7 +27,7 @@ export function stateOf(recording: Recording, node: string, at: number, showsLog
     const writes = (recording.writes.get(node) ?? []).filter((write) => write[2] <= at);
     return { ...state, writes, lines: storeLines(recording, writes) };
   }
-  const rate = Number(known('rate') ?? 1), committed = known('committed');
+  const rate = Number(valueAt(recording, node, 'rate', at) ?? 1), committed = known('committed');
   const countdown = isRecorded ? countdownAt(recording, node, at) : undefined, left = countdown && timeLeft(recording, countdown, at);
   if (part[0] < drawing.contenders || !hasOneServer(drawing)) state.term = String(known('term') ?? '');
   state.lines = [roleLine(recording, part, rate), countdown ? countdownLine(countdown, left!) : []];
@@ -49,7 +49,8 @@ function roleLine({ drawing }: Recording, [lane, role, condition, leadership]: P
   if (isServer && (role === 'follows' || hasOneServer(drawing))) name = 'server';
   else if (role === 'follows' && hasServers && leadership < 0) name = 'standby';
   if (condition === 'paused') return [`${name}, paused`, 'paused'];
-  const clock = rate < 1 ? 'slow' : 'fast';
+  let clock = rate < 1 ? 'slow' : 'fast';
+  if (rate === 0) clock = 'frozen';
   return Math.abs(rate - 1) > 0.001 ? [`${name}, ${clock} clock`, `${clock} clock`] : [name];
 }
 
@@ -83,7 +84,14 @@ function storeLines({ drawing }: Recording, writes: Write[]): string[][] {
 
 export const describe = ({ name, term, lines }: NodeState) => [name, lines[0][0], term, ...lines.slice(1).map(([text]) => text)].filter(Boolean).join(', ');
 
-export const PADDING = 7, LINE = 14;
+export const LINE = 14;
+const PADDING = 7;
+
+/** Return a name, or its end if it is wider than `room`. The names of replicas usually differ only there. */
+function ending(name: string, room: number): string {
+  const characters = [...name], endings = characters.map((_, i) => (i ? '…' : '') + characters.slice(i).join(''));
+  return fitting(endings, room, 12) ?? '…';
+}
 
 export function Card({ box, state, recording }: { box: Box; state: NodeState; recording: Recording }) {
   const { name, term, role, condition, leadership, left, writes } = state;
@@ -95,7 +103,7 @@ export function Card({ box, state, recording }: { box: Box; state: NodeState; re
   return (
     <g class={`node is-${role} is-${condition.replace(' ', '-')} ${isHarmed ? 'is-harmed' : ''}`} style={{ '--hue': hue(leadership), '--on': onHue(leadership) }}>
       <rect class="body" x={x} y={y} width={box.w} height={box.h} rx="8" />
-      <text class="name" x={x + PADDING} y={y + 17}>{shortened(name, room - (shownTerm ? textWidth(shownTerm) + 4 : 0), 12)}</text>
+      <text class="name" x={x + PADDING} y={y + 17}>{ending(name, room - (shownTerm ? textWidth(shownTerm) + 4 : 0))}</text>
       {shownTerm && <text class="term" x={x + box.w - PADDING} y={y + 17} text-anchor="end">{shownTerm}</text>}
       {lines.map((wordings, i) => wordings.length > 0 &&
         <text class={`line line${i}`} x={x + PADDING} y={y + 17 + LINE * (i + 1)}>{fitting(wordings, room, 11, 400) ?? shortened(wordings.at(-1)!, room)}</text>)}
@@ -109,8 +117,8 @@ export function Card({ box, state, recording }: { box: Box; state: NodeState; re
 }
 
 /** One of the latest writes: in the colour of its leader, red if it was stale, and a cross if it was rejected. */
-function WriteMark({ x, y, write: [, node, at, , isAccepted, isStale], recording: { drawing } }: { x: number; y: number; write: Write; recording: Recording }) {
+function WriteMark({ x, y, write, recording }: { x: number; y: number; write: Write; recording: Recording }) {
+  const [, , , , isAccepted, isStale] = write, leadership = writerOf(recording.drawing, write);
   if (!isAccepted) return <path class="rejected" d={`M${x} ${y}l7 7m0 -7l-7 7`} />;
-  const leadership = drawing.leaderships.findLastIndex(([lane, from]) => drawing.nodes[lane] === node && from <= at);
   return <rect x={x} y={y} width="7" height="7" rx={isStale ? 3.5 : 1} fill={isStale ? 'var(--anomaly)' : hue(leadership)} />;
 }

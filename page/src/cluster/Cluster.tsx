@@ -10,13 +10,17 @@ import { type Flight, LOSSES, type Recording, cutAt, linkOf, partAt } from './re
 
 export interface Action { label: string; apply: () => void }
 /** What the user can do to a node or a link at a time. A page without an engine offers nothing. */
-export interface Editor { ofNode(node: string, at: number): Action[]; ofLink(one: string, other: string, at: number): Action[] }
+export interface Editor { ofNode(node: string, at: number): Action[]; ofLink(one: string, other: string, at: number, isCut: boolean): Action[] }
 
 /** How long an arrow stays after its message has arrived, in µs of playback. */
 const AFTERGLOW = 0.7e6;
-/** With more arrows than this, the minor ones have no labels, and the routine ones have each label once. */
+/** With more arrows than this, those of clients have no labels, and the routine ones have each label once. */
 const FEW_ARROWS = 6;
-const MAX_CLIENTS = 4, MAX_FULL_CARDS = 13, MAX_CARDS = 32;
+/** A label is repeated at most this often. */
+const MAX_REPEATS = 4;
+const MAX_CLIENTS = 4, MAX_CARDS = 32, MAX_HEIGHT = 640;
+/** With more room than this, as on a projector, the whole picture is enlarged. */
+const MAX_WIDTH = 520;
 
 /** A link. `middle` is where it is marked if it is cut, and where messages are lost. A `quiet` one is drawn only then. */
 interface Wire { a: string; b: string; line: [Point, Point]; middle: Point; isQuiet: boolean }
@@ -26,12 +30,11 @@ function sceneOf({ drawing, animation, flights, writes }: Recording, width: numb
   const { nodes, contenders, resources, clients } = drawing, servers = nodes.slice(contenders).filter((node) => !resources.includes(node));
   const wanted = [...new Set([...nodes.slice(0, contenders), ...resources, ...servers, ...clients.slice(0, MAX_CLIENTS)])], shown = wanted.slice(0, MAX_CARDS);
   const showsLog = clients.length > 0 && !resources.length && animation.changes.some(([, what]) => what === 'committed');
-  const isSmall = shown.length > MAX_FULL_CARDS, isPlainClient = (node: string) => clients.includes(node) && !writes.has(node);
-  const sizes = shown.map((node) => {
-    if (isSmall) return { w: 56, h: 32 };
-    return isPlainClient(node) ? { w: 60, h: 40 } : { w: Math.min(132, Math.floor(width * 0.3)), h: 32 + LINE * (showsLog ? 3 : 2) };
-  });
-  const { boxes, height } = ring(sizes, shown.length > contenders ? contenders : 1, width, isSmall ? 6 : 26);
+  const isPlainClient = (node: string) => clients.includes(node) && !writes.has(node), onTop = shown.length > contenders ? contenders : 1;
+  const sizes = shown.map((node) => (isPlainClient(node) ? { w: 60, h: 40 } : { w: Math.min(132, Math.floor(width * 0.3)), h: 32 + LINE * (showsLog ? 3 : 2) }));
+  // If whole cards would not fit on a screen, each node shows only its name, its colour and its bar.
+  const whole = [26, 10].map((gap) => ring(sizes, onTop, width, gap)).find(({ height }) => height <= MAX_HEIGHT), isSmall = !whole;
+  const { boxes, height } = whole ?? ring(shown.map(() => ({ w: 56, h: 32 })), onTop, width, 6);
   const placed = new Map(shown.map((node, i) => [node, boxes[i]]));
   const used = new Set(flights.flatMap(({ source, target }) => [linkOf(source, target), linkOf(target, source)]));
   // Followers talk to each other only in an election, and only a leader writes, but their links are there all along.
@@ -46,27 +49,28 @@ function sceneOf({ drawing, animation, flights, writes }: Recording, width: numb
   return { boxes: placed, links, height, showsLog, hidden: new Set([...wanted, ...clients]).size - shown.length };
 }
 
-interface Props { recording: Recording; pace: Pace; at: number; editor?: Editor; onMenu: (isOpen: boolean) => void }
+/** The places of the nodes follow from `placing`, so that they stay while the `recording` of a changed run is loading. */
+interface Props { recording: Recording; placing: Recording; pace: Pace; at: number; editor?: Editor; onMenu: (isOpen: boolean) => void }
 
-export function Cluster({ recording, pace, at, editor, onMenu }: Props) {
-  const [ref, width] = useWidth();
-  const scene = useMemo(() => width > 0 && sceneOf(recording, width), [recording, width]);
+export function Cluster({ recording, placing, pace, at, editor, onMenu }: Props) {
+  const [ref, room] = useWidth(), width = Math.min(room, MAX_WIDTH), scale = room / width;
+  const scene = useMemo(() => width > 0 && sceneOf(placing, width), [placing, width]);
   const [menu, setMenu] = useState<{ node: string; opener: SVGElement } | null>(null);
   const close = () => { setMenu(null); onMenu(false); };
+  useEffect(() => { if (menu && scene && !scene.boxes.has(menu.node)) close(); }, [scene]);
   if (!scene) return <div class="cluster" ref={ref} />;
   const { boxes, height } = scene, cut = cutAt(recording, at);
-  const links = scene.links.map((link) => ({
-    ...link,
-    cuts: [linkOf(link.a, link.b), linkOf(link.b, link.a)].filter((direction) => cut.has(direction)).length,
-    action: editor?.ofLink(link.a, link.b, at)[0],
-  })).filter(({ isQuiet, cuts }) => cuts || !isQuiet);
+  const links = scene.links.map((link) => {
+    const cuts = [linkOf(link.a, link.b), linkOf(link.b, link.a)].filter((direction) => cut.has(direction)).length;
+    return { ...link, cuts, action: editor?.ofLink(link.a, link.b, at, cuts > 0)[0] };
+  }).filter(({ isQuiet, cuts }) => cuts || !isQuiet);
   const marks = links.filter(({ cuts }) => cuts).map(({ middle: [x, y] }) => ({ x, y, w: 16, h: 16 }));
   return (
     <div class="cluster" ref={ref}>
-      <svg width={width} height={height} role="group" aria-label="The cluster">
+      <svg width={room} height={height * scale} viewBox={`0 0 ${width} ${height}`} role="group" aria-label="The cluster">
         <g aria-hidden="true">
           {links.map((link) => <Link key={linkOf(link.a, link.b)} {...link} />)}
-          <Arrows {...{ recording, pace, at, scene, width }} taken={[...boxes.values(), ...marks]} />
+          <Arrows {...{ recording, pace, at, scene, cut, width }} taken={[...boxes.values(), ...marks]} />
         </g>
         {[...boxes].map(([node, box]) => {
           const state = stateOf(recording, node, at, scene.showsLog), card = <Card box={box} state={state} recording={recording} />;
@@ -78,7 +82,7 @@ export function Cluster({ recording, pace, at, editor, onMenu }: Props) {
         {links.map(({ a, b, line: [from, to], action }) => action &&
           <path key={linkOf(a, b)} class="link-button" role="button" tabindex={0} aria-label={action.label} d={`M${from}L${to}`} onKeyDown={onActivate(action.apply)} onClick={action.apply} />)}
       </svg>
-      {menu && editor && boxes.has(menu.node) && <Menu key={menu.node} box={boxes.get(menu.node)!} width={width} actions={editor.ofNode(menu.node, at)} opener={menu.opener} close={close} />}
+      {menu && editor && boxes.has(menu.node) && <Menu key={menu.node} box={boxes.get(menu.node)!} {...{ width, height, scale }} actions={editor.ofNode(menu.node, at)} opener={menu.opener} close={close} />}
       {scene.hidden > 0 && <p class="hint">{scene.hidden} more {scene.hidden === 1 ? 'node is' : 'nodes are'} not shown.</p>}
     </div>
   );
@@ -96,13 +100,17 @@ function Link({ line: [from, to], middle: [x, y], cuts, action }: Wire & { cuts:
   );
 }
 
-interface ArrowsProps { recording: Recording; pace: Pace; at: number; scene: Scene; taken: Box[]; width: number }
+interface ArrowsProps { recording: Recording; pace: Pace; at: number; scene: Scene; cut: Set<string>; taken: Box[]; width: number }
 
 /** Each link shows its latest message in each direction. Earlier ones that are still on their way are dots. */
-function Arrows({ recording, pace, at, scene: { boxes, links, height }, taken, width }: ArrowsProps) {
+function Arrows({ recording, pace, at, scene: { boxes, links, height }, cut, taken, width }: ArrowsProps) {
   const now = pace.toScreen(at), oldest = pace.toRun(now - AFTERGLOW), oldestMinor = pace.toRun(now - AFTERGLOW / 5);
+  const isDown = (node: string) => partAt(recording.drawing, node, at)?.[2] === 'down';
+  // An arrow that stayed across a new cut, or at a node that has crashed since, would look like traffic that still gets through.
+  const isOvertaken = ({ source, target, outcome, arrived }: Flight) =>
+    arrived < at && outcome === 'delivered' && (cut.has(linkOf(source, target)) || isDown(source) || isDown(target));
   const visible = recording.flights.filter(({ source, target, sent, arrived, isMinor }) =>
-    sent < at && arrived >= (isMinor ? oldestMinor : oldest) && source !== target && boxes.has(source) && boxes.has(target));
+    sent < at && arrived >= (isMinor ? oldestMinor : oldest) && source !== target && boxes.has(source) && boxes.has(target)).filter((flight) => !isOvertaken(flight));
   const rank = ({ isNew, isMinor }: Flight) => (isNew ? 2 : +!isMinor), latest = new Map<string, Flight>();
   for (const flight of visible) {
     const link = linkOf(flight.source, flight.target), other = latest.get(link);
@@ -118,17 +126,16 @@ function Arrows({ recording, pace, at, scene: { boxes, links, height }, taken, w
     return { from, to, head: between(from, to, at >= flight.arrived ? 1 : (at - flight.sent) / (flight.arrived - flight.sent)) };
   };
   // Labels are placed in an order that does not depend on the time, so that they stay where they are.
-  const said = new Set<string>();
+  const said: string[] = [];
   const arrows = [...latest].sort(([a, one], [b, other]) => rank(other) - rank(one) || (a < b ? -1 : 1)).map(([link, flight]) => {
-    const { from, to, head } = course(flight), text = shortened(flight.label, 170);
-    const isWorthLabel = flight.isNew || latest.size <= FEW_ARROWS || (!flight.isMinor && !said.has(text));
-    const label = isWorthLabel && placeLabel([from, to], textWidth(text, 11, 400) + 4, 14, taken, width, height);
+    const { from, to, head } = course(flight), text = shortened(flight.label, 170), repeats = said.filter((each) => each === text).length;
+    const isWorthLabel = flight.isNew || latest.size <= FEW_ARROWS ? repeats < MAX_REPEATS : !flight.isMinor && !repeats;
+    const label = text !== '' && isWorthLabel && placeLabel([from, to], textWidth(text, 11, 400) + 4, 14, taken, width, height);
     if (label) {
       taken = [...taken, label];
-      said.add(text);
+      said.push(text);
     }
-    const leadership = partAt(recording.drawing, flight.source, flight.sent);
-    const color = leadership?.[1] === 'leads' ? hue(leadership[3]) : `var(--${flight.isNew ? 'ink' : 'soft'})`;
+    const color = flight.leadership >= 0 ? hue(flight.leadership) : `var(--${flight.isNew ? 'ink' : 'soft'})`;
     return { link, flight, from, to, head, text, label, color };
   });
   return <>
@@ -151,10 +158,12 @@ function Arrows({ recording, pace, at, scene: { boxes, links, height }, taken, w
   </>;
 }
 
-const MENU_WIDTH = 132;
+const MENU_WIDTH = 170;
+
+interface MenuProps { box: Box; width: number; height: number; scale: number; actions: Action[]; opener: SVGElement; close: () => void }
 
 /** The things that can be done to a node. The focus returns to the node afterwards. */
-function Menu({ box, width, actions, opener, close }: { box: Box; width: number; actions: Action[]; opener: SVGElement; close: () => void }) {
+function Menu({ box, width, height, scale, actions, opener, close }: MenuProps) {
   const ref = useRef<HTMLDivElement>(null);
   useEffect(() => {
     ref.current!.querySelector('button')?.focus({ preventScroll: true });
@@ -171,9 +180,11 @@ function Menu({ box, width, actions, opener, close }: { box: Box; width: number;
     else return;
     e.preventDefault();
   };
-  const left = Math.max(0, Math.min(width - MENU_WIDTH, box.x - MENU_WIDTH / 2));
+  const left = Math.max(0, Math.min(width * scale - MENU_WIDTH, box.x * scale - MENU_WIDTH / 2));
+  // It opens towards the middle of the picture, so that it stays on the screen.
+  const place = box.y < height / 2 ? { top: (box.y + box.h / 2 + 4) * scale } : { top: (box.y - box.h / 2 - 4) * scale, translate: '0 -100%' };
   return (
-    <div class="node-menu" role="menu" ref={ref} style={{ left, top: box.y + box.h / 2 + 4, width: MENU_WIDTH }} onKeyDown={key}>
+    <div class="node-menu" role="menu" ref={ref} style={{ left, width: MENU_WIDTH, ...place }} onKeyDown={key}>
       {actions.map(({ label, apply }) => <button role="menuitem" onClick={() => { apply(); leave(); }}>{label}</button>)}
     </div>
   );

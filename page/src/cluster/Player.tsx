@@ -15,7 +15,7 @@ interface Props {
   animation: Animation | null;
   /** The cursor follows each new cue. */
   cue: Cue;
-  /** Whether the animation is that of an earlier run. It is shown until the next one has come. */
+  /** Whether the animation is that of an earlier run. Until the next one has come, it only keeps the nodes in their places. */
   isOutdated?: boolean;
   /** Asks for the animation around a time. The playback waits for it. */
   load?: (at: number) => void;
@@ -38,13 +38,15 @@ export function openingTime({ faults, leaderships, end }: Drawing, { from, to }:
 }
 
 export function Player({ drawing, animation, cue, isOutdated, load, editor, reveal, children }: Props) {
-  const recording = useMemo(() => record(drawing, animation ?? NO_ANIMATION), [drawing, animation]);
+  const lastLoaded = useMemo(() => record(drawing, animation ?? NO_ANIMATION), [drawing, animation]);
+  const recording = useMemo(() => (isOutdated ? record(drawing, NO_ANIMATION) : lastLoaded), [lastLoaded, isOutdated]);
+  const scene = useRef<HTMLDivElement>(null);
   const [time, setTime] = useState(cue.from), at = Math.min(time, drawing.end);
   // The cursor is at rest, or plays up to a time, or takes a step to it.
-  const [motion, setMotion] = useState<{ to: number; isStep?: boolean } | null>(null);
+  const [motion, setMotion] = useState<{ to?: number; isStep?: boolean } | null>(null);
   const [isHeld, hold] = useState(false);
   const [chosenSpeed, chooseSpeed] = useState(0), [slowsDown, setSlowsDown] = useState(true);
-  const speed = chosenSpeed || usualSpeed(recording);
+  const speed = chosenSpeed || usualSpeed(lastLoaded);
   const pace = useMemo(() => paceOf(recording, speed, slowsDown), [recording, speed, slowsDown]);
   const { events, animation: { from, to } } = recording;
   const isRecorded = !isOutdated && from <= at && (at < to || to >= drawing.end), isWaiting = isHeld || (!isRecorded && !!load);
@@ -54,7 +56,9 @@ export function Player({ drawing, animation, cue, isOutdated, load, editor, reve
   const seek = (to: number) => { setMotion(null); setTime(Math.max(0, Math.min(drawing.end, Math.round(to)))); };
   useLayoutEffect(() => {
     seek(cue.from);
-    if (cue.to !== undefined && !prefersStill()) setMotion({ to: cue.to });
+    if (cue.to === undefined) return;
+    scene.current!.scrollIntoView({ block: 'nearest' });
+    if (!prefersStill()) setMotion({ to: cue.to });
   }, [cue]);
   useEffect(() => { if (cue.to !== undefined && at >= cue.to) reveal?.(); }, [at]);
   useEffect(() => {
@@ -66,13 +70,16 @@ export function Player({ drawing, animation, cue, isOutdated, load, editor, reve
 
   useLayoutEffect(() => {
     if (!motion || isWaiting) return;
-    const goal = Math.min(motion.to, drawing.end);
+    // The events of a run that is still loading are unknown, so a step that was asked for meanwhile looks for its goal only now.
+    const nextEvent = () => events.find((event) => event.at > latest.current)?.at ?? drawing.end;
+    const goal = Math.min(motion.to ?? nextEvent(), drawing.end);
+    if (motion.isStep && prefersStill()) return seek(goal);
     const advance = (to: number) => {
       setTime(Math.min(to, goal));
       if (to >= goal) setMotion(null);
     };
     if (prefersStill()) {
-      const timer = setInterval(() => advance(events.find((event) => event.at > latest.current)?.at ?? goal), DWELL);
+      const timer = setInterval(() => advance(nextEvent()), DWELL);
       return () => clearInterval(timer);
     }
     let screen = pace.toScreen(latest.current), previous = performance.now();
@@ -94,8 +101,9 @@ export function Player({ drawing, animation, cue, isOutdated, load, editor, reve
     setMotion({ to: reveal && cue.to !== undefined && at < cue.to ? cue.to : drawing.end });
   };
   const step = () => {
+    if (isWaiting) return setMotion({ isStep: true });
     // A second click does not wait for the first step to end.
-    const after = motion?.isStep ? motion.to : at, next = events.find((event) => event.at > after)?.at ?? drawing.end;
+    const after = (motion?.isStep && motion.to) || at, next = events.find((event) => event.at > after)?.at ?? drawing.end;
     if (prefersStill()) seek(next);
     else setMotion({ to: next, isStep: true });
   };
@@ -104,7 +112,7 @@ export function Player({ drawing, animation, cue, isOutdated, load, editor, reve
   const atMoment = (actions: Action[]) => actions.map(({ label, apply }) => ({ label, apply: () => { setTime(moment); apply(); } }));
   const editing: Editor | undefined = editor && {
     ofNode: (node) => atMoment(editor.ofNode(node, moment)),
-    ofLink: (one, other) => atMoment(editor.ofLink(one, other, moment)),
+    ofLink: (one, other, _, isCut) => atMoment(editor.ofLink(one, other, moment, isCut)),
   };
   const clock = formatInstant(at, drawing.time_of_day, 3), currentSpeed = pace.speedAt(at);
 
@@ -121,10 +129,10 @@ export function Player({ drawing, animation, cue, isOutdated, load, editor, reve
           <input type="checkbox" checked={slowsDown} onChange={(e) => setSlowsDown(e.currentTarget.checked)} /> Slow motion for new messages
         </label>
       </div>
-      <div class="scene">
-        <Cluster recording={recording} pace={pace} at={at} editor={editing} onMenu={hold} />
+      <div class="scene" ref={scene}>
+        <Cluster recording={recording} placing={lastLoaded} pace={pace} at={at} editor={editing} onMenu={hold} />
         <Log events={events} at={at} timeOfDay={drawing.time_of_day} isAnnounced={!isPlaying} />
-        {editor && <p class="hint">Click a node to crash or pause it now, or a link to cut it.</p>}
+        {editor && <p class="hint">{isRecorded ? 'Click a node to crash or pause it now, or a link to cut it.' : <b>Simulating the messages and timers…</b>}</p>}
         {!load && !isRecorded && <p class="hint">{to > from ? `This page has the messages and timers ${formatPeriod(from, to, drawing.time_of_day)}.` : 'This page has no messages or timers.'}</p>}
       </div>
       <Timeline drawing={drawing} at={at} seek={seek} hidesFuture={!!reveal}>{children}</Timeline>

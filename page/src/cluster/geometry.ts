@@ -7,7 +7,7 @@ export interface Box { x: number; y: number; w: number; h: number }
 export const overlap = (a: Box, b: Box, gap = 0) => Math.abs(a.x - b.x) < (a.w + b.w) / 2 + gap && Math.abs(a.y - b.y) < (a.h + b.h) / 2 + gap;
 export const between = ([x1, y1]: Point, [x2, y2]: Point, share: number): Point => [x1 + (x2 - x1) * share, y1 + (y2 - y1) * share];
 
-const MARGIN = 4, SAMPLES = 720;
+const MARGIN = 4, SAMPLES = 720, MAX_HEIGHT = 1200;
 
 /**
  * Return a box for each card of these sizes, clockwise, and the height that they need.
@@ -30,7 +30,7 @@ export function ring(sizes: { w: number; h: number }[], onTop: number, width: nu
       const share = ((centres[i] - atTop) / total + 1) % 1, [x, y] = points[distances.findIndex((distance) => distance >= share * distances[SAMPLES])];
       return { x: width / 2 + x, y: height / 2 + y, ...size };
     });
-    if (height < 2000 && boxes.some((a, i) => boxes.slice(i + 1).some((b) => overlap(a, b, gap)))) continue;
+    if (height < MAX_HEIGHT && boxes.some((a, i) => boxes.slice(i + 1).some((b) => overlap(a, b, gap)))) continue;
     const top = Math.min(...boxes.map((box) => box.y - box.h / 2)) - MARGIN, bottom = Math.max(...boxes.map((box) => box.y + box.h / 2)) + MARGIN;
     // Cards in a single row leave no room for labels above and below them.
     const spare = Math.max(0, 140 - (bottom - top)) / 2;
@@ -59,7 +59,7 @@ export function clearPoint([from, to]: [Point, Point], boxes: Box[]): Point {
 export function placeLabel([from, to]: [Point, Point], w: number, h: number, taken: Box[], width: number, height: number): Box | undefined {
   const dx = to[0] - from[0], dy = to[1] - from[1], length = Math.hypot(dx, dy), nx = -dy / length, ny = dx / length;
   const beside = (Math.abs(nx) * w + Math.abs(ny) * h) / 2 + 3;
-  for (const aside of [beside, 0, -beside, beside + 14, -beside - 14, beside + 28, -beside - 28]) {
+  for (const aside of [beside, 0, -beside, beside + 14, -beside - 14]) {
     for (const share of [0.5, 0.35, 0.65, 0.2, 0.8]) {
       const [x, y] = between(from, to, share), box = { x: Math.max(w / 2, Math.min(width - w / 2, x + nx * aside)), y: y + ny * aside, w, h };
       if (box.y > h / 2 && box.y < height - h / 2 && !taken.some((other) => overlap(box, other, 2))) return box;

@@ -2,11 +2,14 @@
 import { type Animation, type Change, type Countdown, type Drawing, type Part, type Write, counted } from '../drawing';
 
 export interface Flight {
+  /** `label` is '' for the messages of TCP and those within a lock service. */
   source: string; target: string; label: string; outcome: string; sent: number; arrived: number;
   /** It is a client's, TCP's own or internal to a lock service, and so says little about the election. */
   isMinor: boolean;
   /** Its link has not carried such a message lately. The playback slows down for these, and steps stop at them. */
   isNew: boolean;
+  /** The leadership in whose name it was sent, or -1. */
+  leadership: number;
 }
 export interface RunEvent { at: number; text: string }
 export interface Recording {
@@ -23,7 +26,7 @@ export interface Recording {
   writes: Map<string, Write[]>;
 }
 
-export const NO_ANIMATION: Animation = { from: 0, to: 0, nodes: [], kinds: [], messages: [], countdowns: [], terms: [], changes: [], writes: [], links: [] };
+export const NO_ANIMATION: Animation = { from: 0, to: 0, nodes: [], kinds: [], messages: [], countdowns: [], terms: [], changes: [], writes: [] };
 /** What a lost message's `outcome` means. */
 export const LOSSES: Record<string, string> = { cut: 'is lost at the partition', lost: 'is lost', down: 'finds nobody there' };
 /** This many messages of one kind on one link are routine, unless they follow an unusually long silence. */
@@ -49,7 +52,7 @@ export function record(drawing: Drawing, animation: Animation): Recording {
   const recording: Recording = {
     drawing, animation, latency, timeout, events: [],
     flights: flightsOf(drawing, animation, latency, timeout),
-    changes: groupBy([...animation.terms, ...animation.changes], ([node, what]) => linkOf(node, what)),
+    changes: groupBy([...animation.terms, ...animation.changes, ...drawing.changes], ([node, what]) => linkOf(node, what)),
     countdowns: groupBy(animation.countdowns, ([node]) => node),
     writes: groupBy(animation.writes, ([resource]) => resource),
   };
@@ -60,10 +63,11 @@ export function record(drawing: Drawing, animation: Animation): Recording {
 function flightsOf(drawing: Drawing, { nodes, kinds, messages, writes, from }: Animation, latency: number, timeout: number): Flight[] {
   const flights = messages.map(([sender, receiver, kind, sent, arrived]): Flight => {
     const source = nodes[sender], target = nodes[receiver], [label, outcome, isDetail] = kinds[kind];
+    const part = partAt(drawing, source, sent), leadership = part?.[1] === 'leads' ? part[3] : -1;
     const isMinor = isDetail || drawing.clients.includes(source) || drawing.clients.includes(target);
     // The trace has no time of flight for a message that is lost as it is sent. It gets half way.
     if (outcome in LOSSES) arrived = Math.max(arrived, sent + Math.ceil(latency / 2));
-    return { source, target, label: withoutLongPath(label), outcome, sent, arrived, isMinor, isNew: false };
+    return { source, target, label: isDetail ? '' : withoutLongPath(label), outcome, sent, arrived, isMinor, leadership, isNew: false };
   });
   const kindOf = ({ source, target, label, outcome }: Flight) => `${linkOf(source, target)} ${label.replace(/\d+/g, '')} ${outcome}`;
   const campaigns = ({ source, target, sent }: Flight) => [source, target].some((node) => partAt(drawing, node, sent)?.[1] === 'campaigns');
@@ -73,12 +77,22 @@ function flightsOf(drawing: Drawing, { nodes, kinds, messages, writes, from }: A
     const rhythm = alike.length >= MANY_MESSAGES ? 5 * median([...gaps])! : 0;
     alike.forEach((flight, i) => { flight.isNew = gaps[i] > 0.6 * timeout && (gaps[i] > rhythm || campaigns(flight)); });
   }
-  for (const [resource, node, at] of firstHarmful(writes)) {
-    const flight = flights.find(({ source, target, arrived }) => source === node && target === resource && arrived === at);
-    if (flight) Object.assign(flight, { isNew: true, isMinor: false });
+  // A write belongs to the leadership that prepared it, also if that has ended meanwhile.
+  const judged = new Map(writes.map((write) => [`${linkOf(write[1], write[0])} ${write[2]}`, write])), harmful = new Set(firstHarmful(writes));
+  for (const flight of flights) {
+    const write = flight.label && judged.get(`${linkOf(flight.source, flight.target)} ${flight.arrived}`);
+    if (!write) continue;
+    flight.leadership = writerOf(drawing, write);
+    if (drawing.tokens.length) flight.label += `, token ${write[3]}`;
+    if (harmful.has(write)) Object.assign(flight, { isNew: true, isMinor: false });
   }
   return flights;
 }
+
+/** Return the last leadership that the sender of a write had begun when it arrived. */
+export const writerOf = ({ leaderships, nodes }: Drawing, [, node, at]: Write) => leaderships.findLastIndex(([lane, from]) => nodes[lane] === node && from <= at);
+
+const newestLeader = ({ leaderships, nodes }: Drawing, at: number): string | undefined => nodes[leaderships.findLast(([, from]) => from <= at)?.[0] ?? -1];
 
 /** A path, such as that of a sequential znode, can be longer than a link. */
 const withoutLongPath = (label: string) => (label.length > 23 ? label.replace(/ \/\S*/, '').replace(/:$/, '') : label);
@@ -99,9 +113,9 @@ export const partAt = (drawing: Drawing, node: string, at: number): Part | undef
   drawing.parts.findLast((part) => drawing.nodes[part[0]] === node && part[4] <= at);
 
 /** Return the directed links that are cut at a time. */
-export function cutAt({ animation }: Recording, at: number): Set<string> {
+export function cutAt({ drawing }: Recording, at: number): Set<string> {
   const cut = new Set<string>();
-  for (const [when, isCut, links] of animation.links) {
+  for (const [when, isCut, links] of drawing.links) {
     if (when > at) break;
     for (const link of links) cut[isCut ? 'add' : 'delete'](linkOf(...link));
   }
@@ -133,7 +147,7 @@ function runsOutAt(recording: Recording, countdown: Countdown): number | undefin
 /** Return the countdown that a node shows. A server that times several sessions shows that of the newest leader. */
 export function countdownAt({ drawing, countdowns }: Recording, node: string, at: number): Countdown | undefined {
   const running = (countdowns.get(node) ?? []).filter(([, , , from, to]) => from <= at && at < to);
-  const leader = drawing.nodes[drawing.leaderships.findLast(([, from]) => from <= at)?.[0] ?? -1];
+  const leader = newestLeader(drawing, at);
   const isServer = drawing.nodes.indexOf(node) >= drawing.contenders;
   return running.find(([, , holder]) => isServer && holder === leader) ?? running.find(([, , holder]) => !holder) ?? running.at(-1);
 }
@@ -143,14 +157,11 @@ export function countdownAt({ drawing, countdowns }: Recording, node: string, at
 /** Return what a step stops at, in order of time. Within one instant, causes come before their effects. */
 function eventsOf(recording: Recording): RunEvent[] {
   const { drawing, animation, flights } = recording;
-  const effects = [...faultEvents(recording), ...roleEvents(drawing)], told = new Set(effects.map(({ at }) => at));
+  const effects = [...faultEvents(drawing), ...roleEvents(drawing)], told = new Set(effects.map(({ at }) => at));
   const events: RunEvent[] = [
     ...flights.filter(({ isNew }) => isNew).map(({ source, target, label, outcome, arrived }) =>
       ({ at: arrived, text: outcome in LOSSES ? `“${label}” from ${source} to ${nameOf(target)} ${LOSSES[outcome]}` : `“${label}” from ${nameOf(source)} reaches ${nameOf(target)}` })),
-    ...animation.countdowns.flatMap((countdown) => {
-      const [node, name, holder] = countdown, at = runsOutAt(recording, countdown);
-      return at === undefined ? [] : [{ at, text: holder && holder !== node ? `The ${name} of ${holder} runs out by the clock of ${node}` : `The ${name} of ${node} runs out` }];
-    }),
+    ...countdownEvents(recording),
     ...drawing.faults.filter((fault) => !told.has(fault[4])).map(([, noun, description, , at]) => ({ at, text: `A fault begins: ${description || noun}` })),
     ...effects,
     ...firstHarmful(animation.writes).map(([resource, node, at, , isAccepted]) =>
@@ -164,15 +175,31 @@ function eventsOf(recording: Recording): RunEvent[] {
 /** Unlike a name that the user chose, the default one of the store does not say what it is. */
 export const nameOf = (node: string) => (node === 'r1' ? 'store r1' : node);
 
-function faultEvents({ animation }: Recording): RunEvent[] {
-  const rates = animation.changes.filter(([, what]) => what === 'rate');
+/** Return when the countdowns ran out, except those that no longer mattered, and timers at which a node only checked that all is well. */
+function countdownEvents(recording: Recording): RunEvent[] {
+  const { drawing, animation, flights } = recording, sendings = new Set(flights.map(({ source, sent }) => `${source} ${sent}`));
+  return animation.countdowns.flatMap((countdown) => {
+    const [node, name, holder] = countdown, at = runsOutAt(recording, countdown);
+    if (at === undefined || (holder && holder !== newestLeader(drawing, at))) return [];
+    const part = partAt(drawing, node, at);
+    if (name === 'timeout' && part?.[1] === 'follows' && part[2] !== 'paused' && !sendings.has(`${node} ${at}`)) return [];
+    return [{ at, text: holder && holder !== node ? `The ${name} of ${holder} runs out by the clock of ${node}` : `The ${name} of ${node} runs out` }];
+  });
+}
+
+function faultEvents({ links, changes }: Drawing): RunEvent[] {
   return [
-    ...animation.links.map(([at, isCut, links]) => {
-      const pairs = [...new Set(links.map((link) => [...link].sort().join(' and ')))];
-      const what = pairs.length === 1 ? `The link between ${pairs[0]} is` : `${counted(pairs.length, 'link')} are`;
+    ...links.map(([at, isCut, directed]) => {
+      const pairs = [...new Set(directed.map((link) => [...link].sort().join(' and ')))];
+      let what = pairs.length === 1 ? `The link between ${pairs[0]} is` : `${counted(pairs.length, 'link')} are`;
+      if (directed.length === 1) what = `The link from ${directed[0].join(' to ')} is`;
       return { at, text: `${what} ${isCut ? 'cut' : 'restored'}` };
     }),
-    ...rates.map(([node, , at, rate]) => ({ at, text: `The clock of ${node} runs at ${+(100 * Number(rate)).toFixed(2)} % of the true rate` })),
+    ...changes.flatMap(([node, what, at, value], i) => {
+      if (what === 'condition') return at ? [{ at, text: `${nameOf(node)} is ${value || 'running'}` }] : [];
+      const before = changes.slice(0, i).findLast((change) => change[0] === node && change[1] === what)?.[3] ?? 1;
+      return value === before ? [] : [{ at, text: `The clock of ${node} runs at ${+(100 * Number(value)).toFixed(2)} % of the true rate` }];
+    }),
   ];
 }
 

@@ -37,6 +37,7 @@ function Run({ state }: { state: State }) {
   const opening = useMemo(() => ({ from: openingTime(view, { from: 0, to: view.end }) }), [start]);
   const shown = setup.faults.map((fault) => ({ fault, spans: spansOf(view, of, setup, fault) }));
   const all = shown.flatMap(({ spans }) => spans);
+  const results = <><Figures rows={view.answer.figures} /><Findings state={state} /></>;
   const controls = (
     <>
       <div class="tools">
@@ -62,7 +63,7 @@ function Run({ state }: { state: State }) {
         {panel && <ExcerptPanel key={panel.excerpt.join()} drawing={view} {...panel} hidesFields={!!lesson} close={() => set({ panel: null })} />}
         {controls}
       </Player>
-      {!state.error && (lesson ? <details class="more"><summary>All results of this run</summary><Figures rows={view.answer.figures} /><Findings state={state} /></details> : <Findings state={state} />)}
+      {!state.error && (lesson ? <details class="more"><summary>All results of this run</summary>{results}</details> : results)}
       {runs && <Seeds runs={runs} seed={setup.seed} />}
       <footer>
         <button disabled={!state.steps} onClick={() => history.back()}>Undo</button>
@@ -114,7 +115,7 @@ function OutcomeLabel({ of }: { of?: Outcome | string }) {
   </>;
 }
 
-/** The conclusion and the main results of `leadersim run`, and a suggestion for what to try next. */
+/** The conclusion of `leadersim run`, and a suggestion for what to try next. */
 function Headline({ state: { setup, view, error } }: { state: State }) {
   const { answer, outcome } = view, canFence = setup.fenced === false && outcome.findings.some(({ code }) => code === 'stale-write');
   if (error) return <ErrorMessage error={error} />;
@@ -125,7 +126,6 @@ function Headline({ state: { setup, view, error } }: { state: State }) {
         <h1><em class={tone(outcome.findings)}>{answer.label}</em> {answer.text}</h1>
         {canFence && <button class="link" onClick={() => change({ fenced: true })}>Reject stale writes with fencing tokens</button>}
       </div>}
-      <Figures rows={answer.figures} />
     </div>
   );
 }

@@ -2,9 +2,9 @@
 import type { Action, Editor } from '../cluster/Cluster';
 import { spansOf } from './EditableFault';
 import { type FaultSetup, TOOLS } from './setup';
-import { add, editFault, now, remove } from './state';
+import { add, change, editFault, now, remove } from './state';
 
-const ENDINGS: Record<string, string> = { crash: 'Restart', pause: 'Resume', partition: 'Reconnect', clock: 'Correct the clock' };
+const ENDINGS: Record<string, string> = { crash: 'Restart', pause: 'Resume', partition: 'Heal the partition', clock: 'Correct the clock' };
 
 /** Return the faults that the user can end, of those that affect a node at a time in µs. */
 function inEffect(node: string, at: number): FaultSetup[] {
@@ -14,8 +14,25 @@ function inEffect(node: string, at: number): FaultSetup[] {
 }
 
 function begin(label: string, kind: string, at: number, who: string[]): Action[] {
-  const end = now().view.end / 1e6, from = at / 1e6;
-  return from < end ? [{ label, apply: () => add(kind, from, Math.min(TOOLS[kind].length, end / 3), who) }] : [];
+  const { view, setup } = now(), end = view.end / 1e6, from = at / 1e6;
+  // A scenario has one partition at a time.
+  const next = setup.faults.filter((fault) => kind === 'partition' && fault.kind === kind && fault.at !== null && fault.at > from).map((fault) => fault.at! - from);
+  return from < end ? [{ label, apply: () => add(kind, from, Math.min(TOOLS[kind].length, end / 3, ...next), who) }] : [];
+}
+
+/** Return the action that moves a node to the side that a partition has cut off, or else that of a new partition. */
+function partition(node: string, at: number): Action[] {
+  const { view, setup } = now(), from = at / 1e6, isPartition = ({ kind, who }: FaultSetup) => kind === 'partition' && who !== null;
+  const side = view.nodes.filter((other) => inEffect(other, at).some(isPartition));
+  if (!side.length) return begin(TOOLS.partition.label, 'partition', at, [node]);
+  const old = inEffect(side[0], at).find(isPartition)!, lasted = from - old.at!;
+  const who = [...side, node, ...old.who!.filter((name) => view.clients.includes(name))];
+  const faults = setup.faults.flatMap((fault) => {
+    if (fault !== old) return [fault];
+    const joined = { ...old, at: from, for: old.for! - lasted, who };
+    return lasted < 0.001 ? [joined] : [{ ...old, for: lasted }, joined];
+  });
+  return [{ label: `Join the side of ${side.join(', ')}`, apply: () => change({ faults }) }];
 }
 
 function finish(label: string, fault: FaultSetup, at: number): Action {
@@ -30,16 +47,18 @@ export const editor: Editor = {
     return ['crash', 'pause', 'partition', 'clock'].flatMap((kind) => {
       const fault = faults.find((each) => each.kind === kind);
       if (fault) return [finish(ENDINGS[kind], fault, at)];
-      return isDown ? [] : begin(TOOLS[kind].label, kind, at, [node]);
+      if (isDown) return [];
+      return kind === 'partition' ? partition(node, at) : begin(TOOLS[kind].label, kind, at, [node]);
     });
   },
-  ofLink(one, other, at) {
+  ofLink(one, other, at, isCut) {
     const { nodes } = now().view, ends = [one, other], laned = ends.filter((node) => nodes.includes(node));
     if (!laned.length) return [];
     // By now the leader's name may have been replaced with "leader", so the fault is found by its lanes.
     const [first, second = first] = laned.map((node) => inEffect(node, at).filter(({ kind }) => kind === 'cut'));
     const fault = first.find((each) => second.includes(each) && ends.every((node) => nodes.includes(node) || each.who?.includes(node)));
     const link = `the link between ${one} and ${other}`;
-    return fault ? [finish(`Restore ${link}`, fault, at)] : begin(`Cut ${link}`, 'cut', at, ends);
+    if (fault) return [finish(`Restore ${link}`, fault, at)];
+    return isCut ? [] : begin(`Cut ${link}`, 'cut', at, ends);
   },
 };

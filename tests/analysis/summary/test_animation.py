@@ -10,6 +10,7 @@ import pytest
 
 import leadersim
 from analysis.answers.lanes.animation import animation, window
+from analysis.answers.lanes.data import drawing
 from protocols.api import MS
 from sim.engine.recorder import Level
 from sim.trace.records import Noted
@@ -67,7 +68,6 @@ def test_the_nodes_show_the_crash_and_the_outcome_of_the_election() -> None:
     final = {(node, what): value for node, what, _, value in (*shown["terms"], *shown["changes"])}
     lost = [target for _, target, kind, *_ in shown["messages"] if shown["kinds"][kind][1] == "down"]
 
-    assert [node for node in shown["nodes"] if final[node, "condition"] == "down"] == [old.node]
     for node in set(shown["nodes"]) - {old.node}:
         assert final[node, "term"] == f"term {new.term}"
     assert {final[node, "vote"] for node in set(shown["nodes"]) - {old.node, new.node}} == {""}
@@ -94,9 +94,7 @@ def test_a_slow_holder_still_counts_on_a_lease_that_the_server_has_given_away() 
     assert both["lock-server", "lease", new.node] == 3 * S
     assert ("lock-server", "lease", old.node) not in both
     assert (old.node, "lease", "") in both
-    assert [old.node, "rate", 2 * S, 0.75] in shown["changes"]
     assert sum(is_stale for *_, is_stale in shown["writes"]) == result.metrics["stale_writes"]
-    assert shown["links"][0][1] is True  # cut, not restored
     assert {outcome for _, outcome, _ in shown["kinds"]} == {"delivered", "cut"}
 
 
@@ -206,3 +204,29 @@ def test_a_replay_shows_what_a_full_trace_does() -> None:
         assert sorted(map(json.dumps, replayed["animation"][part])) == sorted(
             map(json.dumps, traced["animation"][part])
         )
+
+
+def test_cuts_clocks_and_a_crashed_store_are_known_for_the_whole_run() -> None:
+    """They are in the drawing, so a page shows them also where it has no messages."""
+    faults = [
+        {"at": "2s", "clock": {"of": "n1", "rate": "-25%"}},
+        {"at": "3s", "cut": {"from": "n1", "to": "n2"}, "for": "1s"},
+        {"at": "5s", "crash": "r1", "restart_after": "1s"},
+    ]
+    scenario = {"duration": "8s", "protocol": "raft", "workload": "external-store", "faults": faults}
+    drawn = drawing(leadersim.run(scenario).metrics)
+
+    assert drawn["links"] == [[3 * S, True, (("n1", "n2"),)], [4 * S, False, (("n1", "n2"),)]]
+    assert [change for change in drawn["changes"] if change[2] > 0] == [
+        ["n1", "rate", 2 * S, 0.75],
+        ["r1", "condition", 5 * S, "down"],
+        ["r1", "condition", 6 * S, ""],
+    ]
+
+
+def test_a_bully_that_accepts_the_same_leader_again_is_no_longer_a_candidate() -> None:
+    """Lost heartbeats start elections that the old leader ends. Each takes a few timeouts at most."""
+    scenario = {"duration": "20s", "protocol": {"name": "bully", "nodes": 9}, "network": {"loss": "20%"}}
+    drawn = drawing(leadersim.run(scenario).metrics)
+
+    assert 0 < max(to - since for _, role, _, _, since, to in drawn["parts"] if role == "campaigns") < 3 * S

@@ -373,3 +373,11 @@ def test_the_suggested_fix_passes_although_the_file_expects_harm(capsys: pytest.
 
 def test_a_node_that_leads_to_the_end_was_not_replaced() -> None:
     assert "was replaced" not in str(run("05-etcd-recipe"))
+
+
+def test_the_seed_that_the_guide_names_has_a_split_vote() -> None:
+    """See docs/play.md."""
+    facts = run("03-raft", seed=58).metrics.facts
+
+    assert [each.term for each in facts.of(Campaigned) if each.term > 1] == [2, 2, 3]
+    assert [each.term for each in facts.leaderships] == [1, 3]

@@ -15,8 +15,8 @@ from tests.support.paths import ROOT
 PAGE = ROOT / "page"
 BUNDLES = {
     # The most bytes of each.
-    "analysis/answers/lanes/lanes.js": 60_000,
-    "leadersim/_play/play.js": 90_000,
+    "analysis/answers/lanes/lanes.js": 65_000,
+    "leadersim/_play/play.js": 95_000,
     "analysis/answers/lanes/lanes.css": 11_000,
     "leadersim/_play/play.css": 20_000,
 }

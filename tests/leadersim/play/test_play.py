@@ -122,6 +122,15 @@ def test_a_magnified_election_has_its_timeout_and_its_terms(ground: Playground, 
     assert 150_000 <= restarts[asked_us] <= 300_000
 
 
+@pytest.mark.parametrize("change", ["step: -1s", "freeze: true"])
+def test_a_clock_that_is_not_slow_can_be_played(tmp_path: Path, change: str) -> None:
+    file = tmp_path / "clock.yaml"
+    file.write_text(f"{FILE}  - {{at: 3s, clock: {{of: n1, {change}}}}}\n", "utf-8")
+    ground = Playground(file)
+
+    assert ground.draw(ground.start()["setup"])["digest"] == run(file).digest
+
+
 def test_the_page_has_the_numbers_of_run(ground: Playground) -> None:
     """The headline, the band above the lanes and the label of the protocol show the same split brain."""
     setup = ground.start()["setup"] | {"faults": [NEW]}
