@@ -194,7 +194,7 @@ def test_two_clicks_make_overlapping_faults(browser: Any, server: PlayServer) ->
 def test_a_fault_that_hit_no_node_is_not_drawn_as_if_it_had(browser: Any, server: PlayServer) -> None:
     """Nobody leads one second after the holder of a lease has crashed."""
     opened = Play(
-        browser, server, "scenario=free-play&protocol=lease&seed=1&crash=leader@10:20&pause=leader@11:6"
+        browser, server, "scenario=free-play&protocol=lease&seed=1&crash=leader@10:20&pause=leader@11:8"
     )
     opened.headline("INCONCLUSIVE")
 

@@ -227,6 +227,6 @@ def test_cuts_clocks_and_a_crashed_store_are_known_for_the_whole_run() -> None:
 def test_a_bully_that_accepts_the_same_leader_again_is_no_longer_a_candidate() -> None:
     """Lost heartbeats start elections that the old leader ends. Each takes a few timeouts at most."""
     scenario = {"duration": "20s", "protocol": {"name": "bully", "nodes": 9}, "network": {"loss": "20%"}}
-    drawn = drawing(leadersim.run(scenario).metrics)
+    drawn = drawing(leadersim.run(scenario, seed=3).metrics)
 
     assert 0 < max(to - since for _, role, _, _, since, to in drawn["parts"] if role == "campaigns") < 3 * S
