@@ -20,9 +20,10 @@ export function groups(lanes: number[]): [first: number, last: number][] {
 function nesting(all: FaultSpan[], span: FaultSpan, g: Layout): { depth: number; room: number } {
   const index = all.indexOf(span);
   const others = all.filter((other, i) => i !== index && other.from < span.to && other.to > span.from && other.lanes.some((lane) => span.lanes.includes(lane)));
-  const later = others.filter((other) => other.from > span.from).map((other) => g.x(other.from));
+  const isOuter = (other: FaultSpan) => other.from < span.from || (other.from === span.from && all.indexOf(other) < index);
+  const later = others.filter((other) => !isOuter(other)).map((other) => g.x(other.from));
   return {
-    depth: Math.min(3, others.filter((other) => other.from < span.from || (other.from === span.from && all.indexOf(other) < index)).length),
+    depth: Math.min(3, others.filter(isOuter).length),
     room: Math.min(g.x(span.to), ...later) - g.x(span.from),
   };
 }

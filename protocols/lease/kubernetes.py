@@ -657,7 +657,11 @@ class LeaderElector(TcpContender):
         holder = self._node_of(record.holder_identity) if record.holder_identity else None
         if self._noted_holder not in (None, holder):
             self.host.note("lease_observed", self._noted_holder, 0)
-        if holder is not None:
+        if self._is_leader():  # it gives up if the next renewal misses its deadline
+            self.host.note(
+                "lease_observed", holder, self.parameters.retry_period + self.parameters.renew_deadline
+            )
+        elif holder is not None:
             self.host.note("lease_observed", holder, record.lease_duration_seconds * SECOND)
         self._noted_holder = holder
         if self.parameters.is_leader == "identity":

@@ -30,7 +30,7 @@ export function stateOf(recording: Recording, node: string, at: number, showsLog
   const rate = Number(valueAt(recording, node, 'rate', at) ?? 1), committed = known('committed');
   const countdown = isRecorded ? countdownAt(recording, node, at) : undefined, left = countdown && timeLeft(recording, countdown, at);
   if (part[0] < drawing.contenders || !hasOneServer(drawing)) state.term = String(known('term') ?? '');
-  state.lines = [roleLine(recording, part, rate), countdown ? countdownLine(countdown, left!) : []];
+  state.lines = [roleLine(recording, part, rate), countdown ? countdownLine(countdown, left!, state.role === 'leads') : []];
   if (known('vote') && state.role === 'follows' && condition !== 'paused') {
     state.lines[0] = known('vote') === node ? ['candidate'] : [`voted for ${known('vote')}`, 'has voted'];
     state.leadership = -1;
@@ -54,9 +54,9 @@ function roleLine({ drawing }: Recording, [lane, role, condition, leadership]: P
   return Math.abs(rate - 1) > 0.001 ? [`${name}, ${clock} clock`, `${clock} clock`] : [name];
 }
 
-function countdownLine([node, name, holder, , , length]: Countdown, left: number): string[] {
+function countdownLine([node, name, holder, , , length]: Countdown, left: number, leads: boolean): string[] {
   const time = length < 1e6 ? `${Math.ceil(left / 1e3)} ms` : `${(Math.ceil(left / 1e5) / 10).toFixed(1)} s`, text = left ? time : 'ran out';
-  return holder && holder !== node ? [`${holder}’s ${name} ${text}`, `${name} ${text}`, text] : [`${name} ${text}`, text];
+  return holder && !(leads && holder === node) ? [`${holder}’s ${name} ${text}`, `${name} ${text}`, text] : [`${name} ${text}`, text];
 }
 
 const scales = new WeakMap<Recording, Map<string, number>>();

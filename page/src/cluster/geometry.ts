@@ -59,8 +59,10 @@ export function clearPoint([from, to]: [Point, Point], boxes: Box[]): Point {
 export function placeLabel([from, to]: [Point, Point], w: number, h: number, taken: Box[], width: number, height: number): Box | undefined {
   const dx = to[0] - from[0], dy = to[1] - from[1], length = Math.hypot(dx, dy), nx = -dy / length, ny = dx / length;
   const beside = (Math.abs(nx) * w + Math.abs(ny) * h) / 2 + 3;
-  for (const aside of [beside, 0, -beside, beside + 14, -beside - 14]) {
-    for (const share of [0.5, 0.35, 0.65, 0.2, 0.8]) {
+  // On its line a label is least likely to be taken for that of another, but it would hide most of a short or flat one.
+  const fitsOnLine = Math.abs(dy) > 4 * h;
+  for (const aside of [...(fitsOnLine ? [0, beside] : [beside, 0]), -beside, beside + 14, -beside - 14]) {
+    for (const share of [0.35, 0.5, 0.22, 0.65, 0.8]) {
       const [x, y] = between(from, to, share), box = { x: Math.max(w / 2, Math.min(width - w / 2, x + nx * aside)), y: y + ny * aside, w, h };
       if (box.y > h / 2 && box.y < height - h / 2 && !taken.some((other) => overlap(box, other, 2))) return box;
     }

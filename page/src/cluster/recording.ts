@@ -1,5 +1,5 @@
 // What the view of the cluster reads from a run: the messages, the events, and the state of a node at any time. Times are in µs.
-import { type Animation, type Change, type Countdown, type Drawing, type Part, type Write, counted } from '../drawing';
+import { type Animation, type Change, type Countdown, type Drawing, type Part, type Write } from '../drawing';
 
 export interface Flight {
   /** `label` is '' for the messages of TCP and those within a lock service. */
@@ -149,7 +149,8 @@ export function countdownAt({ drawing, countdowns }: Recording, node: string, at
   const running = (countdowns.get(node) ?? []).filter(([, , , from, to]) => from <= at && at < to);
   const leader = newestLeader(drawing, at);
   const isServer = drawing.nodes.indexOf(node) >= drawing.contenders;
-  return running.find(([, , holder]) => isServer && holder === leader) ?? running.find(([, , holder]) => !holder) ?? running.at(-1);
+  const own = running.find(([, , holder]) => !holder);
+  return isServer ? running.find(([, , holder]) => holder === leader) ?? own : own ?? running.at(-1);
 }
 
 // Events ----------------------------------------------------------------------------------------------
@@ -187,14 +188,18 @@ function countdownEvents(recording: Recording): RunEvent[] {
   });
 }
 
+function describeLinks(directed: [string, string][], isCut: boolean): string {
+  const done = isCut ? 'cut' : 'restored', ends = [...new Set(directed.flat())];
+  if (directed.length === 1) return `The link from ${ends.join(' to ')} is ${done}`;
+  if (ends.length === 2) return `The link between ${ends.sort().join(' and ')} is ${done}`;
+  const common = ends.find((node) => directed.every((link) => link.includes(node)));
+  if (common) return isCut ? `${common} is cut off` : `${common} is connected again`;
+  return isCut ? 'The network is partitioned' : 'The partition heals';
+}
+
 function faultEvents({ links, changes }: Drawing): RunEvent[] {
   return [
-    ...links.map(([at, isCut, directed]) => {
-      const pairs = [...new Set(directed.map((link) => [...link].sort().join(' and ')))];
-      let what = pairs.length === 1 ? `The link between ${pairs[0]} is` : `${counted(pairs.length, 'link')} are`;
-      if (directed.length === 1) what = `The link from ${directed[0].join(' to ')} is`;
-      return { at, text: `${what} ${isCut ? 'cut' : 'restored'}` };
-    }),
+    ...links.map(([at, isCut, directed]) => ({ at, text: describeLinks(directed, isCut) })),
     ...changes.flatMap(([node, what, at, value], i) => {
       if (what === 'condition') return at ? [{ at, text: `${nameOf(node)} is ${value || 'running'}` }] : [];
       const before = changes.slice(0, i).findLast((change) => change[0] === node && change[1] === what)?.[3] ?? 1;
@@ -207,7 +212,8 @@ function roleEvents({ parts, nodes, exits }: Drawing): RunEvent[] {
   return parts.flatMap(([lane, role, condition, leadership, at], i) => {
     const [, before, was, led] = parts[i - 1]?.[0] === lane ? parts[i - 1] : [lane, 'follows', '', -1];
     const texts: string[] = [];
-    if (condition === 'down' && was !== 'down') texts.push(exits.some((exit) => exit[0] === lane && exit[1] === at) ? 'exits' : 'goes down');
+    const reason = exits.find((exit) => exit[0] === lane && exit[1] === at)?.[2];
+    if (condition === 'down' && was !== 'down') texts.push(reason ? `exits: ${reason}` : 'goes down');
     if (was === 'down' && condition !== 'down') texts.push('restarts');
     if (condition === 'paused' && was !== 'paused') texts.push('is paused');
     if (was === 'paused' && condition !== 'paused' && condition !== 'down') texts.push('resumes');

@@ -51,7 +51,7 @@ function Run({ state }: { state: State }) {
     <>
       {Object.keys(start.protocols).length > 1 && <Protocols state={state} />}
       {lesson ? <Verdict state={state} /> : <Headline state={state} />}
-      <Player drawing={view} animation={animation?.data ?? null} isOutdated={animation?.of !== view || of !== setup} load={(at) => void loadAnimation(at)}
+      <Player drawing={view} animation={animation?.data ?? null} isOutdated={animation?.of !== view || (of !== setup && !state.error)} load={(at) => void loadAnimation(at)}
         cue={state.cue ?? opening} editor={editor} reveal={state.watching ? showAnswer : undefined}>
         <div ref={stage} class="stage">
           <Lanes drawing={view} fenced={of.fenced ?? false} open={panel?.excerpt} onOpen={magnify} onBackground={() => set({ selected: null })}

@@ -15,9 +15,12 @@ function inEffect(node: string, at: number): FaultSetup[] {
 
 function begin(label: string, kind: string, at: number, who: string[]): Action[] {
   const { view, setup } = now(), end = view.end / 1e6, from = at / 1e6;
-  // A scenario has one partition at a time.
-  const next = setup.faults.filter((fault) => kind === 'partition' && fault.kind === kind && fault.at !== null && fault.at > from).map((fault) => fault.at! - from);
-  return from < end ? [{ label, apply: () => add(kind, from, Math.min(TOOLS[kind].length, end / 3, ...next), who) }] : [];
+  // A pause and a slow clock do their harm when they end. The other faults last until the user ends them.
+  const length = kind === 'pause' || kind === 'clock' ? Math.min(TOOLS[kind].length, end / 3) : end - from;
+  // A scenario allows one partition at a time, and one fault of a kind on each node.
+  const mayConflict = (other: FaultSetup) => other.kind === kind && (kind === 'partition' || other.who?.some((name) => name === 'leader' || who.includes(name)));
+  const untilLater = setup.faults.filter(mayConflict).map((other) => (other.at ?? 0) - from).filter((wait) => wait > 0);
+  return from < end ? [{ label, apply: () => add(kind, from, Math.min(length, ...untilLater), who) }] : [];
 }
 
 /** Return the action that moves a node to the side that a partition has cut off, or else that of a new partition. */

@@ -2,7 +2,7 @@
 import type { Cue } from '../cluster/Player';
 import type { Animation, CloseUp, Excerpt } from '../drawing';
 import { ask } from './engine';
-import { type Outcome, type RunView, type FaultSetup, type Setup, type Start, fromAddress, isSame, toAddress } from './setup';
+import { type Lesson, type Outcome, type RunView, type FaultSetup, type Setup, type Start, fromAddress, isSame, toAddress } from './setup';
 
 export interface State {
   start: Start;
@@ -60,10 +60,18 @@ async function followAddress() {
     if (address !== location.hash.slice(1)) return; // the user has moved on
     set({ start, view: undefined, error: '', panel: null, animation: null, cue: null, outcomes: {}, steps: 0 });
   }
-  const setup = fromAddress(address, start), acted = start.lesson !== null && !isSame(setup, start.lesson.before);
+  const setup = fromAddress(address, start), acted = start.lesson !== null && includesAction(setup, start.lesson);
   history.replaceState(null, '', '#' + toAddress(start.name, setup));
   set({ steps: Math.max(0, state.steps - 1), selected: null, leaving: false, acted, watching: false });
   change(setup);
+}
+
+/** Return whether the action of a lesson has been taken in a setup. Faults of the student's own leave the question open. */
+function includesAction(setup: Setup, { before, after, rows }: Lesson): boolean {
+  if (rows.length) return !isSame(setup, before);
+  if (after.protocol !== before.protocol) return setup.protocol === after.protocol;
+  if (after.fenced !== before.fenced) return setup.fenced === after.fenced;
+  return setup.faults.some(({ of }) => of === after.faults.at(-1)!.of);
 }
 
 /** Take the action of the lesson. */
@@ -192,7 +200,7 @@ export async function openExcerpt(excerpt: Excerpt) {
 /** Fetch the messages and timers of the run on screen, around a time in µs. */
 export async function loadAnimation(at: number) {
   const { start, view, of, setup } = state;
-  if (of !== setup) return; // another run is about to replace it
+  if (of !== setup && !state.error) return; // another run is about to replace it
   try {
     const data = await ask('watch', start.name, of, Math.round(at));
     if (state.view === view) set({ animation: { of: view, data } });

@@ -230,3 +230,13 @@ def test_a_bully_that_accepts_the_same_leader_again_is_no_longer_a_candidate() -
     drawn = drawing(leadersim.run(scenario, seed=3).metrics)
 
     assert 0 < max(to - since for _, role, _, _, since, to in drawn["parts"] if role == "campaigns") < 3 * S
+
+
+def test_a_kubernetes_leader_counts_down_to_when_it_gives_up() -> None:
+    faults = [{"at": "8s", "partition": ["leader", "others"], "for": "25s"}]
+    result = leadersim.run({"duration": "40s", "protocol": "kubernetes", "faults": faults}, trace="full")
+    old = result.metrics.facts.leaderships[0]
+    own = [each for each in whole(result)["countdowns"] if each[0] == old.node and each[3] < 8 * S]
+    *_, since_us, _, length_us, _ = own[-1]
+
+    assert since_us + length_us == pytest.approx(old.to_ns / 1000, abs=1)
