@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from difflib import get_close_matches
+from functools import cache
 from importlib import import_module
 from typing import Any
 
@@ -158,7 +159,7 @@ def get(name: str) -> ProtocolSpec:
     if name in _registered:
         return _registered[name]
     if name in BUILT_IN:
-        return _load(name, _absolute(BUILT_IN[name]))
+        return _built_in(name)
     target = name if ":" in name else _entry_points().get(name)
     if target is None:
         raise _unknown(name)
@@ -251,6 +252,15 @@ def _unknown(name: str) -> UnknownProtocol:
         f"did you mean {' or '.join(map(repr, nearest))}?" if nearest else f"choose from {', '.join(known)}"
     )
     return UnknownProtocol(f"unknown protocol {name!r}; {hint}", nearest)
+
+
+@cache
+def _built_in(name: str) -> ProtocolSpec:
+    """Return a built-in protocol, which each run asks for several times.
+
+    Other protocols are not cached, because a notebook may define or import them again.
+    """
+    return _load(name, _absolute(BUILT_IN[name]))
 
 
 def _load(name: str, target: str) -> ProtocolSpec:
