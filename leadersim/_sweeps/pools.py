@@ -27,6 +27,7 @@ from concurrent.futures import BrokenExecutor, CancelledError, Future, ProcessPo
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from itertools import islice
+from multiprocessing.process import BaseProcess
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Lock, Thread, local
@@ -89,9 +90,9 @@ class Pool:
 
         The function, the arguments and the results must be picklable. A call is repeated if its worker dies,
         so it must have no side effects. `arguments` may be endless: it is read at most two items per worker
-        ahead, and calls that are still queued when the caller stops are cancelled. The events that a call
-        simulates count towards `run_limits.work_s` when its result is yielded, so a work budget ends at the
-        same result in every pool.
+        ahead, so few calls are wasted when the caller stops. The events that a call simulates count towards
+        `run_limits.work_s` when its result is yielded, so a work budget ends at the same result in every
+        pool.
 
         Raises:
             SweepLost: Workers keep dying, or the scheduler has gone.
@@ -112,7 +113,7 @@ class Pool:
         return future
 
     def check_workers(self) -> None:
-        """Raise SweepLost if no worker is left. Called whenever no call has finished for `PATIENCE_S`."""
+        """Look for dead workers whenever no call has finished for `PATIENCE_S`. May raise SweepLost."""
 
     def rebuild(self) -> None:
         """Replace broken workers. Submitted calls are lost."""
@@ -136,7 +137,7 @@ class _Workers(Pool):
                     return
                 try:
                     futures += (self.call(counted, each) for each in islice(pending, len(futures), None))
-                    result, events = self._result(futures[0])
+                    result, events = self.result(futures[0])
                 except BrokenExecutor as error:
                     if (breaks := breaks + 1) > RETRIES:
                         raise SweepLost("worker processes keep dying, perhaps for lack of memory") from error
@@ -149,10 +150,17 @@ class _Workers(Pool):
                 run_limits.add(events, 0.0)
                 yield result
         finally:
-            for future in futures:
-                future.cancel()
+            self._abandon(futures)
 
-    def _result(self, future: Future[B]) -> B:
+    def _abandon(self, futures: Iterable[Future[Any]]) -> None:
+        """Give up calls whose results are no longer needed.
+
+        Local calls are left alone. The executor hands them to its workers almost at once, and that of
+        Python 3.11 prints a traceback if it finds a cancelled call when a worker has been killed.
+        """
+
+    def result(self, future: Future[B]) -> B:
+        """Wait for the result of a call. Unlike `Future.result`, this notices every loss of workers."""
         while not wait([future], PATIENCE_S).done:
             self.check_workers()
         try:
@@ -201,6 +209,11 @@ class LocalPool(_Workers):
         except (OSError, EOFError) as error:  # the process was killed while it started
             raise BrokenExecutor(one_line(error)) from error
 
+    def check_workers(self) -> None:
+        """Make the submitted calls fail with BrokenExecutor if a worker has died unnoticed."""
+        if not all(process.is_alive() for process in self._processes()):
+            self._kill()
+
     def rebuild(self) -> None:
         """Start new processes."""
         self.close()
@@ -208,9 +221,23 @@ class LocalPool(_Workers):
 
     def close(self) -> None:
         """Kill the processes. They hold no state that cannot be recomputed."""
-        for process in list((self._executor._processes or {}).values()):
-            process.kill()
+        self._kill()
         self._executor.shutdown(wait=True, cancel_futures=True)
+
+    def _kill(self) -> None:
+        """Kill the processes, and let the executor see the end of the pipe that carries their results.
+
+        If a worker dies while it sends a result, the executor waits for the rest and notices nothing else.
+        It would wait for ever, because it holds the sending end of the pipe too.
+        """
+        with _starting:
+            for process in self._processes():
+                process.kill()
+            if (results := self._executor._result_queue) is not None:
+                results._writer.close()  # type: ignore[attr-defined]
+
+    def _processes(self) -> list[BaseProcess]:
+        return list((self._executor._processes or {}).values())
 
 
 _starting = Lock()
@@ -319,7 +346,7 @@ class DaskPool(_Workers):
         )
         for future in [each.submit(_call_in_child, self._bundle, nothing) for each in executors]:
             try:
-                self._result(future)
+                self.result(future)
             except (UserError, SweepLost):
                 raise
             except Exception as error:  # the scheduler unpickles tasks too
@@ -352,6 +379,10 @@ class DaskPool(_Workers):
         future.add_done_callback(lambda _: remote.cancel())
         remote.add_done_callback(settle)
         return future
+
+    def _abandon(self, futures: Iterable[Future[Any]]) -> None:
+        for future in futures:
+            future.cancel()
 
     def check_workers(self) -> None:
         """Raise SweepLost if all workers are dead and none joins in time; Dask would wait for ever."""
@@ -423,9 +454,9 @@ def _call_in_child(bundle: bytes, call: bytes) -> bytes:
             _thread.bundle, _thread.cleanup = None, ExitStack()
             folder = _thread.cleanup.enter_context(TemporaryDirectory(dir=worker.local_directory))
             _thread.child = _thread.cleanup.enter_context(LocalPool(1))
-            _thread.child.call(partial(_install, bundle), Path(folder)).result()
+            _thread.child.result(_thread.child.call(partial(_install, bundle), Path(folder)))
             _thread.bundle = bundle
-        return bytes(_thread.child.call(_call, call).result())
+        return bytes(_thread.child.result(_thread.child.call(_call, call)))
     except UserError as error:
         raise UserError(f"the worker {worker.address} {error}") from None
     except BrokenExecutor:

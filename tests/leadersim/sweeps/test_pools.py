@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
+import operator
 import os
+import signal
 import sys
+import time
 from collections.abc import Iterator
+from concurrent.futures import BrokenExecutor
 from dataclasses import replace
 from importlib import import_module
 from itertools import count, islice
+from multiprocessing.connection import Connection
 from pathlib import Path
 
 import pytest
 import yaml
 
 import leadersim
+from leadersim._sweeps import pools
 from leadersim._sweeps.pools import LocalPool, Pool, pool_for
 from leadersim._sweeps.user_code import UserCode
 from leadersim.errors import UserError
@@ -69,6 +75,40 @@ def test_map_gives_the_same_results_and_work_although_a_worker_dies(own: Path) -
 
     assert first_four(LocalPool(1, code=UserCode.of("own"))) == first_four(Pool())
     assert (own / "died").exists()
+
+
+def send_half(marker: Path) -> None:
+    """Make this worker send half of its result, create `marker`, and wait to be killed."""
+    send = Connection._send  # type: ignore[attr-defined]
+
+    def half(connection: Connection, data: bytes) -> None:
+        send(connection, data[: len(data) // 2])
+        marker.touch()
+        signal.pause()
+
+    Connection._send = half  # type: ignore[attr-defined]
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform == "win32", reason="the pipes of Windows carry whole messages")
+@pytest.mark.parametrize("killer", ["another process", "close"])
+def test_a_pool_does_not_wait_for_the_rest_of_a_result_whose_worker_was_killed(
+    killer: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(pools, "PATIENCE_S", 0.1)
+    marker = tmp_path / "sending"
+    with LocalPool(1) as pool:
+        pid = pool.result(pool.call(operator.call, os.getpid))
+        future = pool.call(send_half, marker)
+        while not marker.exists():
+            time.sleep(0.01)
+        if killer == "close":
+            pool.close()
+        else:
+            os.kill(pid, signal.SIGKILL)
+
+        with pytest.raises(BrokenExecutor):
+            pool.result(future)
 
 
 def test_the_bundle_has_what_the_protocol_imports_and_nothing_else(own: Path) -> None:
