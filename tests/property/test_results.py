@@ -161,7 +161,7 @@ def test_generator_covers_every_protocol_workload_and_fault_kind() -> None:
     assert {written["protocol"]["name"] for written in scenarios} == set(generated.PROTOCOLS)
     assert {written.get("workload", {}).get("name") for written in scenarios} == set(generated.WORKLOADS)
     assert {written["protocol"].get("nodes", 3) for written in scenarios} == {1, 2, 3, 5}
-    assert set(FAULTS) - kinds == set()
+    assert set(FAULTS) - kinds == {"lose"}  # it strikes only hosted programs, which are not generated
 
 
 def test_oracle_imports_only_the_standard_library() -> None:
