@@ -275,6 +275,7 @@ def memory(rounds: int) -> Iterator[Measurement]:
 def _peak(duration: str) -> int:
     layout = ready(scenario(duration, "100/s"))
     simulate(ready(scenario("1s", "100/s")).scenario, 1)  # what is loaded and cached once does not count
+    gc.collect()  # empties the free lists, whose objects a run would reuse without being charged for them
     tracemalloc.start()
     simulate(layout.scenario, 1)
     peak = tracemalloc.get_traced_memory()[1]
