@@ -38,8 +38,9 @@ export function openingTime({ faults, leaderships, end }: Drawing, { from, to }:
 }
 
 export function Player({ drawing, animation, cue, isOutdated, load, editor, reveal, children }: Props) {
-  const lastLoaded = useMemo(() => record(drawing, animation ?? NO_ANIMATION), [drawing, animation]);
-  const recording = useMemo(() => (isOutdated ? record(drawing, NO_ANIMATION) : lastLoaded), [lastLoaded, isOutdated]);
+  // An animation arrives after its drawing. Reading an old one again for each drawing would slow down a drag.
+  const lastLoaded = useMemo(() => record(drawing, animation ?? NO_ANIMATION), [animation, [...drawing.nodes, ...drawing.resources].join()]);
+  const recording = useMemo(() => (isOutdated ? record(drawing, NO_ANIMATION) : lastLoaded), [drawing, lastLoaded, isOutdated]);
   const scene = useRef<HTMLDivElement>(null);
   const [time, setTime] = useState(cue.from), at = Math.min(time, drawing.end);
   // The cursor is at rest, or plays up to a time, or takes a step to it.

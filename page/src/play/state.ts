@@ -197,10 +197,15 @@ export async function openExcerpt(excerpt: Excerpt) {
   if (state.view && state.of === of) set({ panel: { excerpt, ...closeUp } });
 }
 
+let isPressed = false;
+for (const type of ['pointerdown', 'pointerup', 'pointercancel']) addEventListener(type, () => { isPressed = type === 'pointerdown'; }, { capture: true });
+
 /** Fetch the messages and timers of the run on screen, around a time in µs. */
-export async function loadAnimation(at: number) {
+export async function loadAnimation(at: number): Promise<void> {
   const { start, view, of, setup } = state;
   if (of !== setup && !state.error) return; // another run is about to replace it
+  // The engine answers one call at a time, and the lanes must follow a fault that is being dragged.
+  if (state.selected && isPressed) return void setTimeout(() => state.view === view && void loadAnimation(at), 100);
   try {
     const data = await ask('watch', start.name, of, Math.round(at));
     if (state.view === view) set({ animation: { of: view, data } });
