@@ -22,6 +22,7 @@ from analysis.answers import (
     html,
     rank_of,
 )
+from analysis.answers.lanes.element import close_up_of
 from analysis.formatting import counted
 from analysis.measures.distribution import Distribution
 from analysis.result import Result, usual_remedy
@@ -71,7 +72,13 @@ def of_only_run(sweep: Sweep, analysis: Analysis | None = None) -> Answer | None
         return None
     steps = analysis.steps if analysis else run._answer().steps
     answer = replace(sweep._answer(), steps=_with_replay(steps, run.replay))
-    picture = Lanes(run.metrics, run.close_up)
+    if analysis is None:
+        close_up = run.close_up
+    elif analysis.traced is None:
+        close_up = {}
+    else:  # it has its own lanes with all excerpts, and the run need not be repeated for the cluster
+        close_up = close_up_of(analysis.traced, None) | {"excerpts": []}
+    picture = Lanes(run.metrics, close_up)
     details = [*_details(run), *_settings(sweep, summary)]
     return incident_page(picture, answer, details, analysis, replay=run.replay, remedy=usual_remedy(run))
 

@@ -77,6 +77,7 @@ class Analysis:
         prevention: What would have prevented it, at which price.
         details: Folded sections with the evidence.
         steps: What the reader can do next.
+        traced: The run with a full trace, from which the page takes its messages, if it could be traced.
     """
 
     finding: Finding
@@ -84,6 +85,7 @@ class Analysis:
     prevention: Sequence[Block]
     details: Sequence[Block]
     steps: Sequence[Step]
+    traced: Metrics | None = None
 
 
 def incident_page(

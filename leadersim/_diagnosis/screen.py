@@ -162,7 +162,12 @@ def for_page(incident: Result, explained: Explained) -> Analysis:
     experiments = [*_faults(explained), *_conditions(diagnosis)]
     details.append(Section("How the cause was found", experiments, folded=True))
     return Analysis(
-        finding, " ".join(causes), list(_remedies(incident, explained)), details, list(_steps(explained))
+        finding,
+        " ".join(causes),
+        list(_remedies(incident, explained)),
+        details,
+        list(_steps(explained)),
+        story.traced,
     )
 
 

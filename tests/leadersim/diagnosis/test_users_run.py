@@ -148,6 +148,7 @@ def test_results_are_complete_and_immutable(monkeypatch: pytest.MonkeyPatch, tmp
     monkeypatch.delattr("sim.cluster.cluster.Cluster.start")
 
     explanation.write(tmp_path / "page.html")
+    assert '"kinds":[]' not in (tmp_path / "page.html").read_text("utf-8")  # each cluster has its messages
     for result in (explanation, fuzzed):
         assert all((str(result), result.as_markdown(), result._repr_html_(), result.as_dict()))
         with pytest.raises(FrozenInstanceError):
