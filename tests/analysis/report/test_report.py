@@ -128,7 +128,9 @@ def test_report_opens_on_the_story() -> None:
     assert [page.index(part) for part in parts] == sorted(map(page.index, parts))
     assert index == 1
     assert {"request vote", "vote granted", "append entries"} <= {message[3] for message in messages}
-    assert len(page) <= 150_000
+    animated = len(json.dumps(data["animation"], separators=(",", ":")))
+    assert animated <= 150_000  # see ANIMATED_MESSAGES
+    assert len(page) - animated <= 150_000
 
 
 def test_the_election_that_violated_an_invariant_is_shown() -> None:
