@@ -12,10 +12,12 @@ WORKERS ?= auto
 
 BIN := .venv/bin
 # Most of the installed modules are never imported, so compiling them would waste time.
-PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile
+# The variables, unlike the option, also pin the build backend: the first in an old pip, the second from pip 25.3.
+PIP := PIP_CONSTRAINT=constraints.txt PIP_BUILD_CONSTRAINT=constraints.txt \
+  $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile
 PYTEST := $(BIN)/python -m pytest
 
-.PHONY: help setup demo test slow lint verify fix browser notebook bench soak mutate corpus alarms calibrate conformance bugs gallery servers sockets matrix wheel page pictures docs site clean
+.PHONY: help setup demo test slow lint verify fix browser notebook bench soak mutate corpus alarms calibrate conformance bugs gallery servers sockets constraints matrix wheel page pictures docs site clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -110,6 +112,10 @@ servers: .venv/.installed-dev ## record the answers of real PostgreSQL, etcd, Ku
 sockets: .venv/.installed-dev ## record what Linux's sockets do under faults for the tests; needs root and iproute2 (four minutes)
 	$(BIN)/python -m tools.sockets
 
+constraints: .venv/.installed-dev ## renew constraints.txt after a change of the dependencies; UPGRADE=1 raises all versions
+	$(BIN)/uv pip compile pyproject.toml --all-extras --universal --python-version 3.11 --no-annotate --quiet \
+	  $(if $(UPGRADE),--upgrade) --custom-compile-command 'make constraints' --output-file constraints.txt
+
 matrix: .venv/.installed-dev ## compare digests across Pythons, with oldest and newest dependencies
 	$(BIN)/python -m tools.matrix
 
@@ -141,12 +147,12 @@ clean: ## remove all that make made
 PACKAGES := $(wildcard leadersim sim protocols analysis scenarios hatch_build.py)
 SOURCES := $(if $(PACKAGES),$(shell find $(PACKAGES) -name __pycache__ -prune -o -print))
 
-.venv/.installed-user: .venv/.created pyproject.toml $(SOURCES)
+.venv/.installed-user: .venv/.created pyproject.toml constraints.txt $(SOURCES)
 	@if [ -e .venv/.installed-dev ]; then $(MAKE) --silent .venv/.installed-dev; else \
 	  echo "Installing leadersim into .venv; the first time takes a minute."; $(PIP) .; fi
 	@touch $@
 
-.venv/.installed-dev: .venv/.created pyproject.toml
+.venv/.installed-dev: .venv/.created pyproject.toml constraints.txt
 	@echo "Installing leadersim and its development tools into .venv; the first time takes minutes."
 	@$(PIP) --editable '.[dev]'
 	@touch $@

@@ -29,7 +29,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with: {python-version: "3.13"}
-      - run: python -m pip install --editable . pytest pytest-xdist hypothesis ipython matplotlib-inline
+      - run: python -m pip install --constraint constraints.txt --editable . pytest pytest-xdist hypothesis ipython matplotlib-inline
       - run: leadersim run leader-crash --seeds 20
       - run: >-
           python -m pytest --numprocesses auto
