@@ -66,7 +66,7 @@ bench: .venv/.installed-dev ## measure the speed, as ratios within one process
 
 # Independent parts of the soak. Each takes less than ten minutes on two cores.
 SOAK_results := tests/property
-SOAK_models := tests/conformance tests/repository tests/sim
+SOAK_models := tests/validation tests/repository tests/sim
 SOAK_commands := tests/leadersim
 SOAK_rest := tests $(addprefix --ignore=,$(SOAK_results) $(SOAK_models) $(SOAK_commands))
 
@@ -79,38 +79,38 @@ mutate: .venv/.installed-dev ## plant bugs in a protocol, such as PROTOCOL=bully
 	$(if $(PROTOCOL),,$(error Name a module or package of protocols/, as in: make mutate PROTOCOL=bully))
 	$(PIP) --editable '.[mutate]'
 	PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 \
-	PYTEST_ADDOPTS="-o testpaths='$(addsuffix $(PROTOCOL)*,tests/paper/test_ tests/paper/test_lease_ tests/protocols/ tests/protocols/lease/test_)'" \
+	PYTEST_ADDOPTS="-o testpaths='$(addsuffix $(PROTOCOL)*,tests/protocols/classic/test_ tests/protocols/ tests/protocols/lease/test_)'" \
 	  $(BIN)/python -m mutmut run '*.$(PROTOCOL).*ǁ*ǁ[a-z]*' '*.$(PROTOCOL).*ǁ*ǁ_[a-z]*'
 
 corpus: .venv/.installed-dev ## fuzz the mutants, and renew tests/mutants/corpus.md (an hour)
-	$(BIN)/python -m tools.corpus --write tests/mutants/corpus.md
+	$(BIN)/python -m validation.corpus --write tests/mutants/corpus.md
 
 alarms: .venv/.installed-dev ## fuzz the correct protocols further, and add the minutes to tests/mutants/alarms.md (an hour)
-	$(BIN)/python -m tools.corpus.alarms
+	$(BIN)/python -m validation.corpus.alarms
 
 calibrate: .venv/.installed-dev ## compare with published and measured fail-overs, or with those of DATA=FILE (half an hour)
-	$(BIN)/python -m tools.calibration --out out/calibration $(if $(DATA),--data "$(DATA)")
-	$(if $(DATA),,$(BIN)/python -m tools.calibration.yearly)
+	$(BIN)/python -m validation.calibration --out out/calibration $(if $(DATA),--data "$(DATA)")
+	$(if $(DATA),,$(BIN)/python -m validation.calibration.yearly)
 
 conformance: .venv/.installed-dev ## run client-go and two Raft libraries in the simulator, and compare the models; needs Go (an hour)
 	$(PIP) --editable '.[conformance]'
-	$(BIN)/python -m tools.conformance
-	$(BIN)/python -m tools.conformance.page
+	$(BIN)/python -m validation.conformance
+	$(BIN)/python -m validation.conformance.page
 
-bugs: .venv/.installed-dev ## reproduce the bugs of Python and Go libraries in docs/upstream-bugs.md; needs Go (half an hour at first)
-	@$(BIN)/python -m tools.bugs.found
+bugs: .venv/.installed-dev ## reproduce the bugs of Python and Go libraries in docs/reference/upstream-bugs.md; needs Go (half an hour at first)
+	@$(BIN)/python -m validation.bugs.found
 	@$(PIP) --editable '.[conformance]'
-	@$(BIN)/python -m tools.bugs
-	@$(BIN)/python -m tools.bugs.page
+	@$(BIN)/python -m validation.bugs
+	@$(BIN)/python -m validation.bugs.page
 
-gallery: .venv/.installed-dev ## run libraries that elect leaders under faults, and write docs/gallery.md (a quarter of an hour)
-	$(BIN)/python -m tools.gallery
+gallery: .venv/.installed-dev ## run libraries that elect leaders under faults, and write docs/reference/gallery.md (a quarter of an hour)
+	$(BIN)/python -m validation.gallery
 
 servers: .venv/.installed-dev ## record the answers of real PostgreSQL, etcd, Kubernetes and Redis servers for the tests
-	$(BIN)/python -m tools.servers
+	$(BIN)/python -m validation.servers
 
 sockets: .venv/.installed-dev ## record what Linux's sockets do under faults for the tests; needs root and iproute2 (four minutes)
-	$(BIN)/python -m tools.sockets
+	$(BIN)/python -m validation.sockets
 
 constraints: .venv/.installed-dev ## renew constraints.txt after a change of the dependencies; UPGRADE=1 raises all versions
 	$(BIN)/uv pip compile pyproject.toml --all-extras --universal --python-version 3.11 --no-annotate --quiet \

@@ -10,16 +10,16 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 from operator import attrgetter
 
-from analysis.answers.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
 from analysis.formatting import format_seconds, format_value
 from analysis.grouping import group_by
 from analysis.measures.assumptions import bounds
 from analysis.measures.columns import Row
+from analysis.measures.election_time import TIMES
 from analysis.measures.expectations import ConditionOutcome
 from analysis.measures.facts import Facts
-from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import NEEDS_WORKLOAD, Metrics, anomaly_metric
 from analysis.measures.timeline import OutageReason
+from analysis.render.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
 from protocols.api import SECOND
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX
 from sim.trace.records import BoundMeasured, Logged, ProcessRaised, ProcessWaiting, Violated

@@ -14,12 +14,12 @@ from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.answers import Answer, Block, Displayed, Finding, Lanes, Step, html
-from analysis.answers.lanes.element import Excerpt, close_up_of
 from analysis.measures.assumptions import bounds
 from analysis.measures.columns import frame, with_columns
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import started
+from analysis.render import Answer, Block, Displayed, Finding, Lanes, Step, html
+from analysis.render.lanes.element import Excerpt, close_up_of
 from analysis.summary.details import of_one_run
 from analysis.summary.events import events_table
 from analysis.summary.rows import rows_of
@@ -27,8 +27,6 @@ from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
 from analysis.verdict import Verdict, judge
 from sim.errors import TraceError
-from sim.file_kinds import FileKind, mismatch
-from sim.files import open_file, write_text
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Condition
 from sim.trace.records import (
@@ -42,6 +40,8 @@ from sim.trace.records import (
     WriteJudged,
 )
 from sim.trace.run_data import Run
+from sim.untrusted.file_kinds import FileKind, mismatch
+from sim.untrusted.files import open_file, write_text
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -11,13 +11,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
 from analysis import sweep_files
-from analysis.answers import Answer, Conclusion, Displayed, Finding
+from analysis.compare.comparison import Comparison, Purpose
 from analysis.formatting import setting_name
 from analysis.grouping import group_by
 from analysis.measures.columns import KEY, RESULTS, Columns, Row, series, shown, with_columns
 from analysis.measures.metrics import METRICS
+from analysis.render import Answer, Conclusion, Displayed, Finding
 from analysis.result import Result, read_run, scenario_values
-from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.results import results_of
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES as SUMMARY_TABLES
@@ -25,8 +25,8 @@ from analysis.summary.summary import Candidate, Summary
 from analysis.summary.varied import NOT_VARIED, NUMBER_MAX, SETTINGS, SUFFIXES, Number, cells
 from analysis.verdict import judge
 from sim.errors import TraceError, UserError
-from sim.file_kinds import run_folders
 from sim.trace.expectation import PERCENTILES, Condition, split_percentile
+from sim.untrusted.file_kinds import run_folders
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -1,7 +1,7 @@
 """The file format of a sweep directory.
 
 `sweep.json` describes the sweep. Each table is a subdirectory of Parquet files, its *parts*. Each has the
-rows of one `Span` of runs. `leadersim._sweeps.store` writes them and `analysis.sweep` reads them.
+rows of one `Span` of runs. `leadersim._sweep.store` writes them and `analysis.sweep` reads them.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from analysis.measures.columns import TABLES, Columns
 from sim.errors import TraceError, one_line
-from sim.files import entries, open_file, read_file
+from sim.untrusted.files import entries, open_file, read_file
 
 if TYPE_CHECKING:
     import pyarrow as pa

@@ -10,11 +10,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Literal, cast
 
-from analysis.answers import Finding, Severity, rank_of
-from analysis.answers.finding import violation_code
 from analysis.findings import findings_of
 from analysis.measures.expectations import ConditionOutcome, outcome_in
 from analysis.measures.metrics import Metrics
+from analysis.render import Finding, Severity, rank_of
+from analysis.render.finding import violation_code
 from sim.trace.expectation import VIOLATION_PREFIX, Condition
 from sim.trace.records import LOST_STATE, Violated
 

@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 HERE = Path(__file__).parent
-sys.path[:0] = [str(HERE), str(HERE.parent)]
+sys.path[:0] = [str(HERE / "_extensions"), str(HERE.parent)]
 
 project = "leadersim"
 author = "the leadersim authors"

@@ -30,11 +30,11 @@ from typing import TYPE_CHECKING, Any
 # Names are imported on first use, so that `leadersim --help`, and pytest in a project that merely has
 # leadersim installed, do not wait for numpy. Type checkers read these imports; Python reads `_EXPORTS`.
 if TYPE_CHECKING:
-    from analysis.answers.finding import Finding as Finding
+    from analysis.compare.comparison import Comparison as Comparison
     from analysis.measures.distribution import Distribution as Distribution
     from analysis.measures.metrics import Metrics as Metrics
+    from analysis.render.finding import Finding as Finding
     from analysis.result import Result as Result
-    from analysis.summary.comparison import Comparison as Comparison
     from analysis.summary.summary import Summary as Summary
     from analysis.sweep import Sweep as Sweep
     from analysis.tables import anomalies as anomalies
@@ -61,35 +61,35 @@ if TYPE_CHECKING:
     from leadersim import plots as plots
     from leadersim import protocol as protocol
     from leadersim import testing as testing
-    from leadersim._annual import Year as Year
-    from leadersim._annual import year as year
-    from leadersim._annual.estimator import Yearly as Yearly
-    from leadersim._checking.results import Check as Check
-    from leadersim._checking.results import check as check
-    from leadersim._diagnosis.explanation import Explanation as Explanation
-    from leadersim._diagnosis.explanation import explain as explain
-    from leadersim._fuzzing import FuzzResult as FuzzResult
-    from leadersim._fuzzing import fuzz as fuzz
-    from leadersim._loading import from_dict as from_dict
-    from leadersim._loading import load as load
-    from leadersim._loading import loads as loads
+    from leadersim._check.results import Check as Check
+    from leadersim._check.results import check as check
+    from leadersim._explain.explanation import Explanation as Explanation
+    from leadersim._explain.explanation import explain as explain
+    from leadersim._fuzz import FuzzResult as FuzzResult
+    from leadersim._fuzz import fuzz as fuzz
+    from leadersim._hosted import leading as leading
+    from leadersim._hosted import node as node
+    from leadersim._hosted import report_exception as report_exception
+    from leadersim._hosted import servers as servers
+    from leadersim._hosted import service as service
+    from leadersim._hosted import synchronous as synchronous
     from leadersim._reporting import read as read
     from leadersim._reporting import report as report
-    from leadersim._runner.single import Divergence as Divergence
-    from leadersim._runner.single import run as run
-    from leadersim._runner.single import verify_determinism as verify_determinism
+    from leadersim._run.loading import from_dict as from_dict
+    from leadersim._run.loading import load as load
+    from leadersim._run.loading import loads as loads
+    from leadersim._run.single import Divergence as Divergence
+    from leadersim._run.single import run as run
+    from leadersim._run.single import verify_determinism as verify_determinism
     from leadersim._steps.replay import Replay as Replay
     from leadersim._steps.replay import replay as replay
-    from leadersim._sweeps import compare as compare
-    from leadersim._sweeps import sweep as sweep
-    from leadersim._sweeps import tune as tune
+    from leadersim._sweep import compare as compare
+    from leadersim._sweep import sweep as sweep
+    from leadersim._sweep import tune as tune
+    from leadersim._year import Year as Year
+    from leadersim._year import year as year
+    from leadersim._year.estimator import Yearly as Yearly
     from leadersim.config import Scenario as Scenario
-    from sim.hosted import leading as leading
-    from sim.hosted import node as node
-    from sim.hosted import report_exception as report_exception
-    from sim.hosted import servers as servers
-    from sim.hosted import service as service
-    from sim.hosted import synchronous as synchronous
     from sim.scenario import find as find
     from sim.trace.records import Violated as Violated
 
@@ -97,21 +97,21 @@ if TYPE_CHECKING:
 
 # Modules are named as in a wheel, which has `sim` and `analysis` inside this package (hatch_build.py).
 _EXPORTS = {
-    "leadersim._runner.single": ("run", "verify_determinism", "Divergence"),
-    "leadersim._sweeps": ("sweep", "compare", "tune"),
+    "leadersim._run.single": ("run", "verify_determinism", "Divergence"),
+    "leadersim._sweep": ("sweep", "compare", "tune"),
     "leadersim._analysis.sweep": ("Sweep",),
     "leadersim._analysis.summary.summary": ("Summary",),
-    "leadersim._analysis.summary.comparison": ("Comparison",),
-    "leadersim._analysis.answers.finding": ("Finding",),
+    "leadersim._analysis.compare.comparison": ("Comparison",),
+    "leadersim._analysis.render.finding": ("Finding",),
     "leadersim._analysis.measures.distribution": ("Distribution",),
-    "leadersim._checking.results": ("check", "Check"),
-    "leadersim._annual": ("year", "Year"),
-    "leadersim._annual.estimator": ("Yearly",),
-    "leadersim._diagnosis.explanation": ("explain", "Explanation"),
-    "leadersim._fuzzing": ("fuzz", "FuzzResult"),
+    "leadersim._check.results": ("check", "Check"),
+    "leadersim._year": ("year", "Year"),
+    "leadersim._year.estimator": ("Yearly",),
+    "leadersim._explain.explanation": ("explain", "Explanation"),
+    "leadersim._fuzz": ("fuzz", "FuzzResult"),
     "leadersim._steps.replay": ("replay", "Replay"),
     "leadersim._reporting": ("read", "report"),
-    "leadersim._loading": ("load", "loads", "from_dict"),
+    "leadersim._run.loading": ("load", "loads", "from_dict"),
     "leadersim.config": ("Scenario",),
     "leadersim._sim.scenario": ("find",),
     "leadersim._analysis.result": ("Result",),
@@ -136,7 +136,7 @@ _EXPORTS = {
         "runs",
         "failover_phases",
     ),
-    "leadersim._sim.hosted": ("service", "leading", "node", "report_exception", "servers", "synchronous"),
+    "leadersim._hosted": ("service", "leading", "node", "report_exception", "servers", "synchronous"),
 }
 _HOMES = {name: module for module, names in _EXPORTS.items() for name in names}
 _SUBMODULES = ("config", "errors", "examples", "faults", "plots", "protocol", "testing")

@@ -23,9 +23,9 @@ from sim.engine.recorder import LEVELS
 from sim.errors import ScenarioError, UserError
 from sim.scenario.expectations import figure
 from sim.scenario.model import SEED_MAX, Scenario
-from sim.schema.base import keys_of, nearest
-from sim.schema.quantities import describe, positive_duration
-from sim.schema.yaml_document import Document, inline, parse_value
+from sim.syntax.base import keys_of, nearest
+from sim.syntax.quantities import describe, positive_duration
+from sim.syntax.yaml_document import Document, inline, parse_value
 
 P = ParamSpec("P")
 R = TypeVar("R")

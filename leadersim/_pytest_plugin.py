@@ -25,10 +25,10 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 import leadersim
-from leadersim import _replay_command as replay_command
+from leadersim._run import replay_command
 
 if TYPE_CHECKING:
-    from analysis.answers import Answer
+    from analysis.render import Answer
 
 SNIFFED = 1 << 20
 """The number of characters that are searched for scenario keys. No valid scenario is longer."""
@@ -208,8 +208,8 @@ class ScenarioFile(pytest.File):
     def collect(self) -> Iterator[pytest.Item]:
         """Yield an item for each seed, or one for all of them if `expect:` names a percentile."""
         from sim.errors import UserError
-        from sim.file_kinds import FileKind, kind_of
         from sim.trace.expectation import default_runs
+        from sim.untrusted.file_kinds import FileKind, kind_of
 
         source = replay_command.shortest(self.path)
         if kind_of(self.path.resolve()) is FileKind.STEPS:
@@ -312,7 +312,7 @@ class _Reporter:
 
     def failure(self, result: leadersim.Result) -> str:
         """Return what `leadersim run` would print, or after the first time only its verdict."""
-        from analysis.answers import LABELS
+        from analysis.render import LABELS
         from sim.escaping import escape, without_ci_commands
 
         if self._has_reported:
@@ -330,7 +330,7 @@ def _record_findings(item: pytest.Item, answer: Answer, passes: bool) -> None:
 
 
 def _rendered(answer: Answer) -> str:
-    from analysis.answers.terminal import Look, render
+    from analysis.render.terminal import Look, render
 
     # pytest escapes a whole report, line ends too, if its output cannot encode one character of it.
     # `sys.stdout` is pytest's capture here, which takes everything.

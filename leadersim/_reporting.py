@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 from analysis import sweep
 from analysis.result import Result
 from leadersim._arguments import checked
-from leadersim._runner.drawing import draw
-from sim.schema.trust import Trusted
+from leadersim._run.drawing import draw
+from sim.syntax.trust import Trusted
 
 if TYPE_CHECKING:
     from analysis.tables.per_run import Source
@@ -51,8 +51,8 @@ def read(
 
 
 def _rerun(values: Mapping[str, Any], seed: int, trusted: Trusted) -> Result:
-    from leadersim._loading import from_dict
-    from leadersim._runner.single import run
+    from leadersim._run.loading import from_dict
+    from leadersim._run.single import run
 
     return run(from_dict(values, "the saved scenario", trusted=trusted), seed=seed)
 

@@ -28,9 +28,9 @@ from sim.scenario import model
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.loading import build, check_block
 from sim.scenario.model import Initial, Liveness, MustTolerate
-from sim.schema.base import constructor, written_arguments
-from sim.schema.links import Network
-from sim.schema.trust import Trust
+from sim.syntax.base import constructor, written_arguments
+from sim.syntax.links import Network
+from sim.syntax.trust import Trust
 from sim.workloads import registry as workloads
 
 

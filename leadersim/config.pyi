@@ -9,7 +9,7 @@ from sim.scenario.hardware import Disk as _Disk
 from sim.scenario.model import Initial as _Initial
 from sim.scenario.model import Liveness as _Liveness
 from sim.scenario.model import MustTolerate as _MustTolerate
-from sim.schema.links import Network as _Network
+from sim.syntax.links import Network as _Network
 from sim.scenario.hardware import Nodes as _Nodes
 from sim.faults.triggers import Trigger as _Trigger
 

@@ -27,8 +27,8 @@ from sim.faults.disk_and_clock import ClockFault, DiskFault
 from sim.faults.network import Bridge, Cut, Degrade, Flap, Heal, Isolate, Partition, ResetConnections, Ring
 from sim.faults.process import Crash, Freeze, Pause, PowerOff, Restart, Slow, Stop
 from sim.faults.requests import Lose
-from sim.schema.base import Duration, PositiveDuration
-from sim.schema.selectors import Targets
+from sim.syntax.base import Duration, PositiveDuration
+from sim.syntax.selectors import Targets
 
 __all__ = [
     "ActiveFault",

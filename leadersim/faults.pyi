@@ -27,9 +27,9 @@ from sim.faults.process import Restart as _Restart
 from sim.faults.process import Slow as _Slow
 from sim.faults.process import Stop as _Stop
 from sim.faults.requests import Lose as _Lose
-from sim.schema.base import Duration as Duration
-from sim.schema.base import PositiveDuration as PositiveDuration
-from sim.schema.selectors import Targets as Targets
+from sim.syntax.base import Duration as Duration
+from sim.syntax.base import PositiveDuration as PositiveDuration
+from sim.syntax.selectors import Targets as Targets
 
 __all__ = ["ActiveFault", "Bridge", "Campaign", "ClockFault", "Crash", "Cut", "Degrade", "DiskFault", "Duration", "Fault", "Flap", "Freeze", "Heal", "Isolate", "Lose", "Members", "Partition", "Pause", "PositiveDuration", "PowerOff", "ResetConnections", "Restart", "Ring", "Slow", "Stop", "Targets", "Transfer"]
 

@@ -55,12 +55,12 @@ from protocols.api import (
     parameter,
     record,
 )
-from protocols.image import Image
+from protocols.common.image import Image
+from protocols.common.randomness import Random
+from protocols.common.script import Call, Gather, Script, ScriptRunner, Sleep
 from protocols.lease.base import Contender, RequestId, assume_bounds, contender_role, server_role, shortened
 from protocols.quorum_rules import ClusterView, ElectionBlocked, IndependentServers, NoQuorum, QuorumRules
-from protocols.randomness import Random
 from protocols.registry import get, names, register
-from protocols.script import Call, Gather, Script, ScriptRunner, Sleep
 from sim.workloads.client import Client, workload
 
 __all__ = [

@@ -12,12 +12,12 @@ const notice = readFileSync('node_modules/preact/LICENSE', 'utf8').trim().replac
 
 const common = { bundle: true, minify: true, charset: 'utf8', target: 'es2022', logLevel: 'warning' };
 for (const [source, out] of [
-  ['src/element.tsx', '../analysis/answers/lanes/lanes.js'],
+  ['src/element.tsx', '../analysis/render/lanes/lanes.js'],
   ['src/play/main.tsx', '../leadersim/_play/play.js'],
 ]) {
   await build({ ...common, entryPoints: [source], outfile: out, format: 'esm', jsx: 'automatic', jsxImportSource: 'preact',
     banner: { js: `/* ${banner}\n  With Preact:\n  ${notice} */` } });
 }
-for (const [source, out] of [['src/lanes.css', '../analysis/answers/lanes/lanes.css'], ['src/play/play.css', '../leadersim/_play/play.css']]) {
+for (const [source, out] of [['src/lanes.css', '../analysis/render/lanes/lanes.css'], ['src/play/play.css', '../leadersim/_play/play.css']]) {
   await build({ ...common, entryPoints: [source], outfile: out, banner: { css: `/* ${banner} */` } });
 }

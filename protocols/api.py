@@ -26,8 +26,8 @@ from typing import (
     get_args,
 )
 
+from protocols.common.randomness import Random
 from protocols.quorum_rules import QuorumRules
-from protocols.randomness import Random
 
 MS = 1_000_000
 """One millisecond. All times and durations are integer nanoseconds."""
@@ -591,7 +591,7 @@ class Role:
         storage: A function that returns an empty disk image. Leave it out, or pass None, if the processes
             keep nothing on disk; whatever they save is then discarded.
         create_lossless: Replaces `create` in scenarios whose faults cannot delay or break a connection, as
-            docs/modelling.md lists them. It may leave out TCP, which doubles the cost of a message.
+            docs/concepts/modelling.md lists them. It may leave out TCP, which doubles the cost of a message.
         lossless_pause_ns: The longest pause, in nanoseconds, that the connections certainly survive. A
             scenario with a longer one uses `create`. None means that no pause needs TCP.
     """
@@ -989,7 +989,7 @@ NOTES: dict[str, tuple[str, ...]] = {
     "applied": ("first_index", "entries"),  # to the state machine, in order
     "restored": ("index", "term"),  # the state machine was replaced by a snapshot up to index
     "membership": ("voters", "outgoing", "learners"),  # the configuration that this node now uses
-    # A primary with replicas executed a client's write; reported by `protocols.replication.Commits`.
+    # A primary with replicas executed a client's write; reported by `protocols.common.replication.Commits`.
     "written": ("client", "serial", "position"),
     # Client sessions, reported by each server.
     "session_granted": ("session", "client"),  # that client opens it through this server

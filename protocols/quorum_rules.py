@@ -13,7 +13,7 @@ from collections.abc import Collection, Set
 from dataclasses import dataclass, field, replace
 from typing import ClassVar, Literal
 
-from protocols.quorum import majority
+from protocols.common.quorum import majority
 
 BlockedReason = Literal["no candidate", "no quorum", "no server"]
 

@@ -32,7 +32,7 @@ BUILT_IN = {
     "kubernetes": ".lease.kubernetes:SPEC",
     "lock-server": ".lease.lock_server:SPEC",
     "nomad-cluster": ".raft.hashicorp:NOMAD",
-    "patroni": "..sim.hosted.patroni:SPEC",
+    "patroni": "leadersim._hosted.patroni:SPEC",
     "raft": ".raft:SPEC",
     "redis-sentinel": ".sentinel:SPEC",
     "redlock": ".lease.redlock:SPEC",
@@ -46,7 +46,7 @@ BUILT_IN = {
 }
 """The module below this package, and the specification in it, of each protocol.
 
-Patroni is the exception: as a hosted program it belongs to a higher layer, which the two dots lead to. This
+Patroni is the exception: as a hosted program it belongs to a higher layer, and has its full name. This
 entry is the only place where a lower layer loads a higher one, and the import contracts cannot see it.
 """
 
@@ -182,14 +182,12 @@ def names() -> list[str]:
 
 def is_hosted(name: str) -> bool:
     """Return whether a name is that of a built-in hosted program, without importing the program."""
-    return BUILT_IN.get(name, "").startswith("..")
+    return BUILT_IN.get(name, "").startswith("leadersim.")
 
 
 def _absolute(target: str) -> str:
     """Return the full name of a target of `BUILT_IN`. The wheel puts a prefix before each package."""
-    if target.startswith(".."):
-        return __package__.removesuffix("protocols") + target.removeprefix("..")
-    return __package__ + target
+    return __package__ + target if target.startswith(".") else target
 
 
 def _entry_points() -> dict[str, str]:

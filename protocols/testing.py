@@ -13,8 +13,8 @@ from math import ceil
 from typing import Any, TypeVar
 
 from protocols.api import Group, NodeId, Process, ProtocolSpec, Role
-from protocols.randomness import Random
-from protocols.tcp import Stack
+from protocols.common.randomness import Random
+from protocols.common.tcp import Stack
 
 T = TypeVar("T")
 

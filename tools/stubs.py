@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import leadersim.config
-from leadersim._loading import json_schema
+from leadersim._run.loading import json_schema
 from protocols import registry
 from sim.faults import FAULTS
 from sim.workloads import registry as workloads

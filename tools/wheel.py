@@ -37,7 +37,7 @@ USER = {
 import os
 from dataclasses import replace
 import analysis, protocols, sim
-from leadersim import _sweeps as sweeps, protocol
+from leadersim import _sweep as sweeps, protocol
 assert analysis.MINE and protocols.MINE and sim.MINE
 sweeps.pools.SERIAL_S = sweeps.planning.PROBE_S = 0  # start workers even for a little work
 SPEC = replace(protocol.get("raft"), name="mine")

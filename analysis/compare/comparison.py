@@ -7,7 +7,17 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Any, Literal
 
-from analysis.answers import (
+from analysis.compare import side_by_side
+from analysis.compare.dimensions import Dimension, described, dimensions, joined
+from analysis.compare.tuning import LEADERS_LOST, Tuning, disqualification_for_tuning
+from analysis.confidence import FEWEST_FOR_A_MEAN
+from analysis.formatting import (
+    counted,
+    listed,
+)
+from analysis.grouping import group_by
+from analysis.measures.metrics import headlines
+from analysis.render import (
     LABELS,
     Answer,
     Block,
@@ -22,20 +32,10 @@ from analysis.answers import (
     by_severity,
     rank_of,
 )
-from analysis.confidence import FEWEST_FOR_A_MEAN
-from analysis.formatting import (
-    counted,
-    listed,
-)
-from analysis.grouping import group_by
-from analysis.measures.metrics import headlines
-from analysis.summary import side_by_side
-from analysis.summary.dimensions import Dimension, described, dimensions, joined
 from analysis.summary.goal import Goal
 from analysis.summary.layout import comparison_table
 from analysis.summary.results import warnings_of
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
-from analysis.summary.tuning import LEADERS_LOST, Tuning, disqualification_for_tuning
 from analysis.verdict import ACCEPTED, decide
 from sim.trace.expectation import PERCENTILES
 

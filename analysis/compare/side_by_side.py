@@ -6,8 +6,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from analysis.answers import Finding, by_severity
 from analysis.grouping import group_by
+from analysis.render import Finding, by_severity
 from analysis.summary.findings import SUBJECTS
 from analysis.summary.summary import Summary
 

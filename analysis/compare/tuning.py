@@ -12,9 +12,9 @@ from functools import cached_property
 from itertools import permutations
 from typing import NamedTuple
 
-from analysis.answers import Finding
-from analysis.answers.finding import MODEL_LIMIT
 from analysis.formatting import listed
+from analysis.render import Finding
+from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.findings import UNTESTED
 from analysis.summary.goal import Goal
 from analysis.summary.summary import Summary

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from analysis.measures.state_history import started
 from analysis.measures.succession import Leader
 from analysis.measures.timeline import Timeline
-from protocols.quorum import majority
+from protocols.common.quorum import majority
 from sim.trace.records import Answered, Campaigned, LeaderKnown, Led, Record
 
 

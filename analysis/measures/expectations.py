@@ -6,10 +6,10 @@ import math
 from dataclasses import dataclass, replace
 from typing import Any
 
-from analysis import linearizability
+from analysis.measures import linearizability
 from analysis.measures.columns import by_line, table_rows, times_of
 from analysis.measures.distribution import Observed, largest
-from analysis.measures.leader_changes import TIMES
+from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import NEEDS_WORKLOAD, Metrics, format_metric, is_unfinished
 from sim.trace.expectation import PERCENTILES, Condition
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from functools import cached_property
 
-from analysis import linearizability
-from analysis.measures.leader_changes import LeaderChange, leader_changes
+from analysis.measures import linearizability
+from analysis.measures.election_time import LeaderChange, leader_changes
 from analysis.measures.leaderships import Leadership, leaderships
 from analysis.measures.outages import Outage, outages
 from analysis.measures.split_brain import SplitBrain, is_split, split_brain

@@ -21,8 +21,8 @@ from functools import partial
 from math import inf
 from typing import TypeVar, get_args
 
-from analysis import linearizability
 from analysis.formatting import format_value
+from analysis.measures import linearizability
 from analysis.measures.distribution import Observed, longest_of
 from analysis.measures.facts import Facts
 from analysis.measures.outages import recovery_timeouts

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from itertools import dropwhile
 from operator import attrgetter
 
-from analysis.measures.leader_changes import LeaderChange
+from analysis.measures.election_time import LeaderChange
 from analysis.measures.state_history import FaultHistory, FaultSpan
 from analysis.measures.timeline import Interval, OutageReason, Timeline
 from protocols.api import SECOND

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from functools import partial
 from operator import attrgetter
 
-from analysis.measures.leader_changes import LeaderChange
+from analysis.measures.election_time import LeaderChange
 from analysis.measures.state_history import FaultHistory, FaultSpan
 from analysis.measures.timeline import Moment, Timeline
 from sim.trace.records import FaultStarted, RunStarted, WriteJudged

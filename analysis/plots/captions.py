@@ -13,7 +13,7 @@ from analysis.formatting import (
     setting_name,
 )
 from analysis.measures.columns import AT_LEAST
-from analysis.measures.leader_changes import TIMES
+from analysis.measures.election_time import TIMES
 from analysis.plots.style import truncated
 from analysis.summary.varied import cells
 from analysis.sweep import Sweep, Variants, is_sweep, missing_runs, read_sweep

@@ -7,7 +7,6 @@ from typing import Any
 from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 
-from analysis.answers.lanes import LaneSegment, first_anomalies, outages, parts, roles, strikes
 from analysis.formatting import counted
 from analysis.measures.state_history import nodes_of
 from analysis.plots.style import (
@@ -27,6 +26,7 @@ from analysis.plots.style import (
     time_axis,
     title,
 )
+from analysis.render.lanes import LaneSegment, first_anomalies, outages, parts, roles, strikes
 from analysis.tables.per_run import Source, sweeps
 from sim.errors import UserError
 

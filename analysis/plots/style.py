@@ -23,10 +23,10 @@ from matplotlib.patches import Patch
 from matplotlib.ticker import MultipleLocator
 from matplotlib.transforms import ScaledTranslation
 
-from analysis.answers.lanes import Strike, strikes
-from analysis.answers.lanes.element import asset
 from analysis.formatting import format_time_of_day, format_value, round_steps
 from analysis.measures.state_history import started
+from analysis.render.lanes import Strike, strikes
+from analysis.render.lanes.element import asset
 from analysis.sweep import Sweep
 from protocols.api import SECOND
 from sim.errors import UserError

@@ -17,7 +17,8 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import NullFormatter
 
-from analysis.answers.finding import MODEL_LIMIT
+from analysis.compare.comparison import Comparison
+from analysis.compare.dimensions import Dimension, described, differing, dimensions, joined
 from analysis.formatting import counted, format_percent, format_seconds, listed
 from analysis.grouping import group_by
 from analysis.measures.distribution import Observed, format_observed
@@ -31,8 +32,7 @@ from analysis.plots.style import (
     styled,
     truncated,
 )
-from analysis.summary.comparison import Comparison
-from analysis.summary.dimensions import Dimension, described, differing, dimensions, joined
+from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.figures import availability_title
 from analysis.summary.layout import on_slow_requests
 from analysis.summary.results import Spread, election_time, per_run, warnings_of

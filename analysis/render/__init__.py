@@ -5,11 +5,11 @@ worded in `catalogue.yaml`. `terminal`, `markdown` and `html` render it, and `An
 Nothing reads the text back: decisions use `Finding.code`, `Finding.severity` and `Finding.fields`.
 """
 
-from analysis.answers.blocks import Block, Code, Column, Lanes, Paragraph, Plot, Section, Table
-from analysis.answers.catalogue import Severity
-from analysis.answers.displayed import Displayed
-from analysis.answers.finding import Finding, by_severity
-from analysis.answers.model import LABELS, Answer, Conclusion, Step, rank_of
+from analysis.render.blocks import Block, Code, Column, Lanes, Paragraph, Plot, Section, Table
+from analysis.render.catalogue import Severity
+from analysis.render.displayed import Displayed
+from analysis.render.finding import Finding, by_severity
+from analysis.render.model import LABELS, Answer, Conclusion, Step, rank_of
 
 __all__ = [
     "LABELS",

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from analysis.answers import html, markdown, terminal
-from analysis.answers.model import Answer
+from analysis.render import html, markdown, terminal
+from analysis.render.model import Answer
 
 
 class Displayed:

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from analysis.answers.catalogue import Severity, catalogue, fill
 from analysis.measures.metrics import LIVENESS
+from analysis.render.catalogue import Severity, catalogue, fill
 from sim.trace.records import Violated
 
 MODEL_LIMIT = "model-limit"

@@ -9,12 +9,12 @@ from html import escape
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.answers.blocks import Lanes
-from analysis.answers.lanes.element import Opened, asset, element
-from analysis.answers.lanes.text import plain_picture
-from analysis.answers.model import Answer
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import nodes_of
+from analysis.render.blocks import Lanes
+from analysis.render.lanes.element import Opened, asset, element
+from analysis.render.lanes.text import plain_picture
+from analysis.render.model import Answer
 from sim.trace.records import Message
 
 if TYPE_CHECKING:

@@ -6,10 +6,10 @@ import html
 import re
 from collections.abc import Iterator, Sequence
 
-from analysis.answers.blocks import Block, Code, Paragraph, Section, Table
-from analysis.answers.finding import Finding
-from analysis.answers.lanes.text import plain_picture
-from analysis.answers.model import Answer
+from analysis.render.blocks import Block, Code, Paragraph, Section, Table
+from analysis.render.finding import Finding
+from analysis.render.lanes.text import plain_picture
+from analysis.render.model import Answer
 from sim.escaping import escape, escape_lines, without_ci_commands
 
 _MARKUP = re.compile(r"[\\`*\[\]<>|@#&~]|(?<!\w)_|:(?=//)")

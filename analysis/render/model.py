@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from analysis.answers.blocks import Block, Code, Lanes, Paragraph, Section, Table
-from analysis.answers.catalogue import Severity
-from analysis.answers.finding import MODEL_LIMIT, Finding
+from analysis.render.blocks import Block, Code, Lanes, Paragraph, Section, Table
+from analysis.render.catalogue import Severity
+from analysis.render.finding import MODEL_LIMIT, Finding
 
 LABELS = {
     "crashed": "CRASHED",

@@ -8,12 +8,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from analysis.answers.blocks import Block, Code, Column, Lanes, Paragraph, Section, Table
-from analysis.answers.catalogue import Severity
-from analysis.answers.finding import Finding
-from analysis.answers.lanes.text import picture
-from analysis.answers.model import Answer, Conclusion, Step
 from analysis.formatting import filled
+from analysis.render.blocks import Block, Code, Column, Lanes, Paragraph, Section, Table
+from analysis.render.catalogue import Severity
+from analysis.render.finding import Finding
+from analysis.render.lanes.text import picture
+from analysis.render.model import Answer, Conclusion, Step
 from sim.escaping import escape, escape_lines, without_ci_commands
 
 if TYPE_CHECKING:

@@ -10,7 +10,10 @@ from typing import Any
 import yaml
 
 from analysis import plots
-from analysis.answers import (
+from analysis.compare.comparison import Comparison
+from analysis.formatting import counted
+from analysis.measures.distribution import Distribution
+from analysis.render import (
     Answer,
     Block,
     Code,
@@ -22,11 +25,8 @@ from analysis.answers import (
     html,
     rank_of,
 )
-from analysis.answers.lanes.element import close_up_of
-from analysis.formatting import counted
-from analysis.measures.distribution import Distribution
+from analysis.render.lanes.element import close_up_of
 from analysis.result import Result, usual_remedy
-from analysis.summary.comparison import Comparison
 from analysis.summary.details import of_one_run
 from analysis.summary.events import events_table
 from analysis.summary.figures import has_slow_failover

@@ -1,1 +1,1 @@
-"""The figures and findings of one run, of many runs, and of several configurations side by side."""
+"""The figures and findings of one run, and of the runs of one configuration."""

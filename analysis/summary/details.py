@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from analysis.answers import LABELS, Block, Column, Section, Table
 from analysis.formatting import (
     format_duration,
     format_instant,
@@ -12,6 +11,7 @@ from analysis.formatting import (
 )
 from analysis.measures.assumptions import bounds
 from analysis.measures.metrics import METRICS, Metrics, format_metric, is_unfinished
+from analysis.render import LABELS, Block, Column, Section, Table
 from analysis.summary.runs import Runs
 from analysis.verdict import Verdict
 from protocols.api import SECOND

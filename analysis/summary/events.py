@@ -9,10 +9,6 @@ from itertools import pairwise
 from math import inf, isclose
 from operator import attrgetter
 
-from analysis.answers import Block, Column, Paragraph, Table
-from analysis.answers.downtime import downtime_of, remarks_on
-from analysis.answers.finding import violation_code
-from analysis.answers.lanes import first_anomalies
 from analysis.formatting import (
     counted,
     format_duration,
@@ -21,11 +17,15 @@ from analysis.formatting import (
     listed,
 )
 from analysis.grouping import group_by
+from analysis.measures.election_time import LeaderChange
 from analysis.measures.facts import Facts
-from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.outages import Outage
 from analysis.measures.state_history import FaultSpan
 from analysis.measures.timeline import Interruption
+from analysis.render import Block, Column, Paragraph, Table
+from analysis.render.downtime import downtime_of, remarks_on
+from analysis.render.finding import violation_code
+from analysis.render.lanes import first_anomalies
 from protocols.api import SECOND
 from sim.trace.records import AnomalyDetected, Exited, Led, Logged, MembersChanged, Violated
 

@@ -14,7 +14,6 @@ from operator import attrgetter
 from statistics import fmean, median
 from typing import NamedTuple
 
-from analysis.answers.downtime import NOTABLE, REASONS, part_of
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import counted, format_percent, format_seconds, format_share
 from analysis.grouping import group_by
@@ -22,6 +21,7 @@ from analysis.measures.columns import Row, times_of
 from analysis.measures.distribution import Distribution, Observed, format_observed
 from analysis.measures.metrics import METRICS, labelled
 from analysis.measures.timeline import OutageReason
+from analysis.render.downtime import NOTABLE, REASONS, part_of
 from analysis.summary.goal import Goal
 from analysis.summary.runs import Runs, anomaly_title
 from protocols.api import SECOND

@@ -8,10 +8,10 @@ from operator import itemgetter
 from statistics import fmean
 from typing import Any
 
-from analysis.answers import Finding, Severity
 from analysis.findings import bound_fields
 from analysis.grouping import group_by
 from analysis.measures.columns import Row
+from analysis.render import Finding, Severity
 from analysis.summary.rows import findings_in
 from analysis.summary.runs import Runs
 from sim.trace.expectation import VIOLATION_PREFIX

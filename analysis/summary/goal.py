@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from analysis.confidence import Estimate, is_mostly_positive, is_rarer, quantile
 from analysis.measures.distribution import Distribution, Observed, format_observed
-from analysis.measures.leader_changes import TIMES
+from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS
 from analysis.summary.runs import Runs
 from sim.trace.expectation import PERCENTILES, split_percentile

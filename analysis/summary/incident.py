@@ -10,21 +10,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from operator import attrgetter
 
-from analysis.answers import (
-    Answer,
-    Block,
-    Code,
-    Column,
-    Conclusion,
-    Finding,
-    Lanes,
-    Paragraph,
-    Section,
-    Severity,
-    Step,
-    Table,
-)
-from analysis.answers.downtime import downtime_of, remarks_on
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import (
     capitalised,
@@ -39,6 +24,21 @@ from analysis.formatting import (
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
+from analysis.render import (
+    Answer,
+    Block,
+    Code,
+    Column,
+    Conclusion,
+    Finding,
+    Lanes,
+    Paragraph,
+    Section,
+    Severity,
+    Step,
+    Table,
+)
+from analysis.render.downtime import downtime_of, remarks_on
 from analysis.summary.events import events_table
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import explaining

@@ -6,10 +6,10 @@ from collections.abc import Iterator, Sequence
 from statistics import fmean
 from textwrap import wrap
 
-from analysis.answers import Block, Column, Paragraph, Table
 from analysis.formatting import format_seconds, listed
 from analysis.measures.distribution import Distribution
 from analysis.measures.timeline import OutageReason
+from analysis.render import Block, Column, Paragraph, Table
 from analysis.summary.figures import DOWNTIME, FIGURES, Compared, harm_columns, has_partial_outages
 from analysis.summary.goal import Goal
 from analysis.summary.runs import Runs

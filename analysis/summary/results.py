@@ -5,9 +5,9 @@ from __future__ import annotations
 from statistics import fmean
 from typing import NamedTuple
 
-from analysis.answers.finding import MODEL_LIMIT
 from analysis.measures.columns import AT_LEAST, Row
 from analysis.measures.distribution import Observed
+from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.runs import Runs
 from analysis.summary.summary import Summary
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator
 
-from analysis.answers import Finding, Severity
 from analysis.measures.columns import AT_LEAST, Row, Rows, table_rows
 from analysis.measures.metrics import METRICS, Metrics
+from analysis.render import Finding, Severity
 from analysis.verdict import Verdict
 from sim.errors import TraceError
 

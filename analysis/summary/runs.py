@@ -9,13 +9,13 @@ from functools import cached_property
 from itertools import product
 from typing import Any, Self
 
-from analysis.answers.catalogue import catalogue
 from analysis.confidence import Estimate, difference, mean
 from analysis.findings import ANOMALY_CODES
 from analysis.measures.columns import AT_LEAST, Row, Rows, by_line, cause_of, times_of
 from analysis.measures.distribution import Distribution, Observed, largest
-from analysis.measures.leader_changes import TIMES
+from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS, UNFINISHED
+from analysis.render.catalogue import catalogue
 
 TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions", "expectations")
 """The tables that a summary needs in addition to `runs`."""

@@ -11,7 +11,18 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any
 
-from analysis.answers import (
+from analysis.confidence import Estimate
+from analysis.findings import ANOMALY_CODES, unmet
+from analysis.formatting import format_seconds
+from analysis.measures.election_time import TIMES
+from analysis.measures.expectations import (
+    ConditionOutcome,
+    allowing_for_missed_outages,
+    outcome_of,
+    outcome_of_percentile,
+)
+from analysis.measures.metrics import headlines, labelled
+from analysis.render import (
     LABELS,
     Answer,
     Block,
@@ -24,19 +35,8 @@ from analysis.answers import (
     by_severity,
     rank_of,
 )
-from analysis.answers.catalogue import catalogue
-from analysis.answers.finding import MODEL_LIMIT
-from analysis.confidence import Estimate
-from analysis.findings import ANOMALY_CODES, unmet
-from analysis.formatting import format_seconds
-from analysis.measures.expectations import (
-    ConditionOutcome,
-    allowing_for_missed_outages,
-    outcome_of,
-    outcome_of_percentile,
-)
-from analysis.measures.leader_changes import TIMES
-from analysis.measures.metrics import headlines, labelled
+from analysis.render.catalogue import catalogue
+from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.details import of_many_runs
 from analysis.summary.findings import (
     UNSAFE_SETTINGS,

@@ -10,7 +10,7 @@ import pandas as pd
 
 from analysis.confidence import Estimate, difference, mean
 from analysis.measures.columns import AT_LEAST, Row, with_columns
-from analysis.measures.leader_changes import TIMES
+from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS
 from analysis.summary.summary import Summary
 from analysis.tables.per_run import Source, of_summaries, require, run_columns, runs, table

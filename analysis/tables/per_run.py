@@ -18,7 +18,7 @@ from analysis.summary.summary import Summary
 from analysis.summary.varied import NOT_VARIED
 from analysis.sweep import STORED, Sweep, Variants, gather, is_sweep, read, read_sweep
 from sim.errors import UserError
-from sim.file_kinds import run_folders
+from sim.untrusted.file_kinds import run_folders
 
 Source = Result | Sweep | str | Path | pd.DataFrame | Iterable[Any]
 """A result, a sweep, a path that `analysis.sweep.read` accepts, the requested table, or several of these."""

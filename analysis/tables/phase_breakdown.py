@@ -10,7 +10,7 @@ from typing import Any
 import pandas as pd
 
 from analysis.measures.columns import series, with_columns
-from analysis.measures.leader_changes import LeaderChange
+from analysis.measures.election_time import LeaderChange
 from analysis.measures.timeline import Interval, overlap_ns
 from analysis.result import Result
 from analysis.tables.across_runs import By, by_group, group_columns

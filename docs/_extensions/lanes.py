@@ -23,8 +23,8 @@ from sphinx.application import Sphinx
 from sphinx.util.docutils import SphinxDirective
 
 import leadersim
-from analysis.answers.html import framed
-from leadersim._loading import loads
+from analysis.render.html import framed
+from leadersim._run.loading import loads
 from sim.scenario import find
 
 FILE = re.compile(r"^`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)

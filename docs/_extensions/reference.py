@@ -19,27 +19,27 @@ from sphinx.application import Sphinx
 from sphinx.ext.napoleon import Config, GoogleDocstring
 
 import leadersim
-from analysis.answers.displayed import Displayed
+from analysis.render.displayed import Displayed
 from leadersim._cli import COMMANDS, cli
 from leadersim._cli.commands.show import TOPICS
-from leadersim._loading import json_schema
+from leadersim._run.loading import json_schema
 from sim.faults import FAULTS, Fault
 
-HERE = Path(__file__).parent
+DOCS = Path(__file__).parents[1]
 SCHEMA = json_schema()
 TYPES = SCHEMA["$defs"]
 SYNTAX = {  # the types that syntax.md explains
-    **dict.fromkeys(("nodes", "fixedNodes", "triggerNodes"), "[selector](../syntax.md#selectors)"),
+    **dict.fromkeys(("nodes", "fixedNodes", "triggerNodes"), "[selector](syntax.md#selectors)"),
     **dict.fromkeys(
-        ("durations", "faultDuration", "offsets"), "duration or [distribution](../syntax.md#distributions)"
+        ("durations", "faultDuration", "offsets"), "duration or [distribution](syntax.md#distributions)"
     ),
-    "rateErrors": "rate error or [distribution](../syntax.md#distributions)",
+    "rateErrors": "rate error or [distribution](syntax.md#distributions)",
 }
 PYDANTIC = "model_config, model_post_init"
 LINKS = {  # from where the repository has a page to where the site has it
-    "../notebooks/": "notebooks/",
+    "../../notebooks/": "../notebooks/",
     "../docs/": "../",
-    "../scenarios/README.md": "reference/scenarios.md",
+    "../../scenarios/README.md": "../reference/scenarios.md",
 }
 
 
@@ -47,12 +47,12 @@ def setup(app: Sphinx) -> dict[str, bool]:
     """Write the pages, and copy the notebooks beside them. Sphinx calls this before it looks for pages."""
     pages = {"commands": commands, "scenarios": scenarios, "protocols": protocols, "metrics": metrics}
     for name, lines in (pages | {"findings": findings, "symptoms": symptoms, "python": python}).items():
-        _write(HERE / "reference" / f"{name}.md", "\n".join(lines()).encode() + b"\n")
-    for copy in (HERE / "notebooks").glob("*.ipynb"):
-        if not (HERE.parent / "notebooks" / copy.name).exists():  # renamed or deleted since the last build
+        _write(DOCS / "reference" / f"{name}.md", "\n".join(lines()).encode() + b"\n")
+    for copy in (DOCS / "notebooks").glob("*.ipynb"):
+        if not (DOCS.parent / "notebooks" / copy.name).exists():  # renamed or deleted since the last build
             copy.unlink()
-    for notebook in (HERE.parent / "notebooks").glob("*.ipynb"):
-        _write(HERE / "notebooks" / notebook.name, notebook.read_bytes())
+    for notebook in (DOCS.parent / "notebooks").glob("*.ipynb"):
+        _write(DOCS / "notebooks" / notebook.name, notebook.read_bytes())
     app.connect("source-read", _beside)
     app.connect("autodoc-process-docstring", _has_no_type, priority=100)  # before napoleon
     app.connect("autodoc-process-signature", _plain_signature)
@@ -120,20 +120,20 @@ def scenarios() -> Iterator[str]:
     yield (
         "A scenario is a YAML file. Every quantity has a unit. `leadersim show schema` prints the JSON "
         "Schema for this page, which editors can use to complete and validate scenarios. "
-        "[Values in scenarios](../syntax.md) explains quantities, selectors, distributions and conditions.\n"
+        "[Values in scenarios](syntax.md) explains quantities, selectors, distributions and conditions.\n"
     )
     elsewhere = {
         "faults": "[list of faults](#faults)",
         "protocol": "[Protocols](protocols.md)",
         "workload": "[Workloads](protocols.md#workloads)",
-        "preconditions": "list of [conditions](../syntax.md#conditions)",
-        "expect": "[conditions](../syntax.md#conditions)",
+        "preconditions": "list of [conditions](syntax.md#conditions)",
+        "expect": "[conditions](syntax.md#conditions)",
     }
     yield from _keys(SCHEMA["properties"], SCHEMA["required"], elsewhere)
     faults = [_type(each) for each in SCHEMA["properties"]["faults"]["items"]["oneOf"] if "$ref" in each]
     common = set.intersection(*(set(each["properties"]) for each in faults)) | {"for"}
     yield "\n## Faults\n"
-    yield "Each fault has one [timing](../syntax.md#timings) and one action. These keys are common to all.\n"
+    yield "Each fault has one [timing](syntax.md#timings) and one action. These keys are common to all.\n"
     yield from _keys(
         {key: about for each in faults for key, about in each["properties"].items() if key in common}
     )
@@ -226,7 +226,7 @@ def protocols() -> Iterator[str]:
         yield f"| [{each['name']}](#{each['name']}) | {_cell(each['summary'])} |"
     for each in TOPICS["protocols"].items():
         yield from _settings(each)
-        yield f"\n**[Accuracy](../accuracy.md).** {each['accuracy']}"
+        yield f"\n**[Accuracy](accuracy.md).** {each['accuracy']}"
         for preset in each["presets"]:
             yield f"\n**Preset `{preset['name']}`**: {_cell(preset['summary'])}\n"
             yield _header("setting", "value", "source")
@@ -251,7 +251,7 @@ def metrics() -> Iterator[str]:
     """Yield every name that `expect:` and `--json` know."""
     yield "# Metrics and properties\n"
     yield "These are the names of the metrics in `expect:`, in `--json` output and in tables."
-    yield "[How results are measured](../measure.md) explains how they relate to each other."
+    yield "[How results are measured](../concepts/measure.md) explains how they relate to each other."
     for heading, detailed in (("Main metrics", False), ("Detailed metrics", True)):
         yield f"\n## {heading}\n"
         if detailed:

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from leadersim._cases.editing import Case, walk
 from protocols import registry
-from sim.schema.quantities import duration
+from sim.syntax.quantities import duration
 
 SIZES = ("nodes", "servers")
 """The protocol settings that give the number of nodes in a role."""

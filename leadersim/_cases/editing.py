@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from sim.schema.yaml_document import Path
+from sim.syntax.yaml_document import Path
 
 Case = dict[str, Any]
 """A scenario as a mapping, with the keys of a file and a `seed`."""

@@ -19,18 +19,18 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from analysis import linearizability
-from analysis.answers import Finding
+from analysis.measures import linearizability
 from analysis.measures.metrics import LIVENESS
+from analysis.render import Finding
 from leadersim._cases.editing import Case
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from sim.cluster.cluster import Cluster
 from sim.cluster.end_of_run import longest_timer
 from sim.engine.run_limits import EVENTS_MAX
 from sim.run import EXCEPTION, Attempt, attempt, attempt_twice, not_deterministic
 from sim.scenario.expectations import SAFETY, SAFETY_CONDITIONS
-from sim.schema.quantities import duration, written_duration
-from sim.schema.times import time_in
+from sim.syntax.quantities import duration, written_duration
+from sim.syntax.times import time_in
 from sim.trace.expectation import VIOLATION_PREFIX
 from sim.trace.records import Violated
 

@@ -29,11 +29,11 @@ from typing import Any
 
 from leadersim._cases.complexity import SIZES, complexity, role_sizes
 from leadersim._cases.editing import Case, put, walk, without, without_faults
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from sim.cluster.topology import Topology
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
-from sim.schema.quantities import duration, is_duration, written_duration
+from sim.syntax.quantities import duration, is_duration, written_duration
 
 Fails = Callable[[Case], int | None]
 """The predicate: the time in nanoseconds at which a case shows the failure of interest, or None."""

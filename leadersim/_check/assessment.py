@@ -7,16 +7,16 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
-from analysis.answers.finding import MODEL_LIMIT
 from analysis.findings import model_limit
 from analysis.formatting import listed
-from leadersim._checking import rules
-from leadersim._checking.deployment import Deployment, deployments_of
-from leadersim._checking.election import ConfiguredElection, FileFinding, Location, Options, ParsedFiles
-from leadersim._checking.measurements import LimitKey, Measurement, measure
-from leadersim._checking.requirements import Requirement, figures_of, recommend
-from leadersim._checking.runner import ExperimentRunner
-from leadersim._checking.systems.base import (
+from analysis.render.finding import MODEL_LIMIT
+from leadersim._check import rules
+from leadersim._check.deployment import Deployment, deployments_of
+from leadersim._check.election import ConfiguredElection, FileFinding, Location, Options, ParsedFiles
+from leadersim._check.measurements import LimitKey, Measurement, measure
+from leadersim._check.requirements import Requirement, figures_of, recommend
+from leadersim._check.runner import ExperimentRunner
+from leadersim._check.systems.base import (
     MACHINE_FAILURES,
     MACHINE_FIGURES,
     TIMES,
@@ -24,10 +24,10 @@ from leadersim._checking.systems.base import (
     FigureName,
     System,
 )
-from leadersim._checking.systems.coordination import ConsensusSystem, LeaseSystem
+from leadersim._check.systems.coordination import ConsensusSystem, LeaseSystem
 from protocols.api import SECOND
 from sim.errors import UserError
-from sim.schema.base import nearest
+from sim.syntax.base import nearest
 
 Detail = Literal["findings", "summary", "full"]
 """What is measured in addition to the requirements. "findings" adds nothing, "summary" adds the main figures

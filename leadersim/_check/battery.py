@@ -18,8 +18,8 @@ from typing import NamedTuple
 
 from analysis.measures.distribution import Observed
 from analysis.measures.metrics import Metrics
-from leadersim._checking.systems.base import Deviations, FaultCase, LimitKind, System
-from leadersim._loading import from_dict
+from leadersim._check.systems.base import Deviations, FaultCase, LimitKind, System
+from leadersim._run.loading import from_dict
 from sim.errors import UserError
 from sim.run import simulate, simulate_branches
 from sim.scenario import Scenario

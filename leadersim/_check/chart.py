@@ -5,10 +5,10 @@ from __future__ import annotations
 from io import BytesIO
 from typing import TYPE_CHECKING
 
-from analysis.answers import Plot
 from analysis.measures.distribution import Distribution
 from analysis.plots.style import axes_or_new, legend_below, line_style, save, styled
-from leadersim._checking.assessment import Assessment
+from analysis.render import Plot
+from leadersim._check.assessment import Assessment
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from analysis.formatting import counted, format_duration
-from leadersim._checking.election import (
+from leadersim._check.election import (
     ConfiguredElection,
     Count,
     EtcdMetrics,
@@ -16,12 +16,12 @@ from leadersim._checking.election import (
     ParsedFiles,
     translated,
 )
-from leadersim._checking.systems.base import LIMITS, MACHINE_FAILURES, PERIODS_MAX, FigureName, System
-from leadersim._checking.systems.coordination import OF_ENSEMBLE
-from leadersim._checking.systems.database import DatabaseSystem
-from leadersim._checking.systems.kubernetes import Kubernetes
-from leadersim._checking.systems.registry import system_of
-from leadersim._checking.systems.zookeeper import ZooKeeperClients
+from leadersim._check.systems.base import LIMITS, MACHINE_FAILURES, PERIODS_MAX, FigureName, System
+from leadersim._check.systems.coordination import OF_ENSEMBLE
+from leadersim._check.systems.database import DatabaseSystem
+from leadersim._check.systems.kubernetes import Kubernetes
+from leadersim._check.systems.registry import system_of
+from leadersim._check.systems.zookeeper import ZooKeeperClients
 from protocols.api import Remark
 from sim.errors import ScenarioError
 

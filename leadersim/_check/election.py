@@ -30,7 +30,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Literal
 
-from analysis.answers import Finding
+from analysis.render import Finding
 from protocols.api import MS, SECOND
 from sim.escaping import escape
 from sim.rng.distributions import Histogram

@@ -8,15 +8,15 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from analysis.answers import Answer, Code, Severity, terminal
-from analysis.answers.catalogue import catalogue
-from leadersim._checking.assessment import Assessment
-from leadersim._checking.deployment import Deployment
-from leadersim._checking.election import FileFinding
-from leadersim._checking.measurements import Measurement
-from leadersim._checking.systems.base import HARMS
-from leadersim._checking.systems.database import WITHOUT_LAG, DatabaseSystem
-from leadersim._sweeps.worker import CODE
+from analysis.render import Answer, Code, Severity, terminal
+from analysis.render.catalogue import catalogue
+from leadersim._check.assessment import Assessment
+from leadersim._check.deployment import Deployment
+from leadersim._check.election import FileFinding
+from leadersim._check.measurements import Measurement
+from leadersim._check.systems.base import HARMS
+from leadersim._check.systems.database import WITHOUT_LAG, DatabaseSystem
+from leadersim._sweep.worker import CODE
 from protocols.api import SECOND
 from sim.escaping import escape, without_ci_commands
 

@@ -16,13 +16,13 @@ from typing import Literal, NamedTuple
 
 from pydantic import BaseModel, ConfigDict, ValidationError
 
-from analysis.answers import Severity
-from analysis.answers.finding import MODEL_LIMIT
-from leadersim._checking.assessment import Assessment
-from leadersim._checking.election import FileFinding, Location, ParsedFiles, Status
-from leadersim._checking.project import Project, can_be_ignored, written
+from analysis.render import Severity
+from analysis.render.finding import MODEL_LIMIT
+from leadersim._check.assessment import Assessment
+from leadersim._check.election import FileFinding, Location, ParsedFiles, Status
+from leadersim._check.project import Project, can_be_ignored, written
 from sim.errors import UserError
-from sim.files import read_file, write_text
+from sim.untrusted.files import read_file, write_text
 
 FILE_NAME = ".leadersim-inventory.json"
 _SIZE_MAX = 16 << 20

@@ -14,10 +14,10 @@ from typing import Any, NamedTuple
 
 from analysis.formatting import counted
 from analysis.measures.metrics import Metrics
-from leadersim._checking.systems.base import ORDERS, Deviations, System
-from leadersim._loading import from_dict
+from leadersim._check.systems.base import ORDERS, Deviations, System
+from leadersim._run.loading import from_dict
 from sim.run import simulate
-from sim.schema.quantities import written_duration
+from sim.syntax.quantities import written_duration
 
 _SEEDS = 3
 """How many seeds are tried if a run ends without a leader although an election is possible."""

@@ -8,10 +8,10 @@ from itertools import chain
 from typing import NamedTuple
 
 from analysis.measures.distribution import Distribution, Observed
-from leadersim._checking.battery import Limit, LimitSearch, TrialResult, Trials
-from leadersim._checking.machine_failures import Tolerance, ToleranceSearch
-from leadersim._checking.runner import ExperimentRunner
-from leadersim._checking.systems.base import (
+from leadersim._check.battery import Limit, LimitSearch, TrialResult, Trials
+from leadersim._check.machine_failures import Tolerance, ToleranceSearch
+from leadersim._check.runner import ExperimentRunner
+from leadersim._check.systems.base import (
     HARMS,
     LIMITS,
     MACHINE_FAILURES,
@@ -21,7 +21,7 @@ from leadersim._checking.systems.base import (
     LimitKind,
     System,
 )
-from leadersim._checking.systems.coordination import LeaseSystem
+from leadersim._check.systems.coordination import LeaseSystem
 from protocols.api import MS, SECOND
 
 BOUND_MAX_NS = 3600 * SECOND

@@ -17,17 +17,17 @@ from typing import Annotated, Any, Literal, Self
 
 from pydantic import AfterValidator, Field, ValidationError, model_validator
 
-from analysis.answers.catalogue import catalogue
-from leadersim._checking.election import ConfiguredElection, FileFinding, FileSetting, Location, Options
-from leadersim._checking.requirements import Requirement
+from analysis.render.catalogue import catalogue
+from leadersim._check.election import ConfiguredElection, FileFinding, FileSetting, Location, Options
+from leadersim._check.requirements import Requirement
 from protocols.api import SECOND
 from protocols.sentinel.parameters import PERSISTENCE
 from sim.errors import Problem, ScenarioError, UserError
 from sim.escaping import escape
-from sim.files import GIT, is_folder, read_file
-from sim.schema import yaml_document
-from sim.schema.base import Duration, Model, PositiveDuration, nearest
-from sim.schema.quantities import written_duration
+from sim.syntax import yaml_document
+from sim.syntax.base import Duration, Model, PositiveDuration, nearest
+from sim.syntax.quantities import written_duration
+from sim.untrusted.files import GIT, is_folder, read_file
 
 FILE_NAME = ".leadersim.yaml"
 FILE_NAMES = (FILE_NAME, ".leadersim.yml")

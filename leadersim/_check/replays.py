@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from leadersim._checking.measurements import CaseSample, Measurement
-from leadersim._checking.systems.base import HARMS, FaultCase, System
-from leadersim._checking.systems.database import DatabaseSystem
+from leadersim._check.measurements import CaseSample, Measurement
+from leadersim._check.systems.base import HARMS, FaultCase, System
+from leadersim._check.systems.database import DatabaseSystem
 from protocols.api import SECOND
 from sim.scenario.model import VERSION
 

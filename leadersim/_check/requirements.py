@@ -9,9 +9,9 @@ from dataclasses import dataclass, replace
 from functools import partial
 from operator import eq, ge, gt, le, lt
 
-from leadersim._checking.measurements import BOUND_MAX_NS, DELAYS, MeasuredFigure, measure
-from leadersim._checking.runner import ExperimentRunner
-from leadersim._checking.systems.base import (
+from leadersim._check.measurements import BOUND_MAX_NS, DELAYS, MeasuredFigure, measure
+from leadersim._check.runner import ExperimentRunner
+from leadersim._check.systems.base import (
     HARMS,
     LIMITS,
     MACHINE_FAILURES,
@@ -21,12 +21,12 @@ from leadersim._checking.systems.base import (
     FigureName,
     System,
 )
-from leadersim._checking.systems.coordination import CoordinationSystem
-from leadersim._checking.systems.registry import FAULT_NAMES
+from leadersim._check.systems.coordination import CoordinationSystem
+from leadersim._check.systems.registry import FAULT_NAMES
 from protocols.api import MS, SECOND
 from sim.errors import UserError
-from sim.schema.base import nearest
-from sim.schema.quantities import positive_duration
+from sim.syntax.base import nearest
+from sim.syntax.quantities import positive_duration
 
 FORMS = "'failover_time.p99 < 20s', 'survives.pause >= 5s' or 'lost_writes.partition <= 0'"
 _SUBJECTS = {**dict.fromkeys(TIMES, STATISTICS), MACHINE_FAILURES: ORDERS}

@@ -10,7 +10,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.answers import (
+from analysis.formatting import counted, listed
+from analysis.render import (
     LABELS,
     Answer,
     Block,
@@ -22,21 +23,20 @@ from analysis.answers import (
     markdown,
     terminal,
 )
-from analysis.formatting import counted, listed
 from analysis.verdict import decide
 from leadersim._arguments import checked
-from leadersim._checking import formats, replays, screen
-from leadersim._checking.assessment import Assessment, Detail, assess, lint, removed, unapplied
-from leadersim._checking.deployment import Deployment, deployments_of
-from leadersim._checking.election import FileFinding, Options, ParsedFiles
-from leadersim._checking.inventory import Changes, compare_inventory, write_inventory
-from leadersim._checking.project import snippet
-from leadersim._checking.readers import read
-from leadersim._checking.runner import ExperimentRunner
+from leadersim._check import formats, replays, screen
+from leadersim._check.assessment import Assessment, Detail, assess, lint, removed, unapplied
+from leadersim._check.deployment import Deployment, deployments_of
+from leadersim._check.election import FileFinding, Options, ParsedFiles
+from leadersim._check.inventory import Changes, compare_inventory, write_inventory
+from leadersim._check.project import snippet
+from leadersim._check.readers import read
+from leadersim._check.runner import ExperimentRunner
 from sim.errors import UserError
-from sim.files import write_text
-from sim.schema.quantities import positive_duration
-from sim.schema.yaml_document import to_yaml
+from sim.syntax.quantities import positive_duration
+from sim.syntax.yaml_document import to_yaml
+from sim.untrusted.files import write_text
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -10,10 +10,10 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from leadersim._checking.deployment import Deployment
-from leadersim._checking.election import FileFinding
-from leadersim._checking.systems.kubernetes import Kubernetes
-from leadersim._rules import finding_of
+from leadersim._check.deployment import Deployment
+from leadersim._check.election import FileFinding
+from leadersim._check.systems.kubernetes import Kubernetes
+from leadersim._run.rules import finding_of
 from protocols.api import BrokenRule
 from sim.errors import ScenarioError
 

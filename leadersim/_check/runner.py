@@ -21,12 +21,12 @@ from typing import Any
 from platformdirs import user_cache_path
 from pydantic import TypeAdapter
 
-from leadersim._checking.battery import Limit, LimitSearch, TrialResult, Trials
-from leadersim._checking.machine_failures import Tolerance, ToleranceSearch
-from leadersim._sweeps.pools import Pool, pool_for
-from leadersim._sweeps.worker import CODE
+from leadersim._check.battery import Limit, LimitSearch, TrialResult, Trials
+from leadersim._check.machine_failures import Tolerance, ToleranceSearch
+from leadersim._sweep.pools import Pool, pool_for
+from leadersim._sweep.worker import CODE
 from sim.errors import UserError
-from sim.files import read_file, write_text
+from sim.untrusted.files import read_file, write_text
 
 Experiment = Trials | LimitSearch | ToleranceSearch
 _RESULTS: dict[type, TypeAdapter[Any]] = {

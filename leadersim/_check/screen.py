@@ -6,16 +6,16 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 
-from analysis.answers import Answer, Block, Column, Paragraph, Section, Table
-from analysis.answers.finding import MODEL_LIMIT
 from analysis.formatting import counted, listed
-from leadersim._checking.assessment import Assessment
-from leadersim._checking.deployment import MEMBERS_MAX, Deployment
-from leadersim._checking.machine_failures import Tolerance
-from leadersim._checking.measurements import MeasuredFigure, Measurement
-from leadersim._checking.systems.base import HARMS, LIMITS, MACHINE_FIGURES, FaultCase, FigureName, LimitKind
-from leadersim._checking.systems.coordination import ConsensusSystem, LeaseSystem
-from leadersim._checking.systems.database import WITHOUT_LAG, WRITES_PER_SECOND, DatabaseSystem
+from analysis.render import Answer, Block, Column, Paragraph, Section, Table
+from analysis.render.finding import MODEL_LIMIT
+from leadersim._check.assessment import Assessment
+from leadersim._check.deployment import MEMBERS_MAX, Deployment
+from leadersim._check.machine_failures import Tolerance
+from leadersim._check.measurements import MeasuredFigure, Measurement
+from leadersim._check.systems.base import HARMS, LIMITS, MACHINE_FIGURES, FaultCase, FigureName, LimitKind
+from leadersim._check.systems.coordination import ConsensusSystem, LeaseSystem
+from leadersim._check.systems.database import WITHOUT_LAG, WRITES_PER_SECOND, DatabaseSystem
 
 SAME = 0.05
 """A smaller relative change is within the sampling error."""
@@ -35,7 +35,7 @@ def screens(assessments: Iterable[Assessment], with_charts: bool) -> Iterator[An
             Paragraph(each.election.location.with_name(each.election.name), minor=True) for each in group
         ]
         if with_charts:
-            from leadersim._checking.chart import charts  # imported late: it needs matplotlib
+            from leadersim._check.chart import charts  # imported late: it needs matplotlib
 
             answer = replace(answer, figures=[*answer.figures, *charts(found)])
         yield replace(answer, subject=places, blocks=[*answer.blocks, _notes(group, found)])

@@ -66,7 +66,7 @@ class Request:
             **flags: The other fields.
         """
         from leadersim._arguments import labelled
-        from sim.schema.trust import modules, words
+        from sim.syntax.trust import modules, words
 
         if seed is not None and seeds is not None:
             raise click.UsageError("--seed and --seeds exclude each other", click.get_current_context())

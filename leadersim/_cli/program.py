@@ -200,10 +200,10 @@ def report_exception(replay: str = "") -> Exit:
     """
     import traceback
 
-    from analysis.answers import Answer, Step
+    from analysis.render import Answer, Step
     from analysis.summary.summary import explaining
-    from leadersim._replay_command import shortest
-    from leadersim._runner.user_traceback import user_traceback
+    from leadersim._run.replay_command import shortest
+    from leadersim._run.user_traceback import user_traceback
 
     error = sys.exception()
     user_frames = user_traceback(error)

@@ -8,9 +8,9 @@ from contextlib import closing
 from dataclasses import replace
 from typing import Any
 
-from analysis.answers import Answer
+from analysis.compare.comparison import Comparison, Purpose
+from analysis.render import Answer
 from analysis.result import year_steps
-from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from analysis.verdict import ACCEPTED
@@ -29,12 +29,12 @@ from leadersim._cli.output.console import (
 from leadersim._cli.output.documents import check_out, write_document, write_plot
 from leadersim._cli.output.progress import Progress
 from leadersim._cli.output.screens import verdict_of
-from leadersim._sweeps import SweepPlan, plan, run_sweep
-from leadersim._sweeps.grid import split_vary
+from leadersim._sweep import SweepPlan, plan, run_sweep
+from leadersim._sweep.grid import split_vary
 from leadersim.errors import SweepLost
 from sim.errors import UserError
-from sim.files import check_writable
 from sim.scenario import find
+from sim.untrusted.files import check_writable
 
 
 def measure(request: Request, purpose: Purpose = "sweep", goal: str = "downtime") -> Exit:

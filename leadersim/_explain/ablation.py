@@ -16,16 +16,16 @@ from math import comb, inf
 from analysis.confidence import is_rarer
 from analysis.summary.findings import disqualification
 from leadersim._cases.editing import Case, put
-from leadersim._diagnosis.failure import FailureSignature
-from leadersim._diagnosis.fault_classes import FAULT_CLASSES, FaultClass
-from leadersim._diagnosis.injected import delayed, injected_faults, room_to_shift, without_injected
-from leadersim._diagnosis.mitigations import Mitigation, fence, mitigations, priced
-from leadersim._loading import from_dict
-from leadersim._runner.single import run
-from leadersim._sweeps.pools import Pool
+from leadersim._explain.failure import FailureSignature
+from leadersim._explain.fault_classes import FAULT_CLASSES, FaultClass
+from leadersim._explain.injected import delayed, injected_faults, room_to_shift, without_injected
+from leadersim._explain.mitigations import Mitigation, fence, mitigations, priced
+from leadersim._run.loading import from_dict
+from leadersim._run.single import run
+from leadersim._sweep.pools import Pool
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
-from sim.schema.yaml_document import Document, parse_value
+from sim.syntax.yaml_document import Document, parse_value
 
 FAILURES_WANTED = 12
 """The search for failing seeds stops when it has found this many."""

@@ -7,9 +7,9 @@ from enum import StrEnum
 from analysis.measures.metrics import LIVENESS
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import COUNT_WITHOUT_FAULTS, DEADLINE_FACTOR, with_deadline
-from leadersim._diagnosis.ablation import Diagnosis
-from leadersim._diagnosis.mitigations import broken_rules
-from leadersim._loading import from_dict
+from leadersim._explain.ablation import Diagnosis
+from leadersim._explain.mitigations import broken_rules
+from leadersim._run.loading import from_dict
 from sim.cluster.end_of_run import longest_timer
 
 

@@ -12,15 +12,15 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from operator import attrgetter
 
+from analysis.measures.election_time import LeaderChange
 from analysis.measures.facts import Facts
-from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.outages import Outage
 from analysis.measures.split_brain import SplitBrain
-from leadersim._diagnosis.circumstances import fault_steps, quorum_steps, unlisted_steps
-from leadersim._diagnosis.narration import is_minor, leaders_at, narration
-from leadersim._diagnosis.raw_steps import late_messages, leading_to
-from leadersim._diagnosis.step import ChainStep, chain_step
-from leadersim._diagnosis.traffic import Traffic, between
+from leadersim._explain.circumstances import fault_steps, quorum_steps, unlisted_steps
+from leadersim._explain.narration import is_minor, leaders_at, narration
+from leadersim._explain.raw_steps import late_messages, leading_to
+from leadersim._explain.step import ChainStep, chain_step
+from leadersim._explain.traffic import Traffic, between
 from protocols.api import SECOND
 from sim.run import EXCEPTION
 from sim.trace import records

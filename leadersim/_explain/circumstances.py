@@ -9,8 +9,8 @@ from dataclasses import replace
 from analysis.formatting import listed
 from analysis.measures.facts import Facts
 from analysis.measures.state_history import FaultSpan, instants
-from leadersim._diagnosis.step import ChainStep, chain_step
-from leadersim._diagnosis.traffic import between
+from leadersim._explain.step import ChainStep, chain_step
+from leadersim._explain.traffic import between
 from protocols.api import SECOND
 from sim.trace.cluster_state import State
 from sim.trace.records import Crashed, FaultContinued, FaultEnded, FaultStarted, LinksCut, Resumed, Started

@@ -7,39 +7,39 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.answers import Answer, Displayed, Finding, html, markdown
+from analysis.render import Answer, Displayed, Finding, html, markdown
 from analysis.result import Result
 from analysis.summary.summary import Summary
 from analysis.sweep import gather
-from leadersim import _replay_command as replay_command
 from leadersim._arguments import Overrides, Source, checked
 from leadersim._cases.editing import Case
-from leadersim._diagnosis import screen
-from leadersim._diagnosis.ablation import diagnose
-from leadersim._diagnosis.blame import blame_for
-from leadersim._diagnosis.failure import (
+from leadersim._explain import screen
+from leadersim._explain.ablation import diagnose
+from leadersim._explain.blame import blame_for
+from leadersim._explain.failure import (
     FailureSignature,
     finding_to_explain,
     full_trace,
     signature_of,
     signature_of_exception,
 )
-from leadersim._diagnosis.injected import injected_faults
-from leadersim._diagnosis.mitigations import likely_mitigations, tolerated_findings
-from leadersim._diagnosis.screen import Explained
-from leadersim._diagnosis.story import story_of
-from leadersim._loading import from_dict, load
-from leadersim._runner.single import run
-from leadersim._sweeps.pools import pool_for
+from leadersim._explain.injected import injected_faults
+from leadersim._explain.mitigations import likely_mitigations, tolerated_findings
+from leadersim._explain.screen import Explained
+from leadersim._explain.story import story_of
+from leadersim._run import replay_command
+from leadersim._run.loading import from_dict, load
+from leadersim._run.single import run
+from leadersim._sweep.pools import pool_for
 from sim.engine.run_limits import EVENTS_MAX, work_s
 from sim.errors import UserError
-from sim.files import write_text
 from sim.invariants import PROPERTIES
 from sim.run import EXCEPTION, attempt_twice, not_deterministic
 from sim.scenario import Scenario
-from sim.schema.trust import Trusted
-from sim.schema.yaml_document import to_yaml
+from sim.syntax.trust import Trusted
+from sim.syntax.yaml_document import to_yaml
 from sim.trace.expectation import VIOLATION_PREFIX
+from sim.untrusted.files import write_text
 
 if TYPE_CHECKING:
     import pandas as pd

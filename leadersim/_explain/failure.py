@@ -8,16 +8,16 @@ from dataclasses import dataclass
 from math import inf
 from operator import attrgetter
 
-from analysis import linearizability
-from analysis.answers import Finding
+from analysis.measures import linearizability
 from analysis.measures.expectations import outcome_of
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
+from analysis.render import Finding
 from analysis.result import Result
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import CaseFinding, first_finding, run_case
-from leadersim._loading import from_dict
-from leadersim._runner.single import simulate
+from leadersim._run.loading import from_dict
+from leadersim._run.single import simulate
 from protocols.api import SECOND
 from sim.errors import BusyLoop
 from sim.faults import NAME

@@ -16,8 +16,8 @@ from typing import Any
 
 from leadersim._cases.editing import Case, put, walk, without, without_faults
 from sim.faults import Fault, fault_type
-from sim.schema.quantities import duration, written_duration
-from sim.schema.yaml_document import Path
+from sim.syntax.quantities import duration, written_duration
+from sim.syntax.yaml_document import Path
 
 SPEEDUP = 20
 

@@ -10,8 +10,8 @@ from leadersim._cases.editing import Case, without, without_faults
 from protocols.api import SECOND
 from sim.faults import fault_name
 from sim.faults.wording import in_words
-from sim.schema.quantities import duration, written_duration
-from sim.schema.times import time_in
+from sim.syntax.quantities import duration, written_duration
+from sim.syntax.times import time_in
 from sim.trace.node_names import NodeNames
 
 _ACTIONS = ("crash", "isolate")

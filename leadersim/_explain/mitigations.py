@@ -10,16 +10,16 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import Field, dataclass, fields, replace
 from typing import Any
 
-from analysis.answers import Severity
-from analysis.answers.downtime import NOTABLE
 from analysis.formatting import format_duration, format_seconds, listed
 from analysis.measures.timeline import OutageReason
+from analysis.render import Severity
+from analysis.render.downtime import NOTABLE
 from analysis.result import Result
 from analysis.summary.findings import UNSAFE_SETTINGS, UNTESTED
-from leadersim._loading import load
-from leadersim._rules import as_settings, rules_broken_by
-from leadersim._runner.single import run
-from leadersim._runner.trials import deposing_ns, median_failover_s, timeout_ns
+from leadersim._run.loading import load
+from leadersim._run.rules import as_settings, rules_broken_by
+from leadersim._run.single import run
+from leadersim._run.trials import deposing_ns, median_failover_s, timeout_ns
 from protocols.api import (
     SECOND,
     Assumptions,
@@ -29,7 +29,7 @@ from protocols.api import (
     fields_of_kind,
     timeout_fields,
 )
-from protocols.validation import rounded_up
+from protocols.common.validation import rounded_up
 from sim.cluster.topology import Topology
 from sim.faults.process import Pause
 from sim.rng.distributions import Distribution

@@ -13,11 +13,11 @@ from itertools import groupby
 from operator import attrgetter
 from typing import Any
 
-from analysis.answers.catalogue import fill
 from analysis.formatting import listed
 from analysis.measures.facts import Facts
-from leadersim._diagnosis.step import ChainStep, chain_step
-from leadersim._diagnosis.traffic import between
+from analysis.render.catalogue import fill
+from leadersim._explain.step import ChainStep, chain_step
+from leadersim._explain.traffic import between
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.trace import records

@@ -11,8 +11,8 @@ from collections.abc import Collection, Iterator, Mapping
 from statistics import median_low
 from typing import Any
 
-from leadersim._diagnosis.step import ChainStep, chain_step
-from leadersim._diagnosis.traffic import Traffic, between
+from leadersim._explain.step import ChainStep, chain_step
+from leadersim._explain.traffic import Traffic, between
 from protocols.api import MS, SECOND
 from sim.trace.records import Message, Saved, Synced, TimerFired
 

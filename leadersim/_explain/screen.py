@@ -7,7 +7,8 @@ from dataclasses import dataclass, fields
 from itertools import pairwise
 from typing import Any
 
-from analysis.answers import (
+from analysis.formatting import counted, format_duration, format_instant, format_seconds, listed
+from analysis.render import (
     Answer,
     Block,
     Code,
@@ -21,17 +22,16 @@ from analysis.answers import (
     Step,
     Table,
 )
-from analysis.formatting import counted, format_duration, format_instant, format_seconds, listed
 from analysis.result import Result
 from analysis.summary.findings import UNTESTED
 from analysis.summary.incident import Analysis
-from leadersim._diagnosis.ablation import Ablation, Diagnosis
-from leadersim._diagnosis.blame import Blame
-from leadersim._diagnosis.injected import InjectedFault
-from leadersim._diagnosis.mitigations import Mitigation
-from leadersim._diagnosis.step import ChainStep
-from leadersim._diagnosis.story import Story
-from leadersim._replay_command import flags, quoted
+from leadersim._explain.ablation import Ablation, Diagnosis
+from leadersim._explain.blame import Blame
+from leadersim._explain.injected import InjectedFault
+from leadersim._explain.mitigations import Mitigation
+from leadersim._explain.step import ChainStep
+from leadersim._explain.story import Story
+from leadersim._run.replay_command import flags, quoted
 from protocols.api import SECOND
 from sim.invariants import PROPERTIES
 from sim.scenario import Scenario

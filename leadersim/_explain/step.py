@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from math import inf
 from typing import Any
 
-from analysis.answers.catalogue import fill
+from analysis.render.catalogue import fill
 
 
 @dataclass(frozen=True, slots=True)

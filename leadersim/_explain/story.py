@@ -11,11 +11,11 @@ from dataclasses import dataclass
 
 from analysis.measures.metrics import Metrics
 from leadersim._cases.editing import Case
-from leadersim._diagnosis.chain import causal_chain
-from leadersim._diagnosis.failure import FailureSignature, full_trace
-from leadersim._diagnosis.injected import without_injected
-from leadersim._diagnosis.step import ChainStep
-from leadersim._diagnosis.subjects import subject_of
+from leadersim._explain.chain import causal_chain
+from leadersim._explain.failure import FailureSignature, full_trace
+from leadersim._explain.injected import without_injected
+from leadersim._explain.step import ChainStep
+from leadersim._explain.subjects import subject_of
 from sim.errors import UserError
 
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from operator import attrgetter
 
-from analysis import linearizability
+from analysis.measures import linearizability
+from analysis.measures.election_time import TIMES
 from analysis.measures.facts import Facts
-from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import HEADLINE_ANOMALIES, anomaly_metric
-from leadersim._diagnosis.chain import Subject
+from leadersim._explain.chain import Subject
 from sim.invariants import PROPERTIES
 from sim.run import EXCEPTION
 from sim.trace.expectation import VIOLATION_PREFIX

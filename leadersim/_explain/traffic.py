@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from operator import attrgetter
 from typing import TypeVar
 
-from protocols import tcp
 from protocols.api import Refused
+from protocols.common import tcp
 from sim.trace.records import Message, Record, Saved, Synced, TimerFired, WriteJudged
 from sim.workloads.resource import StoreWrite
 

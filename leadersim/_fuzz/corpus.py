@@ -14,21 +14,21 @@ from typing import Any
 
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import DEADLINE_FACTOR, STEPS, Trial
-from leadersim._fuzzing.generate import case_name
-from leadersim._loading import from_dict
-from leadersim._replay_command import quoted
+from leadersim._fuzz.scenarios.generate import case_name
+from leadersim._run.loading import from_dict
+from leadersim._run.replay_command import quoted
 from leadersim._steps.replay import load_steps, replay
 from protocols import registry
 from sim.errors import ScenarioError, UserError
-from sim.file_kinds import FileKind, kind_of
-from sim.files import entries, write_text
 from sim.rng.streams import Stream
 from sim.scenario import Scenario
 from sim.scenario.components import Component
 from sim.scenario.loading import find, library, read_document
-from sim.schema.trust import Trust
-from sim.schema.yaml_document import to_yaml
 from sim.steps.file import has_steps
+from sim.syntax.trust import Trust
+from sim.syntax.yaml_document import to_yaml
+from sim.untrusted.file_kinds import FileKind, kind_of
+from sim.untrusted.files import entries, write_text
 from sim.workloads.registry import keeps_log
 
 COUNTEREXAMPLE = "counterexample"

@@ -8,8 +8,8 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
-from analysis.answers import Finding
 from analysis.measures.metrics import LIVENESS
+from analysis.render import Finding
 from leadersim._arguments import checked
 from leadersim._cases import shrink
 from leadersim._cases.complexity import complexity
@@ -24,10 +24,10 @@ from leadersim._cases.oracle import (
     step_budget,
     with_extended_deadline,
 )
-from leadersim._fuzzing.corpus import Corpus
-from leadersim._fuzzing.generate import CaseGenerator, case_name
-from leadersim._fuzzing.result import FuzzResult
-from leadersim._fuzzing.search import (
+from leadersim._fuzz.corpus import Corpus
+from leadersim._fuzz.result import FuzzResult
+from leadersim._fuzz.scenarios.generate import CaseGenerator, case_name
+from leadersim._fuzz.search import (
     FIRST_MAX,
     Counterexample,
     FuzzSearch,
@@ -36,25 +36,25 @@ from leadersim._fuzzing.search import (
     SearchLimits,
     first_case,
 )
-from leadersim._fuzzing.service_search import ServiceSearch
-from leadersim._fuzzing.step_cases import StepCases, explore, is_asynchronous
-from leadersim._fuzzing.step_shrink import shrink_steps
-from leadersim._loading import from_dict
-from leadersim._runner.single import run
+from leadersim._fuzz.services.search import ServiceSearch
+from leadersim._fuzz.steps.cases import StepCases, explore, is_asynchronous
+from leadersim._fuzz.steps.shrink import shrink_steps
+from leadersim._run.loading import from_dict
+from leadersim._run.single import run
 from leadersim._steps.replay import Replayer, load_steps, replay
-from leadersim._sweeps.pools import pool_for
+from leadersim._sweep.pools import pool_for
 from protocols import registry
 from sim.engine.run_limits import OutOfTime, time_left_s, time_limit, work_s
 from sim.engine.watchdog import remembering
 from sim.errors import UserError
-from sim.file_kinds import instead_of_protocol
-from sim.files import check_writable
 from sim.invariants import PROPERTIES
 from sim.invariants.registry import OF_LOGS
 from sim.run import EXCEPTION, not_deterministic
-from sim.schema.base import nearest
 from sim.steps.execution import Execution
 from sim.steps.file import has_steps
+from sim.syntax.base import nearest
+from sim.untrusted.file_kinds import instead_of_protocol
+from sim.untrusted.files import check_writable
 
 SHRINK_S = 16.0
 """The shrinking budget, in seconds of `work_s`. With many clients the real CPU time is higher."""

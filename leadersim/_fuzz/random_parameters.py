@@ -7,7 +7,7 @@ from dataclasses import Field, fields, replace
 from functools import cache
 from typing import Any
 
-from leadersim._fuzzing.random_faults import US, log_uniform, us
+from leadersim._fuzz.scenarios.random_faults import US, log_uniform, us
 from protocols.api import MS, SECOND, Assumptions, ProtocolSpec, effective_fields
 from sim.cluster.end_of_run import longest_timer
 from sim.rng.streams import Stream

@@ -10,7 +10,8 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from analysis.answers import (
+from analysis.formatting import counted, listed
+from analysis.render import (
     LABELS,
     Answer,
     Block,
@@ -24,18 +25,17 @@ from analysis.answers import (
     Step,
     Table,
 )
-from analysis.formatting import counted, listed
 from analysis.verdict import decide
-from leadersim._fuzzing.search import Counterexample, FuzzStats, FuzzTarget
-from leadersim._fuzzing.service_screen import covered, failure_sections, not_failures
-from leadersim._fuzzing.service_search import Coverage, Failure
-from leadersim._replay_command import quoted
+from leadersim._fuzz.search import Counterexample, FuzzStats, FuzzTarget
+from leadersim._fuzz.services.screen import covered, failure_sections, not_failures
+from leadersim._fuzz.services.search import Coverage, Failure
+from leadersim._run.replay_command import quoted
 from leadersim._steps.replay import Replay
 from sim.errors import UserError
-from sim.files import read_file, write_text
 from sim.run import EXCEPTION
-from sim.schema.yaml_document import to_yaml
 from sim.steps.file import has_steps
+from sim.syntax.yaml_document import to_yaml
+from sim.untrusted.files import read_file, write_text
 
 DRAWN_MAX = 150
 """The most steps that are drawn. A longer counterexample is only saved."""

@@ -31,11 +31,11 @@ from leadersim._cases.oracle import (
     run_trial,
     step_budget,
 )
-from leadersim._fuzzing.corpus import Corpus
-from leadersim._fuzzing.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
-from leadersim._fuzzing.step_cases import StepCases, explore, groups_per_scenario_group
+from leadersim._fuzz.corpus import Corpus
+from leadersim._fuzz.scenarios.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
+from leadersim._fuzz.steps.cases import StepCases, explore, groups_per_scenario_group
 from leadersim._steps.replay import Replayer, load_steps
-from leadersim._sweeps.pools import Pool
+from leadersim._sweep.pools import Pool
 from protocols import registry
 from sim.engine.run_limits import OutOfTime, cpu_s, time_limit
 from sim.errors import UserError

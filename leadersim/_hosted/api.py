@@ -12,15 +12,15 @@ from inspect import signature
 from itertools import islice
 from typing import TYPE_CHECKING, Any, cast
 
+from leadersim._hosted import fork_server
+from leadersim._hosted.servers.registry import Ensemble, kind_of
 from protocols.api import SECOND, EmptyStorage, Group, Process, ProtocolSpec, Role, parameter
 from sim.errors import NotSimulated, UserError
-from sim.hosted import fork_server
-from sim.hosted.servers.registry import Ensemble, kind_of
 from sim.workloads.hosted_writes import own_writes
 from sim.workloads.registry import WorkloadSpec
 
 if TYPE_CHECKING:
-    from sim.hosted.process import Main
+    from leadersim._hosted.process import Main
 
 
 _ABOUT_CALLS = (
@@ -154,13 +154,13 @@ def service(
     tolerated = placement.tolerated(listed) if tolerates is None else tuple(tolerates)
     _check_promises(lease, tolerated)
     if fork_server.inside:
-        from sim.hosted import isolation
+        from leadersim._hosted import isolation
 
         isolation.isolate(isolate)
 
     def create(host: Any, group: Group, parameters: Any, storage: Any) -> Process:
-        from sim.hosted.network import Addresses
-        from sim.hosted.process import HostedProcess
+        from leadersim._hosted.network import Addresses
+        from leadersim._hosted.process import HostedProcess
 
         server_nodes = placement.of(group.servers)
         program = next(
@@ -355,7 +355,7 @@ def report_exception(error: BaseException) -> None:
     if not isinstance(error, BaseException):
         raise TypeError(f"report_exception() needs an exception, not {error!r}")
     _program()
-    from sim.hosted import uncaught
+    from leadersim._hosted import uncaught
 
     uncaught.report(error, caught=True)
 
@@ -384,8 +384,8 @@ async def synchronous(function: Callable[..., Any], *arguments: Any) -> Any:
 
 
 def _program() -> Any:
-    from sim.hosted import stdlib_patches
+    from leadersim._hosted.stdlib import patches
 
-    if "service" not in getattr(stdlib_patches.current, "__dict__", ()):
+    if "service" not in getattr(patches.current, "__dict__", ()):
         raise UserError("this function works only inside a simulated service: call it from `main`")
-    return stdlib_patches.current
+    return patches.current

@@ -9,10 +9,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+from leadersim._hosted.scheduler import MAX_WAIT_NS, program
+from leadersim._hosted.stdlib.patches import UPTIME_NS, WALL_OFFSET_NS
 from protocols.api import SECOND
 from sim.errors import NotSimulated, UserError
-from sim.hosted.scheduler import MAX_WAIT_NS, program
-from sim.hosted.stdlib_patches import UPTIME_NS, WALL_OFFSET_NS
 
 
 @dataclass(frozen=True, slots=True)

@@ -239,27 +239,17 @@ def _import(channel: Connection) -> None:
     import psutil  # noqa: F401  for the memory limit; each fork would import it again
 
     import sim.workloads.external_store  # noqa: F401
-    from sim.hosted import (
-        files,
-        isolation,
-        libpq,
-        process,
-        signals,
-        sockets,
-        stdlib_patches,
-        threads,
-        tls,
-        uncaught,
-    )
+    from leadersim._hosted import isolation, libpq, process, uncaught
+    from leadersim._hosted.stdlib import files, patches, signals, sockets, threads, tls
 
     accuracy.general()  # reads a large YAML file, which each fork would otherwise parse again
     accuracy.of_protocols()
     channel.recv()  # the class of the scenarios, which each fork would otherwise import again
     sys.path[:], environment = channel.recv()
     os.environ.update(environment | FIXED_ENVIRONMENT)
-    for part in (stdlib_patches, threads, signals, sockets, tls, libpq, files, uncaught, process, isolation):
+    for part in (patches, threads, signals, sockets, tls, libpq, files, uncaught, process, isolation):
         part.install()
-    stdlib_patches.patch_imported_names()
+    patches.patch_imported_names()
     # This copy of the service only provides its specification. What it configures is discarded with it.
     initial, loaded = isolation.Namespace.active, isolation.Namespace({"HOSTNAME": "import"})
     program: Preload = channel.recv()
@@ -267,7 +257,7 @@ def _import(channel: Connection) -> None:
     if program.prepare is None:
         isolation.isolate([module])
     loaded.activate()
-    with stdlib_patches.running(stdlib_patches.ImportContext()):
+    with patches.running(patches.ImportContext()):
         import_module(module)
         if program.prepare is not None:
             program.prepare()
@@ -277,7 +267,7 @@ def _import(channel: Connection) -> None:
     path = sys.path[:]  # the module may have extended it to find `main`, which each process imports
     initial.activate()
     sys.path[:] = path
-    stdlib_patches.install_stable_hashes()
+    patches.install_stable_hashes()
     _cache_code(loaded.modules.values())
 
 
@@ -312,10 +302,10 @@ def _run_once(channel: Connection) -> NoReturn:
 
 def _outcome(request: _RunRequest[Any]) -> Any:
     """Return the result of a run, or the exception that the client is to raise."""
-    from sim.hosted import stdlib_patches
+    from leadersim._hosted.stdlib import patches
 
     sys.dont_write_bytecode = True
-    stdlib_patches.ServiceOutput.shown = request.echo
+    patches.ServiceOutput.shown = request.echo
     _start_watchdog()
     gc.disable()  # else a killed program's `finally` blocks could run during another program's turn
     try:
@@ -324,26 +314,26 @@ def _outcome(request: _RunRequest[Any]) -> Any:
     except OutOfTime as error:
         return error
     except Exception as error:
-        if stdlib_patches.refusals:
-            return NotSimulated(stdlib_patches.refusals[0])
+        if patches.refusals:
+            return NotSimulated(patches.refusals[0])
         if isinstance(error, UserError | BusyLoop):
             return UserError(str(error)) if isinstance(error, UserError) else error
         return SimulatorError(traceback.format_exc())
     finally:
-        stdlib_patches.current = None  # a refusal may have left it set; restore the real clock
+        patches.current = None  # a refusal may have left it set; restore the real clock
         signal.setitimer(signal.ITIMER_REAL, 0)
 
 
 def _start_watchdog() -> None:
     """Abort the run if a program keeps computing, or really blocks, while simulated time does not advance."""
-    from sim.hosted import stdlib_patches
-    from sim.hosted.scheduler import SLEEP_IN_THE_LOOP, Program, refuse_busy_waiting
+    from leadersim._hosted.scheduler import SLEEP_IN_THE_LOOP, Program, refuse_busy_waiting
+    from leadersim._hosted.stdlib import patches
 
     seen: list[Any] = [None, 0.0, 0.0]  # a turn, and the CPU time when it was first and last seen
 
     def check_progress(*_: Any) -> None:
-        program = stdlib_patches.current
-        with stdlib_patches.running(None):
+        program = patches.current
+        with patches.running(None):
             cpu_s = time.process_time()
         now = isinstance(program, Program) and (program, program.now)
         if not now or now != seen[0]:
@@ -351,14 +341,12 @@ def _start_watchdog() -> None:
         elif cpu_s - seen[1] >= HANG_TIMEOUT_S:
             refuse_busy_waiting()
         elif cpu_s - seen[2] < IDLE_CPU_S:
-            stdlib_patches.refuse(
-                "a call that blocks in C", "use a pure-Python client or a stub in this test"
-            )
+            patches.refuse("a call that blocks in C", "use a pure-Python client or a stub in this test")
         seen[2] = cpu_s
 
     def refuse_loop(loop: EndlessLoop) -> None:
         # This is no failure of the program: in reality, another thread might end the loop.
-        stdlib_patches.abort(f"{loop}, and busy waiting is not simulated; {SLEEP_IN_THE_LOOP}")
+        patches.abort(f"{loop}, and busy waiting is not simulated; {SLEEP_IN_THE_LOOP}")
 
     Watchdog.patience_s, Watchdog.abort = LOOP_PATIENCE_S, refuse_loop
     signal.signal(signal.SIGALRM, check_progress)

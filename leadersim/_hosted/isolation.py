@@ -32,9 +32,9 @@ from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import Any
 
+from leadersim._hosted.stdlib import patches
+from leadersim._hosted.stdlib.patches import ImportContext, ServiceOutput, own, patch, running
 from sim.errors import OURS
-from sim.hosted import stdlib_patches
-from sim.hosted.stdlib_patches import ImportContext, ServiceOutput, own, patch, running
 
 STATELESS = ("redis", "kazoo", "kubernetes", "kubernetes_asyncio", "six")
 """Packages that are shared to save the time of importing them. They keep nothing about a node in globals."""
@@ -96,7 +96,7 @@ def _share_references(module: ModuleType) -> None:
 
 
 def _must_be_shared(spec: ModuleSpec) -> bool:
-    if stdlib_patches.current in (None, SHARED) or _top(spec.name) in STATELESS:
+    if patches.current in (None, SHARED) or _top(spec.name) in STATELESS:
         return True
     with running(None):
         folders = map(Path, spec.submodule_search_locations or ())
@@ -108,10 +108,10 @@ def _must_be_shared(spec: ModuleSpec) -> bool:
 
 def _load(spec: ModuleSpec, real: Any = _bootstrap._load_unlocked) -> ModuleType:
     """Execute a module, in the context that it belongs to. This replaces the last step of `import`."""
-    context, package = stdlib_patches.current, _top(spec.name)
+    context, package = patches.current, _top(spec.name)
     if context is not None and spec.name in UNAVAILABLE:
         reason, advice = UNAVAILABLE[spec.name]
-        raise Unavailable(stdlib_patches.refusal(spec.name, f"{reason}, so {advice}"), name=spec.name)
+        raise Unavailable(patches.refusal(spec.name, f"{reason}, so {advice}"), name=spec.name)
     if package not in _is_shared:
         _is_shared[package] = _must_be_shared(spec)
     shared, stack = _is_shared[package], [] if context is None else own(imports_in_progress)
@@ -126,7 +126,7 @@ def _load(spec: ModuleSpec, real: Any = _bootstrap._load_unlocked) -> ModuleType
     for adapt in after_import.get(spec.name, ()):
         adapt(module)
     if not isinstance(context, ImportContext | None):
-        stdlib_patches.install_stable_hashes()  # before the next module creates instances of its classes
+        patches.install_stable_hashes()  # before the next module creates instances of its classes
     return module
 
 
@@ -248,7 +248,7 @@ class _PerProcess:
     def __get__(self, obj: Any, owner: type | None = None) -> Any:
         if obj is None:
             return self
-        context, key = stdlib_patches.current, (obj, self._name)
+        context, key = patches.current, (obj, self._name)
         if context is None or context is SHARED:
             return vars(obj)[self._name]
         if key not in context.state:
@@ -256,7 +256,7 @@ class _PerProcess:
         return context.state[key]
 
     def __set__(self, obj: Any, value: Any) -> None:
-        context = stdlib_patches.current
+        context = patches.current
         if context is None or context is SHARED or self._name not in vars(obj):
             vars(obj)[self._name] = value
         else:
@@ -265,7 +265,7 @@ class _PerProcess:
 
 def _get_logger(manager: Any, name: str, real: Any = logging.Manager.getLogger) -> Any:
     """Return a logger, and enable it when this process first asks for it, as if it had just been created."""
-    logger, state = real(manager, name), stdlib_patches.current.state
+    logger, state = real(manager, name), patches.current.state
     if (logger, "created") not in state and (logger, "created") not in SHARED.state:
         state[logger, "created"], logger.disabled = True, False
     return logger
@@ -297,9 +297,9 @@ def install() -> None:
     patch(atexit, "register", _register)
     patch(atexit, "unregister", _unregister)
     for event in ("os.putenv", "os.unsetenv"):
-        stdlib_patches.audited[event] = lambda name, *_: Namespace.active.exported.add(os.fsencode(name))
+        patches.audited[event] = lambda name, *_: Namespace.active.exported.add(os.fsencode(name))
     # Celery names its reply queues after the address of an object.
-    after_import["kombu.common"] = [stdlib_patches.use_stable_ids]
+    after_import["kombu.common"] = [patches.use_stable_ids]
     # urllib3 warns about a clock that is earlier than its own release, as the simulated one is.
     after_import["urllib3.connection"] = [lambda module: setattr(module, "RECENT_DATE", datetime.date.min)]
     sys.stdout, sys.stderr = output(), output()

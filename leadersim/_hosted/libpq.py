@@ -19,10 +19,10 @@ from itertools import chain, repeat
 from types import SimpleNamespace
 from typing import Any
 
-from sim.hosted import isolation
-from sim.hosted.scheduler import program
-from sim.hosted.sockets import Socket
-from sim.hosted.stdlib_patches import own, refuse, running
+from leadersim._hosted import isolation
+from leadersim._hosted.scheduler import program
+from leadersim._hosted.stdlib.patches import own, refuse, running
+from leadersim._hosted.stdlib.sockets import Socket
 
 CANCEL_REQUEST = 80877102
 _RealSocket: Any = socket.SocketType  # as it is before the patches

@@ -10,14 +10,14 @@ from collections.abc import Callable
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
+from leadersim._hosted.describe import describe
+from leadersim._hosted.origins import Origins
+from leadersim._hosted.requests import PendingRequests
+from leadersim._hosted.scheduler import Program
+from leadersim._hosted.stdlib import patches
 from protocols.api import MS, SECOND, Handler, NodeId, message
-from protocols.tcp import SEND_BUFFER, Connection, Connections, Timeouts
+from protocols.common.tcp import SEND_BUFFER, Connection, Connections, Timeouts
 from sim.faults.triggers import REQUEST_SENT
-from sim.hosted import stdlib_patches
-from sim.hosted.describe import describe
-from sim.hosted.origins import Origins
-from sim.hosted.requests import PendingRequests
-from sim.hosted.scheduler import Program
 from sim.workloads.hosted_writes import Origin
 
 if TYPE_CHECKING:
@@ -96,7 +96,7 @@ class Addresses:
             name = name.partition(".")[0]
         if name not in self._nodes:
             known = ", ".join(host for host in self._nodes if not host.startswith("10."))
-            stdlib_patches.refuse(f"the host {name!r}", f"name it in `servers`; the known hosts are {known}")
+            patches.refuse(f"the host {name!r}", f"name it in `servers`; the known hosts are {known}")
         return self._nodes[name]
 
 
@@ -175,9 +175,7 @@ class SocketEndpoint:
                 self.requests.sending(data)
             origin = stack.on_send(connection.peer)
             if stack.traced:
-                connection.send_now(
-                    Data(data, stdlib_patches.caller(), describe(data, self._statements), origin)
-                )
+                connection.send_now(Data(data, patches.caller(), describe(data, self._statements), origin))
             else:
                 connection.send_now(Data(data, origin=origin))
 
@@ -306,7 +304,7 @@ class _SocketConnections(Connections):
         connection.owner.inbox += packet.data
         if packet.origin is not None:
             connection.owner.origins.arrived(packet.origin, packet.data)
-        stdlib_patches.last_sender = packet.line
+        patches.last_sender = packet.line
 
     def _set_error(self, connection: Connection) -> None:
         endpoint: SocketEndpoint = connection.owner

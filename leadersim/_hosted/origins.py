@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections import deque
 
-from sim.hosted.scheduler import program
+from leadersim._hosted.scheduler import program
 from sim.workloads.hosted_writes import Origin, WriteChecker
 
 _HTTP_READS = b"GET", b"HEAD", b"OPTIONS"

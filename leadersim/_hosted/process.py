@@ -17,15 +17,16 @@ from contextlib import contextmanager, suppress
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
+from leadersim._hosted import isolation, uncaught, waiting
+from leadersim._hosted.conditions import Belief, Conditions
+from leadersim._hosted.network import Addresses, NetworkStack
+from leadersim._hosted.scheduler import Program, SteadyTimer, program
+from leadersim._hosted.stdlib import patches, signals, threads
+from leadersim._hosted.stdlib.files import Files, FileSystem
+from leadersim._hosted.stdlib.patches import WALL_OFFSET_NS, own, running
+from leadersim._hosted.writes import count_calls
 from protocols.api import MS, RELEASED, SECOND, Handler, Stop
 from sim.errors import NotSimulated, UserError
-from sim.hosted import isolation, signals, stdlib_patches, threads, uncaught, waiting
-from sim.hosted.conditions import Belief, Conditions
-from sim.hosted.files import Files, FileSystem
-from sim.hosted.network import Addresses, NetworkStack
-from sim.hosted.scheduler import Program, SteadyTimer, program
-from sim.hosted.stdlib_patches import WALL_OFFSET_NS, own, running
-from sim.hosted.writes import count_calls
 from sim.trace.records import GAVE_UP, ProcessWaiting
 from sim.workloads.application import Calls
 from sim.workloads.hosted_writes import NEVER_LED, Origin, WriteChecker
@@ -118,7 +119,7 @@ class HostedProcess:
             with running(self.program):
                 yield
         finally:
-            if stdlib_patches.current is not None:  # it has interrupted the turn of another program
+            if patches.current is not None:  # it has interrupted the turn of another program
                 previous.activate()
 
     # Lifecycle ----------------------------------------------------------------------------------
@@ -211,8 +212,8 @@ class HostedProcess:
             if files := self.program.state.get(Files):
                 with running(None):
                     files.release()
-        if stdlib_patches.refusals:
-            raise NotSimulated(stdlib_patches.refusals[0])
+        if patches.refusals:
+            raise NotSimulated(patches.refusals[0])
 
     # Leadership ---------------------------------------------------------------------------------
 
@@ -302,8 +303,8 @@ class HostedProcess:
         try:
             self._update_leadership()
         except UserError as error:  # the program must not get to catch it
-            stdlib_patches.abort(str(error))
-        return Origin(store, self.host.id, self._last_term, stdlib_patches.caller(), self._node.now)
+            patches.abort(str(error))
+        return Origin(store, self.host.id, self._last_term, patches.caller(), self._node.now)
 
     def _on_send(self, peer: str) -> Origin | None:
         if peer not in self._stores:
@@ -370,6 +371,6 @@ def install() -> None:
         create(finalizer, *args, **kwargs)
         own(_finalizers).append(finalizer)
 
-    stdlib_patches.patch(os, "_exit", lambda status: program().service.exit_at_once(status))
-    stdlib_patches.patch(weakref.finalize, "__init__", add_finalizer)
+    patches.patch(os, "_exit", lambda status: program().service.exit_at_once(status))
+    patches.patch(weakref.finalize, "__init__", add_finalizer)
     weakref.finalize._registered_with_atexit = True  # type: ignore[attr-defined]  # it has those of all processes

@@ -11,10 +11,10 @@ import sys
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from protocols.tcp import Connection
+from leadersim._hosted.describe import describe, is_complete, may_answer
+from protocols.common.tcp import Connection
 from sim.cluster.promises import tolerated_by
 from sim.faults.triggers import REQUEST_SENT, Request
-from sim.hosted.describe import describe, is_complete, may_answer
 from sim.run import build, execute, quiet_collector, run_data, topology_of
 from sim.trace.run_data import Run
 
@@ -87,13 +87,14 @@ def record_requests(scenario: Scenario, seed: int) -> tuple[Run, list[RecordedRe
 
 @quiet_collector()
 def _record_requests(scenario: Scenario, seed: int) -> tuple[Run, list[RecordedRequest]]:
-    from sim.hosted import stdlib_patches, waiting  # only the fork server may load them
+    from leadersim._hosted import waiting
+    from leadersim._hosted.stdlib import patches
 
     cluster = build(topology_of(scenario), seed, digest=False)
     sent = []
 
     def note(node: str, request: Request) -> None:
-        frames = [*stdlib_patches.frames_from(sys._getframe())]
+        frames = [*patches.frames_from(sys._getframe())]
         stack = tuple((frame.f_code.co_filename, frame.f_lineno) for frame in frames)
         tolerated = tuple(sorted(tolerated_by(cluster, (node,))))
         sent.append((request, (_role(cluster, node), waiting.place_in_client(frames), stack, tolerated)))

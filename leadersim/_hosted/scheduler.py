@@ -20,11 +20,11 @@ from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from greenlet import getcurrent, greenlet
 
+from leadersim._hosted.stdlib import patches
+from leadersim._hosted.stdlib.patches import UPTIME_NS, WALL_OFFSET_NS
 from protocols.api import SECOND
 from sim.engine.clock import NodeTimer
 from sim.errors import NotSimulated
-from sim.hosted import stdlib_patches
-from sim.hosted.stdlib_patches import UPTIME_NS, WALL_OFFSET_NS
 
 if TYPE_CHECKING:
     from sim.engine.node import Node, NodeHost
@@ -43,7 +43,7 @@ SLEEP_IN_THE_LOOP = "simulated time advances only while a program blocks, so sle
 
 def refuse_busy_waiting() -> NoReturn:
     """Refuse a loop that never blocks."""
-    stdlib_patches.refuse("busy waiting", SLEEP_IN_THE_LOOP)
+    patches.refuse("busy waiting", SLEEP_IN_THE_LOOP)
 
 
 class SteadyTimer(NodeTimer):
@@ -108,10 +108,10 @@ class Program:
         self.pid = 1000 * (incarnation + 1) + number
         self.wall_ns = host.wall
         self.now = host.now()  # on the node's clock; it does not change while the program runs
-        self.rng = stdlib_patches.Random(host.random.randrange(0, 1 << 62))
+        self.rng = patches.Random(host.random.randrange(0, 1 << 62))
         self.threads: dict[threading.Thread, None] = {}  # those that are alive
         self.main_thread: threading.Thread
-        self.state: dict[Any, Any] = {}  # see `stdlib_patches.own`
+        self.state: dict[Any, Any] = {}  # see `patches.own`
         self.clock_readings = self._read_ns = 0
         self.stack: Any  # its sockets
         self.service: Any  # the `HostedProcess` that adapts it to the simulation
@@ -180,7 +180,7 @@ class Program:
         """Call `first`, if given, then run threads until all of them are blocked."""
         if self.exited or self.suspended or self._node.paused:
             return
-        stdlib_patches.current, self.now, self._running = self, self.host.now(), True
+        patches.current, self.now, self._running = self, self.host.now(), True
         self.enter()
         try:
             self.stack.connections.poll()  # what has arrived during a pause
@@ -189,9 +189,9 @@ class Program:
             self._run()
             self.leave()
         finally:
-            stdlib_patches.current, self._running = None, False
-        if stdlib_patches.refusals:
-            raise NotSimulated(stdlib_patches.refusals[0])
+            patches.current, self._running = None, False
+        if patches.refusals:
+            raise NotSimulated(patches.refusals[0])
 
     def notify(self) -> None:
         """Wake the threads in `wait_until`, so that they check their conditions again."""
@@ -245,7 +245,7 @@ class Program:
 
     def _park_until(self, waiter: Waiter, deadline: int | None) -> bool:
         if not self.may_block or waiter.green_thread is self._hub:
-            stdlib_patches.refuse(
+            patches.refuse(
                 "blocking in the function passed to `leading`", "return state that the service already has"
             )
         if deadline is not None:
@@ -357,5 +357,5 @@ class Program:
 
 def program() -> Program:
     """Return the program whose turn it is."""
-    current_program: Program = stdlib_patches.current
+    current_program: Program = patches.current
     return current_program

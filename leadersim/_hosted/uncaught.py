@@ -15,11 +15,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from leadersim._hosted.isolation import Unavailable
+from leadersim._hosted.scheduler import program
+from leadersim._hosted.stdlib import patches
+from leadersim._hosted.stdlib.patches import own, patch
 from sim.errors import one_line
-from sim.hosted import stdlib_patches
-from sim.hosted.isolation import Unavailable
-from sim.hosted.scheduler import program
-from sim.hosted.stdlib_patches import own, patch
 from sim.trace.records import ProcessRaised
 
 MESSAGE_MAX = 500
@@ -38,18 +38,18 @@ def report(error: BaseException, frames: Any = None, caught: bool = False) -> No
             report(member, caught=caught)
         return
     if isinstance(error, Unavailable):
-        stdlib_patches.abort(str(error))
+        patches.abort(str(error))
     kind, node = type(error), program().host._node
     name = kind.__qualname__ if kind.__module__ == "builtins" else f"{kind.__module__}.{kind.__qualname__}"
     try:
         message = one_line(error)[:MESSAGE_MAX] if str(error) else ""
     except Exception:
         message = "<exception str() failed>"
-    with stdlib_patches.running(None):
+    with patches.running(None):
         shown = [
-            (stdlib_patches.short_path(frame.filename), frame.lineno or 0, frame.name, frame.line)
+            (patches.short_path(frame.filename), frame.lineno or 0, frame.name, frame.line)
             for frame in frames or traceback.extract_tb(error.__traceback__)
-            if not frame.filename.startswith((stdlib_patches.HERE, "<frozen importlib"))
+            if not frame.filename.startswith((patches.HOSTING_FOLDER, "<frozen importlib"))
         ]
         text = sys.intern("".join(traceback.format_list(shown)))
         place = "{}:{} in {}".format(*shown[-1]) if shown else "its start"
@@ -128,7 +128,7 @@ def _retrieving(real: Any) -> Any:
 def install() -> None:
     """Watch tasks, futures and the callbacks of event loops."""
     Task.__module__ = "asyncio.tasks"
-    stdlib_patches.replace_attribute(asyncio.tasks, "Task", Task)
+    patches.replace_attribute(asyncio.tasks, "Task", Task)
     patch(asyncio.BaseEventLoop, "call_exception_handler", _call_exception_handler)
     future = concurrent.futures.Future
     patch(future, "set_exception", _set_exception)

@@ -7,9 +7,9 @@ from itertools import takewhile
 from types import FrameType
 from typing import Any
 
-from sim.hosted import uncaught
-from sim.hosted.scheduler import Program
-from sim.hosted.stdlib_patches import frames_from, is_library, is_users, own, place_of
+from leadersim._hosted import uncaught
+from leadersim._hosted.scheduler import Program
+from leadersim._hosted.stdlib.patches import frames_from, is_library, is_users, own, place_of
 
 
 def places(program: Program) -> tuple[str, ...]:

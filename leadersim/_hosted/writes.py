@@ -20,8 +20,9 @@ from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, NoReturn
 from weakref import WeakKeyDictionary
 
-from sim.hosted import isolation, stdlib_patches
-from sim.hosted.scheduler import Program, program
+from leadersim._hosted import isolation
+from leadersim._hosted.scheduler import Program, program
+from leadersim._hosted.stdlib import patches
 from sim.workloads.hosted_writes import WriteChecker
 
 SEARCH_DEPTH = 8
@@ -60,7 +61,7 @@ def _exists(module: str) -> bool:
 
 
 def _reject(message: str) -> NoReturn:
-    stdlib_patches.abort(f"writes: {message}")
+    patches.abort(f"writes: {message}")
 
 
 def _instrument(path: str, module: ModuleType) -> None:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from analysis.answers.lanes.animation import countdowns, merged, terms
-from analysis.answers.lanes.messages import messages
 from analysis.measures.state_history import started
+from analysis.render.lanes.animation import countdowns, merged, terms
+from analysis.render.lanes.messages import messages
 from analysis.result import Result
 
 

@@ -1,4 +1,4 @@
-/* built by `make page` from sources with a hash of b9e4ae2a5985f207bd66049a0062b2127886ae05d1d5bb95149950b7f999d02c
+/* built by `make page` from sources with a hash of d3ddb778c0e395052a8ba7a3f710f15a20f055b45019a235cc254f893eed05c4
   With Preact:
   The MIT License (MIT)
   

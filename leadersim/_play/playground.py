@@ -19,16 +19,16 @@ from urllib.parse import parse_qs, urldefrag
 
 import yaml
 
-from analysis.answers import Answer, Table
-from analysis.answers.lanes import drawing
-from analysis.answers.lanes.animation import animation, window
 from analysis.formatting import format_duration, format_value
+from analysis.render import Answer, Table
+from analysis.render.lanes import drawing
+from analysis.render.lanes.animation import animation, window
 from analysis.result import Result
 from analysis.summary.summary import Summary
-from leadersim._loading import load
 from leadersim._play.close_up import close_up
 from leadersim._play.course import Lesson, lessons, menu
-from leadersim._runner.single import run
+from leadersim._run.loading import load
+from leadersim._run.single import run
 from protocols import registry
 from protocols.api import MS, SECOND
 from sim.cluster.topology import Topology
@@ -36,9 +36,9 @@ from sim.errors import BusyLoop, ScenarioError, UserError
 from sim.faults import FAULTS
 from sim.scenario import Fault, Scenario
 from sim.scenario.loading import library
-from sim.schema.quantities import written_duration
-from sim.schema.times import is_time_of_day, written_time_of_day
-from sim.schema.trust import Trusted
+from sim.syntax.quantities import written_duration
+from sim.syntax.times import is_time_of_day, written_time_of_day
+from sim.syntax.trust import Trusted
 from sim.trace.node_names import NodeNames
 
 Setup = Mapping[str, Any]

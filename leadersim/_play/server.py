@@ -18,7 +18,7 @@ from threading import Lock
 from typing import Any
 
 from leadersim._play.playground import CALLS, Playground, reply
-from leadersim._sweeps.pools import LocalPool, cores
+from leadersim._sweep.pools import LocalPool, cores
 from sim.errors import UserError
 
 FILES = {"/": "text/html", "/play.js": "text/javascript", "/play.css": "text/css"}

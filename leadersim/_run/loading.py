@@ -10,18 +10,18 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from analysis.answers import Finding
 from analysis.measures.metrics import METRICS
+from analysis.render import Finding
 from leadersim._arguments import Overrides, Source, checked, settings
-from leadersim._replay_command import shortest
-from leadersim._rules import finding_of, rules_broken_by
+from leadersim._run.replay_command import shortest
+from leadersim._run.rules import finding_of, rules_broken_by
 from leadersim.config import Scenario
 from protocols.api import Remark
 from sim.errors import Problem, ScenarioError
 from sim.scenario import model
 from sim.scenario.loading import build, find, read_document
-from sim.schema import yaml_document
-from sim.schema.trust import Trust, Trusted
+from sim.syntax import yaml_document
+from sim.syntax.trust import Trust, Trusted
 
 
 @checked

@@ -27,7 +27,7 @@ def flags(protocol: str | None, overrides: Iterable[str], trust: bool = False) -
 def origin(scenario: Scenario) -> tuple[str, tuple[str, ...]]:
     """Return the source and the flags that give this scenario. Without a file, the flags have all of it."""
     from sim.scenario.loading import BLANK  # late, so that the pytest plugin does not load the engine
-    from sim.schema.yaml_document import inline
+    from sim.syntax.yaml_document import inline
 
     if (file := scenario._file) is not None:
         return shortest(file.path), flags(file.protocol, file.overrides, scenario.needs_trust)

@@ -6,14 +6,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import fields
 from typing import Any
 
-from analysis.answers import Finding
-from analysis.answers.catalogue import catalogue
 from analysis.formatting import listed
+from analysis.render import Finding
+from analysis.render.catalogue import catalogue
 from protocols.api import SECOND, BrokenRule
 from sim.errors import UserError
 from sim.run import topology_of
 from sim.scenario import Scenario
-from sim.schema.quantities import flow_text, written_parameter
+from sim.syntax.quantities import flow_text, written_parameter
 
 
 def rules_broken_by(scenario: Scenario) -> list[BrokenRule]:

@@ -7,12 +7,12 @@ from functools import partial
 from itertools import zip_longest
 from typing import Any
 
-from analysis import linearizability
+from analysis.measures import linearizability
 from analysis.result import Result
-from leadersim import _replay_command as replay_command
 from leadersim._arguments import Overrides, Source, checked
-from leadersim._loading import load, notices_of
-from leadersim._runner.notebook_progress import progress
+from leadersim._run import replay_command
+from leadersim._run.loading import load, notices_of
+from leadersim._run.notebook_progress import progress
 from sim import run as simulation
 from sim.engine.recorder import Level
 from sim.scenario import Scenario

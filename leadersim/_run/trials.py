@@ -8,13 +8,13 @@ from statistics import median
 from typing import Any
 
 from analysis.measures.metrics import Metrics
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import timeout_fields
 from sim.cluster.topology import Topology
 from sim.errors import ScenarioError
 from sim.run import simulate
 from sim.scenario import Scenario
-from sim.schema.quantities import written_duration
+from sim.syntax.quantities import written_duration
 
 TRIALS = 10
 DEPOSED_MIN = 4

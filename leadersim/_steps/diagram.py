@@ -10,10 +10,10 @@ from functools import partial
 from itertools import groupby
 from typing import Any
 
-from analysis.answers import Code
 from analysis.formatting import format_duration
+from analysis.render import Code
 from protocols.api import MS, Entry, NodeId, Reply, Request, label_of
-from protocols.tcp import Reset
+from protocols.common.tcp import Reset
 from sim.invariants.base import KINDS
 from sim.steps.execution import Execution, Sent, Step
 

@@ -12,10 +12,10 @@ import sys
 from collections.abc import Iterator
 from types import ModuleType
 
-from protocols import tcp
 from protocols.api import NodeId
-from sim.schema.base import nearest
+from protocols.common import tcp
 from sim.steps.execution import Execution, Step
+from sim.syntax.base import nearest
 
 
 class KnownNames:

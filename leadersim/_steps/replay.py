@@ -9,7 +9,8 @@ from pathlib import Path
 from traceback import walk_stack
 from typing import Any
 
-from analysis.answers import (
+from analysis.formatting import counted, listed
+from analysis.render import (
     LABELS,
     Answer,
     Block,
@@ -21,20 +22,20 @@ from analysis.answers import (
     Section,
     Step,
 )
-from analysis.formatting import counted, listed
 from leadersim._arguments import Overrides, checked, settings
 from leadersim._steps.diagram import Diagram
 from leadersim._steps.names import KnownNames
 from leadersim._steps.verdict import judged
-from protocols import api, tcp
+from protocols import api
+from protocols.common import tcp
 from sim.errors import is_our_module, place
-from sim.file_kinds import FileKind
 from sim.scenario.loading import read_document, validated
-from sim.schema import yaml_document
-from sim.schema.base import Context
-from sim.schema.trust import Trust, Trusted
 from sim.steps import execution as engine
 from sim.steps.file import StepFile
+from sim.syntax import yaml_document
+from sim.syntax.base import Context
+from sim.syntax.trust import Trust, Trusted
+from sim.untrusted.file_kinds import FileKind
 
 
 @dataclass(frozen=True, repr=False, eq=False)

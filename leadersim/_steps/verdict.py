@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from analysis import linearizability
+from analysis.measures import linearizability
 from leadersim._cases.oracle import CaseFinding
 from sim.engine.kernel import Livelock
 from sim.engine.watchdog import EndlessLoop, watched

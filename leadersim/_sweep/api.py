@@ -8,8 +8,8 @@ from typing import Any
 
 from analysis.sweep import Sweep
 from leadersim._arguments import Overrides, Protocols, Seeds, Source, checked
-from leadersim._runner.notebook_progress import progress
-from leadersim._sweeps.planning import SweepPlan, plan, run_sweep
+from leadersim._run.notebook_progress import progress
+from leadersim._sweep.planning import SweepPlan, plan, run_sweep
 from sim.errors import UserError
 
 

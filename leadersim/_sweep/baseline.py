@@ -23,7 +23,10 @@ from math import inf, isfinite
 from pathlib import Path
 from typing import Any, Literal
 
-from analysis.answers import (
+from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
+from analysis.formatting import format_percent
+from analysis.measures.metrics import METRICS, format_metric
+from analysis.render import (
     LABELS,
     Answer,
     Column,
@@ -35,19 +38,16 @@ from analysis.answers import (
     Table,
     by_severity,
 )
-from analysis.answers.finding import MODEL_LIMIT
-from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
-from analysis.formatting import format_percent
-from analysis.measures.metrics import METRICS, format_metric
+from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.findings import UNTESTED
 from analysis.summary.summary import Summary
 from analysis.verdict import ACCEPTED, decide
-from leadersim._replay_command import origin
-from leadersim._sweeps.grid import Configuration
-from leadersim._sweeps.user_code import UserCode, file_digest
-from leadersim._sweeps.worker import CODE
+from leadersim._run.replay_command import origin
+from leadersim._sweep.grid import Configuration
+from leadersim._sweep.user_code import UserCode, file_digest
+from leadersim._sweep.worker import CODE
 from sim.errors import UserError
-from sim.files import read_file, write_text
+from sim.untrusted.files import read_file, write_text
 
 FORMAT = "leadersim-baseline"
 VERSION = 9

@@ -13,9 +13,9 @@ from dataclasses import replace
 from heapq import heappop, heappush
 
 from analysis.sweep_files import Span
-from leadersim._sweeps.pools import PATIENCE_S, Pool
-from leadersim._sweeps.store import crashed
-from leadersim._sweeps.worker import ChunkResult, Work, run_chunk
+from leadersim._sweep.pools import PATIENCE_S, Pool
+from leadersim._sweep.store import crashed
+from leadersim._sweep.worker import ChunkResult, Work, run_chunk
 from leadersim.errors import SweepLost
 from sim.errors import UserError, one_line
 

@@ -11,18 +11,18 @@ from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.answers import Finding
 from analysis.grouping import group_by
+from analysis.render import Finding
 from analysis.summary.summary import Candidate, Summary
 from analysis.summary.varied import NUMBER_MAX, Number, cells
-from leadersim import _replay_command as replay
 from leadersim._arguments import Choice, Source, parsed
+from leadersim._run import replay_command as replay
 from protocols.api import SECOND
 from sim.errors import Problem, ScenarioError, UserError
-from sim.files import read_file
-from sim.schema import quantities
-from sim.schema.trust import Trusted
-from sim.schema.yaml_document import SIZE_MAX, decode
+from sim.syntax import quantities
+from sim.syntax.trust import Trusted
+from sim.syntax.yaml_document import SIZE_MAX, decode
+from sim.untrusted.files import read_file
 
 if TYPE_CHECKING:
     from leadersim.config import Scenario
@@ -144,7 +144,7 @@ def configurations(
         ScenarioError: With the mistakes of all configurations.
         UserError: The cross product is empty, or two configurations would have the same name.
     """
-    from leadersim._loading import notices_of
+    from leadersim._run.loading import notices_of
 
     grid: list[Configuration] = []
     problems: dict[Problem, dict[str, None]] = {}  # each with the protocols that have it
@@ -184,7 +184,7 @@ def load_or_skip(
     Raises:
         ScenarioError: The scenario is invalid with its own protocol too, or `skipped` is None.
     """
-    from leadersim._loading import load
+    from leadersim._run.loading import load
 
     try:
         return load(source, overrides, protocol, trusted=trusted)

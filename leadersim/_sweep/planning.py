@@ -10,9 +10,9 @@ from heapq import merge
 from pathlib import Path
 from typing import Any
 
-from analysis.answers import Finding
+from analysis.compare.comparison import Comparison, Purpose
 from analysis.measures.columns import Rows
-from analysis.summary.comparison import Comparison, Purpose
+from analysis.render import Finding
 from analysis.summary.summary import SUMMARY_METRICS, Summary
 from analysis.sweep import Sweep
 from analysis.sweep_files import Span
@@ -28,22 +28,22 @@ from leadersim._arguments import (
     sources,
     varied,
 )
-from leadersim._runner.drawing import draw
-from leadersim._runner.single import run
-from leadersim._sweeps.dispatch import TARGET_S, Dispatch, Finished
-from leadersim._sweeps.grid import Configuration, configurations, each_of
-from leadersim._sweeps.pools import pool_for
-from leadersim._sweeps.store import SweepStore, gaps
-from leadersim._sweeps.tuning import as_candidate, fault_to_add
-from leadersim._sweeps.user_code import UserCode, file_digest
-from leadersim._sweeps.worker import ALL_METRICS, CODE, ChunkResult, Work, rows_of_seed, run_chunk
+from leadersim._run.drawing import draw
+from leadersim._run.single import run
+from leadersim._sweep.dispatch import TARGET_S, Dispatch, Finished
+from leadersim._sweep.grid import Configuration, configurations, each_of
+from leadersim._sweep.pools import pool_for
+from leadersim._sweep.store import SweepStore, gaps
+from leadersim._sweep.tuning import as_candidate, fault_to_add
+from leadersim._sweep.user_code import UserCode, file_digest
+from leadersim._sweep.worker import ALL_METRICS, CODE, ChunkResult, Work, rows_of_seed, run_chunk
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.scenario import Scenario
 from sim.scenario.loading import read_document
-from sim.schema.quantities import written_duration
-from sim.schema.times import written_time_of_day
-from sim.schema.trust import Trust, Trusted
+from sim.syntax.quantities import written_duration
+from sim.syntax.times import written_time_of_day
+from sim.syntax.trust import Trust, Trusted
 from sim.trace.expectation import default_runs, split_percentile
 
 Summaries = dict[tuple[str, ...], Summary]

@@ -34,12 +34,12 @@ from threading import Lock, Thread, local
 from types import ModuleType
 from typing import Any, Self, TypeVar
 
-from leadersim._sweeps.user_code import Bundle, UserCode
-from leadersim._sweeps.worker import CODE, code_version
+from leadersim._sweep.user_code import Bundle, UserCode
+from leadersim._sweep.worker import CODE, code_version
 from leadersim.errors import SweepLost
 from sim.engine import run_limits
 from sim.errors import UserError, install_command, one_line
-from sim.files import read_file
+from sim.untrusted.files import read_file
 
 A = TypeVar("A")
 B = TypeVar("B")

@@ -25,9 +25,9 @@ from analysis.measures.columns import OUTCOME, Row, Rows
 from analysis.measures.metrics import METRICS
 from analysis.sweep import STORED
 from analysis.sweep_files import Span
-from leadersim._sweeps.grid import Configuration
+from leadersim._sweep.grid import Configuration
 from sim.errors import TraceError, UserError
-from sim.files import delete, entries, lock, write_atomically, write_text
+from sim.untrusted.files import delete, entries, lock, write_atomically, write_text
 
 if TYPE_CHECKING:
     import pyarrow as pa

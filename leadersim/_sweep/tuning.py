@@ -7,23 +7,23 @@ from dataclasses import replace
 from statistics import fmean
 from typing import Any
 
-from analysis.answers import Finding
+from analysis.compare.comparison import Comparison, tuning_of
 from analysis.formatting import format_duration
-from analysis.summary.comparison import Comparison, tuning_of
+from analysis.render import Finding
 from analysis.summary.summary import Candidate, Summary
-from leadersim import _replay_command as replay
 from leadersim._arguments import Source, labelled
-from leadersim._loading import load
-from leadersim._runner.trials import DEPOSED_MIN, TRIALS, deposing_ns, leaders_deposed, timeout_ns
-from leadersim._sweeps.grid import Configuration, settings
+from leadersim._run import replay_command as replay
+from leadersim._run.loading import load
+from leadersim._run.trials import DEPOSED_MIN, TRIALS, deposing_ns, leaders_deposed, timeout_ns
+from leadersim._sweep.grid import Configuration, settings
 from protocols.api import SECOND, fields_of_kind, timeout_fields
-from protocols.validation import rounded_up
+from protocols.common.validation import rounded_up
 from sim.cluster.topology import Topology
 from sim.errors import UserError
 from sim.scenario import Scenario
-from sim.schema.quantities import written_duration
-from sim.schema.times import time_in
-from sim.schema.trust import Trusted
+from sim.syntax.quantities import written_duration
+from sim.syntax.times import time_in
+from sim.syntax.trust import Trusted
 
 
 def as_candidate(

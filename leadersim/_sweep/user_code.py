@@ -22,8 +22,8 @@ from typing import Any
 
 from protocols import registry
 from sim.errors import OURS, UserError, one_line
-from sim.files import open_file
-from sim.schema.trust import modules
+from sim.syntax.trust import modules
+from sim.untrusted.files import open_file
 
 DATA_BYTES_MAX = 1_000_000
 """Data files in the directory of a package are sent with it, up to this size each."""

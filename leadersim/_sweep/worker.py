@@ -23,9 +23,9 @@ from analysis.summary import runs
 from analysis.summary.rows import rows_of
 from analysis.sweep import STORED
 from analysis.verdict import judge
-from leadersim._runner.single import simulate
-from leadersim._runner.user_traceback import user_traceback
-from leadersim._sweeps.store import crashed
+from leadersim._run.single import simulate
+from leadersim._run.user_traceback import user_traceback
+from leadersim._sweep.store import crashed
 from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError
 from sim.scenario import Scenario
 

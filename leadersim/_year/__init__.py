@@ -8,6 +8,6 @@ and holds the estimates, from which `findings` and `table` make the answer.
 
 from __future__ import annotations
 
-from leadersim._annual.results import Year, year
+from leadersim._year.results import Year, year
 
 __all__ = ["Year", "year"]

@@ -14,8 +14,8 @@ import numpy as np
 
 from analysis.confidence import unskewed
 from analysis.grouping import group_by
-from leadersim._annual.arrivals import Floats
-from leadersim._annual.strata import Kind
+from leadersim._year.arrivals import Floats
+from leadersim._year.strata import Kind
 from sim.rng.streams import BLOCK, Seed, first_words
 
 Z95 = 1.959964

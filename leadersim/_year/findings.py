@@ -6,11 +6,11 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from analysis.answers import Finding
 from analysis.measures.columns import Row
+from analysis.render import Finding
 from analysis.verdict import decide
-from leadersim._annual.arrivals import SEVERAL, Cause
-from leadersim._annual.estimator import StratumSample, Yearly
+from leadersim._year.arrivals import SEVERAL, Cause
+from leadersim._year.estimator import StratumSample, Yearly
 
 _HARMS = ("stale_writes", "lost_writes", "split_brain_incidents", "outages")
 """The figures for which a year gives an upper bound if they were never seen."""

@@ -11,25 +11,25 @@ from itertools import accumulate, pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.answers import LABELS, Answer, Conclusion, Displayed, Finding, Paragraph, Step, by_severity
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import counted, format_frequency, listed
 from analysis.measures.columns import AT_LEAST, Row
+from analysis.render import LABELS, Answer, Conclusion, Displayed, Finding, Paragraph, Step, by_severity
 from analysis.sweep_files import Span
 from analysis.verdict import ACCEPTED
-from leadersim._annual.estimator import StratumSample, Yearly, needed, prediction_interval, yearly
-from leadersim._annual.findings import of_estimates, of_incidents, of_missed_faults, verdict
-from leadersim._annual.runner import IncidentRunner
-from leadersim._annual.strata import Incidents, measure, metric_of
-from leadersim._annual.table import table
 from leadersim._arguments import Overrides, Source, checked
-from leadersim._loading import load, notices_of
-from leadersim._replay_command import origin, quoted
-from leadersim._runner.notebook_progress import progress
+from leadersim._run.loading import load, notices_of
+from leadersim._run.notebook_progress import progress
+from leadersim._run.replay_command import origin, quoted
+from leadersim._year.estimator import StratumSample, Yearly, needed, prediction_interval, yearly
+from leadersim._year.findings import of_estimates, of_incidents, of_missed_faults, verdict
+from leadersim._year.runner import IncidentRunner
+from leadersim._year.strata import Incidents, measure, metric_of
+from leadersim._year.table import table
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.run import topology_of
-from sim.schema.trust import Trusted
+from sim.syntax.trust import Trusted
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -19,18 +19,18 @@ from heapq import merge
 from pathlib import Path
 from typing import Any
 
-from analysis.answers import Finding
 from analysis.measures.columns import Row
+from analysis.render import Finding
 from analysis.sweep_files import Span
-from leadersim._annual.strata import Incidents, measure
-from leadersim._sweeps.dispatch import Dispatch
-from leadersim._sweeps.pools import Pool, pool_for
-from leadersim._sweeps.store import LOCK, check_resumable, gaps
-from leadersim._sweeps.user_code import UserCode
-from leadersim._sweeps.worker import CODE, ChunkResult, Work
+from leadersim._sweep.dispatch import Dispatch
+from leadersim._sweep.pools import Pool, pool_for
+from leadersim._sweep.store import LOCK, check_resumable, gaps
+from leadersim._sweep.user_code import UserCode
+from leadersim._sweep.worker import CODE, ChunkResult, Work
+from leadersim._year.strata import Incidents, measure
 from sim.errors import UserError, one_line
-from sim.files import entries, lock, open_file, write_text
 from sim.scenario import Scenario
+from sim.untrusted.files import entries, lock, open_file, write_text
 
 
 class IncidentRunner:

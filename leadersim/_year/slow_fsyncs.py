@@ -11,15 +11,15 @@ import logging
 from collections.abc import Callable
 from typing import Any
 
-from leadersim._annual.arrivals import YEAR_S
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
+from leadersim._year.arrivals import YEAR_S
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.rng.distributions import Histogram
 from sim.run import simulate, topology_of
 from sim.scenario import Scenario
-from sim.schema import histograms
-from sim.schema.quantities import written_duration
+from sim.syntax import histograms
+from sim.syntax.quantities import written_duration
 from sim.trace.records import Synced
 
 DESCRIPTION = "slow fsync"

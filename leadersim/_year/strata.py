@@ -10,25 +10,25 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from analysis.answers import Severity
 from analysis.findings import ANOMALY_CODES
 from analysis.measures.columns import AT_LEAST, Row, Rows
 from analysis.measures.metrics import HEADLINE_ANOMALIES, METRICS, Metrics, anomaly_metric
+from analysis.render import Severity
 from analysis.summary.findings import UNTESTED
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
 from analysis.verdict import judge
-from leadersim._annual.arrivals import QUIET, SEVERAL, YEAR_S, Arrivals, Band, Strike, causes_of
-from leadersim._annual.slow_fsyncs import with_slow_fsyncs
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
+from leadersim._year.arrivals import QUIET, SEVERAL, YEAR_S, Arrivals, Band, Strike, causes_of
+from leadersim._year.slow_fsyncs import with_slow_fsyncs
 from protocols.api import MS, SECOND
 from sim.errors import UserError
 from sim.rng.distributions import Histogram
 from sim.rng.streams import Seed
 from sim.run import simulate, topology_of
 from sim.scenario import Scenario
-from sim.schema.quantities import written_duration
+from sim.syntax.quantities import written_duration
 from sim.trace.records import AnomalyDetected, AnomalyTotal
 
 RECOVERY_NS = 60 * SECOND

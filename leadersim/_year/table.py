@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from analysis.answers import Block, Column, Paragraph, Table
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import format_estimate, format_percent
 from analysis.measures.metrics import HEADLINE_ANOMALIES
+from analysis.render import Block, Column, Paragraph, Table
 from analysis.summary.runs import anomaly_title
-from leadersim._annual.arrivals import YEAR_S
-from leadersim._annual.estimator import Yearly
-from leadersim._annual.strata import AFTER_ANOMALIES, metric_of
+from leadersim._year.arrivals import YEAR_S
+from leadersim._year.estimator import Yearly
+from leadersim._year.strata import AFTER_ANOMALIES, metric_of
 
 _DURATIONS = ("downtime", "split_brain_time")
 _OTHER_LABELS = {

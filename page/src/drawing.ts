@@ -1,4 +1,4 @@
-// The data that Python computes for a run (`drawing` in analysis/answers/lanes). Times are in µs.
+// The data that Python computes for a run (`drawing` in analysis/render/lanes). Times are in µs.
 // A lane is an index in `nodes`. A leadership (a node and its term) is an index in `leaderships`, or -1 for none.
 
 export type Role = 'leads' | 'follows' | 'campaigns' | 'serves' | 'none';
@@ -20,7 +20,7 @@ export type Write = [resource: string, node: string, at: number, term: number, i
 /** The contents of an excerpt (leadersim/_play/close_up.py). Static pages have only the messages. */
 export interface CloseUp { from?: number; messages: Message[]; terms?: Change[]; timers?: Countdown[] }
 
-/** What the view of the cluster shows between two times (analysis/answers/lanes/animation.py). */
+/** What the view of the cluster shows between two times (analysis/render/lanes/animation.py). */
 export interface Animation {
   from: number; to: number;
   /** All nodes, with the stores and the clients. */

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from protocols.api import Group, Host, NodeId, Process, Role, message, record
-from protocols.image import Image
+from protocols.common.image import Image
 
 
 @record

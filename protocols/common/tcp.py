@@ -9,7 +9,8 @@ The only congestion control is that new data waits after a timeout. Unlike TCP, 
 window, no fast retransmission and no delayed acknowledgements, and accepts a connection at its first packet.
 TLS and HTTP/2 handshakes cost no round trips.
 
-Sources: RFC 9293 and RFC 6298; Linux, `net/ipv4/tcp_timer.c` and `tcp_close`; recordings in `tools/sockets`.
+Sources: RFC 9293 and RFC 6298; Linux, `net/ipv4/tcp_timer.c` and `tcp_close`; recordings in
+`validation/sockets`.
 """
 
 from __future__ import annotations

@@ -14,6 +14,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from protocols.api import MS, SECOND, Host, NodeId
+from protocols.common.script import Sleep
+from protocols.common.tcp import Connection, Connections
 from protocols.etcd.messages import (
     NO_LEASE,
     KeepAlive,
@@ -32,8 +34,6 @@ from protocols.etcd.messages import (
     only_reads,
 )
 from protocols.etcd.parameters import RENEWALS, RETRY_WAIT, EtcdParameters
-from protocols.script import Sleep
-from protocols.tcp import Connection, Connections
 
 BACKOFF_BASE = SECOND  # gRPC, doc/connection-backoff.md
 BACKOFF_FACTOR = 1.6

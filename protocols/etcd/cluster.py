@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from protocols.api import MS, SECOND, BrokenRule, Environment, Preset, Setting, parameter
+from protocols.common.validation import rounded_up, seconds
 from protocols.etcd.streams import LINK_HEARTBEAT, READ_TIMEOUT, StreamingRaft
 from protocols.raft import product_spec
 from protocols.raft.parameters import ROUND_TRIPS_MIN, RaftParameters, check_features, inherited
-from protocols.validation import rounded_up, seconds
 
 HEARTBEATS_MIN = 5
 """The fewest heartbeat intervals in an election timeout."""

@@ -14,6 +14,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from protocols.api import MS, Group, Handler, Host, NodeId, Stop
+from protocols.common.script import Sleep
 from protocols.etcd.client import Changed, Deleted, Do, EtcdClient, EtcdScriptRunner, Script, Session
 from protocols.etcd.messages import (
     Compare,
@@ -28,7 +29,6 @@ from protocols.etcd.messages import (
     Txn,
 )
 from protocols.etcd.parameters import EtcdParameters
-from protocols.script import Sleep
 
 PREFIX = "/election"
 

@@ -1,7 +1,7 @@
 """The API of etcd: its requests and responses, and the messages that carry them.
 
 Names are those of etcd's API. All messages but `Renew` and its reply travel on a connection
-(`protocols.tcp`), which neither loses nor reorders them.
+(`protocols.common.tcp`), which neither loses nor reorders them.
 Source: etcd API reference v3 (KV, Lease, Watch); `api/etcdserverpb/rpc.proto`, `api/mvccpb/kv.proto`;
 `server/lease/leasehttp` for renewals between members.
 """

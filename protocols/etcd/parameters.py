@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
 from protocols.api import MS, SECOND, Assumptions, Preset, Remark, Setting, parameter
+from protocols.common.validation import seconds
 from protocols.etcd.cluster import (
     ETCD_3_4,
     ETCD_3_5,
@@ -30,7 +31,6 @@ from protocols.raft.parameters import (
     service_conditions,
     timeouts,
 )
-from protocols.validation import seconds
 
 RETRY_WAIT = 500 * MS
 """The shortest interval between keep-alives, and the delay before a session opens a new stream."""

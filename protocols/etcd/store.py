@@ -13,8 +13,9 @@ from dataclasses import dataclass
 from operator import attrgetter, eq, gt, lt, ne
 from typing import Any
 
-from protocols import client_sessions
 from protocols.api import MS, Host, record
+from protocols.common import client_sessions
+from protocols.common.tcp import Connection
 from protocols.etcd.leases import Lease, Lessor
 from protocols.etcd.messages import (
     NO_LEASE,
@@ -42,7 +43,6 @@ from protocols.etcd.messages import (
     WatchEvent,
     WatchResponse,
 )
-from protocols.tcp import Connection
 
 # Keys --------------------------------------------------------------------------------------------
 

@@ -13,11 +13,11 @@ from functools import partial
 from typing import Any
 
 from protocols.api import MS, SECOND, Group, Host, NodeId, message
+from protocols.common.tcp import Connection, Connections
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import RaftParameters, timeouts
 from protocols.raft.server import Raft
 from protocols.raft.transport import sending_through
-from protocols.tcp import Connection, Connections
 
 READ_TIMEOUT = 5 * SECOND
 """The silence after which a reader dials again (`ConnReadTimeout`)."""

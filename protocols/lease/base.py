@@ -27,9 +27,9 @@ from protocols.api import (
     Stop,
     parameter,
 )
-from protocols.image import Image
-from protocols.script import Call, Script, ScriptRunner, Sleep
-from protocols.validation import rounded_up, seconds
+from protocols.common.image import Image
+from protocols.common.script import Call, Script, ScriptRunner, Sleep
+from protocols.common.validation import rounded_up, seconds
 
 PPM = 1_000_000
 NEVER = 1 << 63

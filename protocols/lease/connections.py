@@ -1,7 +1,7 @@
 """Requests and replies over TCP, for the lease protocols whose real clients use it.
 
 A lost packet therefore delays a request instead of losing it. A client keeps one connection to each server,
-and opens it when it first needs it. `protocols/tcp.py` does the retransmission.
+and opens it when it first needs it. `protocols/common/tcp.py` does the retransmission.
 """
 
 from __future__ import annotations
@@ -10,9 +10,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from protocols.api import Handler, Host, NodeId
+from protocols.common.script import Script, Sleep
+from protocols.common.tcp import Connection, Connections
 from protocols.lease.base import Contender
-from protocols.script import Script, Sleep
-from protocols.tcp import Connection, Connections
 
 
 class TcpServer:

@@ -29,6 +29,9 @@ from protocols.api import (
     message,
     parameter,
 )
+from protocols.common.script import Script, ScriptRunner, Sleep
+from protocols.common.tcp import Connection, Connections, Timeouts
+from protocols.common.validation import seconds
 from protocols.lease.base import Contender, RequestId, contender_role, release_on_stop_parameter
 from protocols.lease.consul_rpc import Failed, Pool, Respond
 from protocols.raft import server_role
@@ -37,9 +40,6 @@ from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import RaftParameters, inherited, service_conditions
 from protocols.raft.server import Raft
 from protocols.raft.service import Member, Proposal, Service
-from protocols.script import Script, ScriptRunner, Sleep
-from protocols.tcp import Connection, Connections, Timeouts
-from protocols.validation import seconds
 
 TTL_MULTIPLIER = 2  # structs.SessionTTLMultiplier
 TTL_MIN, TTL_MAX = 10 * SECOND, 24 * 3600 * SECOND  # the default session_ttl_min, and structs.SessionTTLMax

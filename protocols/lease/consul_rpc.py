@@ -11,8 +11,8 @@ from heapq import heappop, heappush
 from typing import Any
 
 from protocols.api import SECOND, Host, NodeId, message
+from protocols.common.tcp import Connection, Connections
 from protocols.lease.base import RequestId
-from protocols.tcp import Connection, Connections
 
 DIAL_TIMEOUT = 10 * SECOND  # pool.DefaultDialTimeout
 KEEP_ALIVE_INTERVAL = 30 * SECOND  # yamux: KeepAliveInterval

@@ -26,7 +26,9 @@ from protocols.api import (
     parameter,
     record,
 )
-from protocols.image import Image
+from protocols.common.image import Image
+from protocols.common.script import Script, Sleep
+from protocols.common.validation import check_choices
 from protocols.lease.base import (
     VALIDITY,
     RequestId,
@@ -45,8 +47,6 @@ from protocols.lease.base import (
 )
 from protocols.lease.connections import TcpContender, TcpServer
 from protocols.quorum_rules import ClusterView, ElectionBlocked, IndependentServers, QuorumRules
-from protocols.script import Script, Sleep
-from protocols.validation import check_choices
 
 NEED_EVERY_COMMIT = ("exclusive_leadership", "election_safety", "token_order", "monotone_term", "convergence")
 """The guarantees that end when an asynchronous standby is promoted, because it may have an old term."""

@@ -30,7 +30,9 @@ from protocols.api import (
     parameter,
     record,
 )
-from protocols.image import Image
+from protocols.common.image import Image
+from protocols.common.script import Script, Sleep
+from protocols.common.validation import check_choices, seconds
 from protocols.lease.base import (
     CLOCKS,
     NEVER,
@@ -42,8 +44,6 @@ from protocols.lease.base import (
     unsafe_parameter,
 )
 from protocols.lease.connections import TcpContender, TcpServer
-from protocols.script import Script, Sleep
-from protocols.validation import check_choices, seconds
 
 JITTER_FACTOR = 1.2
 """leaderelection.go: JitterFactor."""

@@ -22,7 +22,9 @@ from protocols.api import (
     parameter,
     record,
 )
-from protocols.image import Image
+from protocols.common.image import Image
+from protocols.common.script import Script, Sleep
+from protocols.common.validation import check_choices, seconds
 from protocols.lease.base import (
     CLOCKS,
     VALIDITY,
@@ -43,8 +45,6 @@ from protocols.lease.base import (
     unsafe_parameter,
 )
 from protocols.lease.connections import TcpContender, TcpServer
-from protocols.script import Script, Sleep
-from protocols.validation import check_choices, seconds
 
 
 @dataclass(frozen=True, slots=True)

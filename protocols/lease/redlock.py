@@ -27,7 +27,9 @@ from protocols.api import (
     parameter,
     record,
 )
-from protocols.image import Image
+from protocols.common.image import Image
+from protocols.common.script import Script, Sleep
+from protocols.common.validation import check_choices, seconds
 from protocols.lease.base import (
     CLOCKS,
     NEVER,
@@ -43,8 +45,6 @@ from protocols.lease.base import (
 )
 from protocols.lease.connections import TcpContender, TcpServer
 from protocols.quorum_rules import IndependentServers
-from protocols.script import Script, Sleep
-from protocols.validation import check_choices, seconds
 
 PRECISION = 2 * MS
 """Added to the drift: 1 ms for Redis' expiry precision and 1 ms for short leases (redlock-rb, redlock.rb)."""

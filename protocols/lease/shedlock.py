@@ -32,7 +32,9 @@ from protocols.api import (
     parameter,
     record,
 )
-from protocols.image import Image
+from protocols.common.image import Image
+from protocols.common.script import Script, Sleep
+from protocols.common.validation import check_choices, seconds
 from protocols.lease.base import (
     RequestId,
     contender_role,
@@ -41,8 +43,6 @@ from protocols.lease.base import (
     server_role,
 )
 from protocols.lease.connections import TcpContender, TcpServer
-from protocols.script import Script, Sleep
-from protocols.validation import check_choices, seconds
 
 SCHEDULE_START = 1_700_000_000 * SECOND
 """A wall-clock time at which a run is due. It is the time at which simulations start."""

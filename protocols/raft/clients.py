@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import NodeId, Reply, Request
-from protocols.client_sessions import NEW, STALE
+from protocols.common.client_sessions import NEW, STALE
 from protocols.raft.extension import Extension
 from protocols.raft.service import Outcome
 

@@ -12,12 +12,12 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from protocols.api import MS, SECOND, BrokenRule, Environment, Group, ProtocolSpec, Remark, parameter
+from protocols.common.validation import rounded_up, seconds
 from protocols.raft import product_spec
 from protocols.raft.autopilot import Autopilot, AutopilotSettings
 from protocols.raft.parameters import ROUND_TRIPS_MIN, RaftParameters, inherited
 from protocols.raft.rpc import CallingRaft
 from protocols.raft.server import Raft
-from protocols.validation import rounded_up, seconds
 
 TIMEOUT_MIN = 5 * MS
 MULTIPLIER_MAX = 10

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import ChangeMembers, Entry, NodeId, record
-from protocols.quorum import committed_index, has_majority
+from protocols.common.quorum import committed_index, has_majority
 from protocols.raft.extension import Extension
 from protocols.raft.parameters import RaftParameters
 

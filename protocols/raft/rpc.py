@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from protocols.api import MS, SECOND, Group, Host, NodeId, message
+from protocols.common.tcp import Connection, Connections
 from protocols.raft.log import RaftStorage
 from protocols.raft.messages import (
     AppendEntries,
@@ -31,7 +32,6 @@ from protocols.raft.parameters import RaftParameters
 from protocols.raft.server import Raft
 from protocols.raft.transport import sending_through
 from protocols.raft.variants.hashicorp import AsyncHeartbeats
-from protocols.tcp import Connection, Connections
 
 TIMEOUT = 10 * SECOND
 MAX_POOL = 3

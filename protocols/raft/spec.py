@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from protocols.api import BrokenRule, Environment, Group, Host, Preset, ProtocolSpec, Role
-from protocols.client_sessions import KeyValue, StateMachine, with_sessions
+from protocols.common.client_sessions import KeyValue, StateMachine, with_sessions
 from protocols.raft.extension import Extension
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import PYSYNCOBJ_0_3, RaftParameters, check, conditions, quorum_rules

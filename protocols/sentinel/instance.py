@@ -9,8 +9,8 @@ from __future__ import annotations
 from typing import Any, Literal
 
 from protocols.api import SECOND, NodeId
+from protocols.common.tcp import Connection, Connections
 from protocols.sentinel.messages import InfoReply, Ping, Subscribe
-from protocols.tcp import Connection, Connections
 
 PING_PERIOD = SECOND
 INFO_PERIOD = 10 * SECOND

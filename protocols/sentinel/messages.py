@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from protocols.api import NodeId, message
-from protocols.replication import Position
+from protocols.common.replication import Position
 
 # From a sentinel, and the replies ---------------------------------------------------------------
 

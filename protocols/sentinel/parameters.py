@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from protocols.api import MS, SECOND, BrokenRule, Environment, parameter
-from protocols.validation import check_choices
+from protocols.common.validation import check_choices
 
 TILT_PERIOD = 30 * SECOND
 PERSISTENCE = ("rdb", "none", "aof-everysec", "aof-always")

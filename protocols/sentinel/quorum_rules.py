@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Set
 from dataclasses import dataclass
 
-from protocols.quorum import majority
+from protocols.common.quorum import majority
 from protocols.quorum_rules import ClusterView, ElectionBlocked, QuorumRules
 from protocols.sentinel.parameters import SentinelParameters
 

@@ -10,8 +10,9 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from protocols.api import SECOND, Group, Handler, Host, NodeId, Request, Stop, message, record
-from protocols.image import Image
-from protocols.replication import Commits, Position
+from protocols.common.image import Image
+from protocols.common.replication import Commits, Position
+from protocols.common.tcp import Connection, Connections
 from protocols.sentinel.messages import (
     Changes,
     Hello,
@@ -26,7 +27,6 @@ from protocols.sentinel.messages import (
     Synchronised,
 )
 from protocols.sentinel.parameters import SentinelParameters
-from protocols.tcp import Connection, Connections
 
 SAVE_POINTS = ((3600, 1), (300, 100), (60, 10_000))  # `save`: seconds, and the number of changes
 PING_REPLICA_PERIOD = 10  # repl-ping-replica-period, in seconds

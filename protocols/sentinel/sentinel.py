@@ -11,8 +11,9 @@ from collections.abc import Callable, Mapping
 from typing import Any, Literal
 
 from protocols.api import MS, SECOND, Group, Handler, Host, NodeId, record
-from protocols.image import Image
-from protocols.replication import FindPrimary, PrimaryIs
+from protocols.common.image import Image
+from protocols.common.replication import FindPrimary, PrimaryIs
+from protocols.common.tcp import Connection, Connections
 from protocols.sentinel.instance import (
     INFO_PERIOD,
     MAX_PENDING_COMMANDS,
@@ -32,7 +33,6 @@ from protocols.sentinel.messages import (
     ReplicaOf,
 )
 from protocols.sentinel.parameters import TILT_PERIOD, SentinelParameters
-from protocols.tcp import Connection, Connections
 
 TICKS = tuple(1000 // hz * MS for hz in range(10, 20))  # sentinelTimer draws its frequency anew each time
 ASK_PERIOD = SECOND

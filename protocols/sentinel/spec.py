@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from protocols.api import ProtocolSpec, Role
-from protocols.image import Image
+from protocols.common.image import Image
 from protocols.sentinel.parameters import (
     NOT_MODELLED,
     SentinelParameters,

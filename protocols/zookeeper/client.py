@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Any
 
 from protocols.api import MS, Host, NodeId
-from protocols.tcp import Connection, Connections
+from protocols.common.tcp import Connection, Connections
 from protocols.zookeeper.messages import (
     CLIENT,
     FIRED_BY,

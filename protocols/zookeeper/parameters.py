@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from typing import ClassVar
 
 from protocols.api import MS, SECOND, Assumptions, BrokenRule, Environment, Preset, Remark, Setting, parameter
-from protocols.validation import check_choices
+from protocols.common.validation import check_choices
 
 RECIPES = ("sequential", "herd", "curator", "kazoo")
 

@@ -16,8 +16,8 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from protocols.api import Entry, Group, Handler, Host, NodeId
-from protocols.quorum import majority
-from protocols.tcp import Connection, Connections
+from protocols.common.quorum import majority
+from protocols.common.tcp import Connection, Connections
 from protocols.zookeeper.election import FOLLOWING, LEADING, LOOKING, FastLeaderElection, Notification, Vote
 from protocols.zookeeper.history import History, SnapshotReceived, ZooKeeperStorage
 from protocols.zookeeper.messages import (

@@ -12,8 +12,8 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from protocols.api import NodeId, Reply, Request
-from protocols.client_sessions import NEW, STALE
-from protocols.tcp import Connection
+from protocols.common.client_sessions import NEW, STALE
+from protocols.common.tcp import Connection
 from protocols.zookeeper.messages import (
     FIRED_BY,
     READS,

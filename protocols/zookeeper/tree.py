@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from protocols.api import Host, Request, record
-from protocols.client_sessions import KeyValue, KeyValueState
+from protocols.common.client_sessions import KeyValue, KeyValueState
 from protocols.zookeeper.messages import Txn
 
 SEQUENCE_DIGITS = 10

@@ -25,8 +25,8 @@ from sim.faults.disk_and_clock import DiskFault
 from sim.faults.network import Degrade
 from sim.rng.distributions import Constant
 from sim.rng.sampling import quantiles
-from sim.schema.quantities import duration
-from sim.schema.selectors import candidates
+from sim.syntax.quantities import duration
+from sim.syntax.selectors import candidates
 from sim.trace.records import (
     ElectionAssessed,
     FaultEnded,

@@ -18,7 +18,7 @@ from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import SECOND, Assumptions, ProtocolSpec
-from sim.schema.quantities import written_duration
+from sim.syntax.quantities import written_duration
 from sim.trace.records import BoundMeasured
 
 if TYPE_CHECKING:

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Set
 
 from protocols.api import EmptyStorage, ProtocolSpec
-from protocols.tcp import ORPHAN_RETRY_LIMIT
+from protocols.common.tcp import ORPHAN_RETRY_LIMIT
 from sim.faults.base import Fault
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.network import Isolate
 from sim.faults.process import SLOW_BASE_NS, Crash, Freeze, Restart, Slow, Stop
 from sim.rng.distributions import Constant
 from sim.scenario import Scenario
-from sim.schema.quantities import written_duration
+from sim.syntax.quantities import written_duration
 from sim.trace.records import RunStarted
 from sim.workloads.registry import keeps_log
 

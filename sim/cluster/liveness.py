@@ -11,8 +11,8 @@ from sim.engine.world import World
 from sim.faults.network import around
 from sim.faults.wording import listed
 from sim.scenario.model import Liveness
-from sim.schema.quantities import written_duration
-from sim.schema.selectors import Nodes, Selector, SelectorContext, resolve, with_machines
+from sim.syntax.quantities import written_duration
+from sim.syntax.selectors import Nodes, Selector, SelectorContext, resolve, with_machines
 from sim.trace.records import GAVE_UP, Led, Served
 
 

@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from protocols.api import NOTES, Handler, Process, RestartPolicy, Storage
-from protocols.tcp import Stack
+from protocols.common.tcp import Stack
 from sim.engine.clock import Clock, NodeTimer, TracedTimer
 from sim.engine.disk import Disk, DiskFull
 from sim.engine.handlers import check_handlers, on_class, unknown_note
@@ -463,7 +463,7 @@ class Node:
                 self.handlers = self._running_table()
                 self._divert_timers()
 
-    # The machine of the TCP stack; see `protocols.tcp.Machine` ----------------------------------
+    # The machine of the TCP stack; see `protocols.common.tcp.Machine` ----------------------------------
 
     def _create_tcp_timer(self, name: str, callback: Callable[[], None]) -> NodeTimer:
         self._tcp_timer: NodeTimer = NodeTimer(name, self.kernel, self.clock, callback)

@@ -15,8 +15,8 @@ from protocols import api
 from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault
 from sim.faults.wording import listed, named, selected, were
-from sim.schema.base import Model, validation_error
-from sim.schema.selectors import Nodes, Targets
+from sim.syntax.base import Model, validation_error
+from sim.syntax.selectors import Nodes, Targets
 from sim.trace.records import FaultStarted
 
 

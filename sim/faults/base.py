@@ -14,11 +14,11 @@ from sim.faults.rates import FaultRate
 from sim.faults.triggers import Request, Trigger
 from sim.faults.wording import selected, were, with_article
 from sim.rng.distributions import Distribution
-from sim.schema.base import Context, Duration, Model, PositiveDuration, constructor, keys_of
-from sim.schema.distributions import FaultDuration
-from sim.schema.quantities import ObservedCountField, Rate, Syntax
-from sim.schema.selectors import EACH, Nodes, Selector, SelectorSyntax
-from sim.schema.times import TIME_PATTERN, Time, is_time_of_day, read_time
+from sim.syntax.base import Context, Duration, Model, PositiveDuration, constructor, keys_of
+from sim.syntax.distributions import FaultDuration
+from sim.syntax.quantities import ObservedCountField, Rate, Syntax
+from sim.syntax.selectors import EACH, Nodes, Selector, SelectorSyntax
+from sim.syntax.times import TIME_PATTERN, Time, is_time_of_day, read_time
 from sim.trace.records import FaultStarted, kind_of
 
 if TYPE_CHECKING:

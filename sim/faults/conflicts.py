@@ -15,9 +15,9 @@ from typing import Any
 from sim.faults.base import NETWORK, Fault
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.process import Crash, PowerOff, Restart
-from sim.schema.base import Context, ErrorAt, validation_error
-from sim.schema.selectors import Nodes, static_nodes, with_machines
-from sim.schema.times import written_time
+from sim.syntax.base import Context, ErrorAt, validation_error
+from sim.syntax.selectors import Nodes, static_nodes, with_machines
+from sim.syntax.times import written_time
 from sim.trace.node_names import NodeNames
 
 _FOREVER = 1 << 62

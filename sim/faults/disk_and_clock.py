@@ -12,9 +12,9 @@ from pydantic import Field, model_validator
 from sim.faults.base import ActiveFault, Fault
 from sim.faults.wording import owned_by, selected, with_duration
 from sim.rng.distributions import Distribution
-from sim.schema.base import Model, RateError, SignedDuration, validation_error
-from sim.schema.distributions import DurationDistribution, FsyncDistribution
-from sim.schema.selectors import Nodes, Targets
+from sim.syntax.base import Model, RateError, SignedDuration, validation_error
+from sim.syntax.distributions import DurationDistribution, FsyncDistribution
+from sim.syntax.selectors import Nodes, Targets
 from sim.trace.records import ClockChanged, FaultStarted
 
 if TYPE_CHECKING:

@@ -16,7 +16,7 @@ from sim.faults.triggers import Request
 from sim.rng.distributions import Distribution, Exponential
 from sim.rng.sampling import Sampler
 from sim.rng.streams import Stream
-from sim.schema.selectors import SelectorContext, resolve_all
+from sim.syntax.selectors import SelectorContext, resolve_all
 from sim.trace.records import FaultContinued, FaultEnded
 
 

@@ -12,13 +12,13 @@ from pydantic import Field, model_validator
 from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration
 from sim.faults.triggers import ClassName
 from sim.faults.wording import LISTED_MAX, in_words, listed, named, selected, were
-from sim.schema.base import Model, PositiveDuration, keys_of, validation_error
-from sim.schema.links import LinkChanges
-from sim.schema.selectors import Nodes, Selector, Targets, candidates
+from sim.syntax.base import Model, PositiveDuration, keys_of, validation_error
+from sim.syntax.links import LinkChanges
+from sim.syntax.selectors import Nodes, Selector, Targets, candidates
 
 if TYPE_CHECKING:
     from protocols.api import ProtocolSpec
-    from protocols.tcp import Connection
+    from protocols.common.tcp import Connection
     from sim.engine.kernel import Steps
     from sim.trace.records import FaultStarted
 

@@ -10,10 +10,10 @@ from pydantic_core import CoreSchema, core_schema
 
 from sim.faults.base import TIMING_OPTIONS, TIMINGS, Fault
 from sim.faults.registry import FAULTS, NAME, imported_fault, redefinition
-from sim.schema.base import SHARED, Context, ErrorAt, nearest, validation_error
-from sim.schema.quantities import DURATION_MAX_NS, describe, written_duration
-from sim.schema.selectors import EACH
-from sim.schema.times import written_time
+from sim.syntax.base import SHARED, Context, ErrorAt, nearest, validation_error
+from sim.syntax.quantities import DURATION_MAX_NS, describe, written_duration
+from sim.syntax.selectors import EACH
+from sim.syntax.times import written_time
 
 OCCURRENCES_MAX = 1_000_000
 """The limit on scheduled occurrences of all faults in a run. Each adds records to the trace."""

@@ -14,9 +14,9 @@ from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault, RequiredDuration
 from sim.faults.wording import named, owned_by, selected, were
 from sim.rng.distributions import Constant
-from sim.schema.base import Factor, PositiveDuration
-from sim.schema.distributions import FaultDuration
-from sim.schema.selectors import Nodes, Targets
+from sim.syntax.base import Factor, PositiveDuration
+from sim.syntax.distributions import FaultDuration
+from sim.syntax.selectors import Nodes, Targets
 
 if TYPE_CHECKING:
     from sim.engine.node import Node

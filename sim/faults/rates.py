@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Any, NamedTuple
 
-from sim.schema import quantities
-from sim.schema.quantities import Rate, Syntax
+from sim.syntax import quantities
+from sim.syntax.quantities import Rate, Syntax
 
 
 class Published(NamedTuple):

@@ -11,8 +11,8 @@ from pydantic import Field, model_validator
 from sim.faults.base import ActiveFault, Fault
 from sim.faults.network import around
 from sim.faults.triggers import REQUEST_SENT
-from sim.schema.base import PositiveDuration, validation_error
-from sim.schema.quantities import written_duration
+from sim.syntax.base import PositiveDuration, validation_error
+from sim.syntax.quantities import written_duration
 
 if TYPE_CHECKING:
     from sim.engine.kernel import Steps

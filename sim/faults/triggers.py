@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING, Annotated, Any, Self
 from pydantic import Field, model_validator
 
 from protocols.api import NOTES
-from sim.schema.base import Context, Model, PositiveDuration, nearest, validation_error
-from sim.schema.quantities import Syntax, describe
-from sim.schema.selectors import SelectorContext, TriggerTargets, resolve
+from sim.syntax.base import Context, Model, PositiveDuration, nearest, validation_error
+from sim.syntax.quantities import Syntax, describe
+from sim.syntax.selectors import SelectorContext, TriggerTargets, resolve
 from sim.trace.expectation import OPERATORS
 from sim.trace.records import kind_of
 
 if TYPE_CHECKING:
-    from protocols.tcp import Connection
+    from protocols.common.tcp import Connection
     from sim.engine.world import World
     from sim.rng.streams import Stream
 
@@ -40,7 +40,7 @@ EVENTS: dict[str, str] = {
     "saving": "saving",  # a record was handed to the disk, and is not durable yet
     "saved": "saved",  # a record became durable
     "received": "received",  # a message from another node reached the process
-    REQUEST_SENT: REQUEST_SENT,  # a hosted program sends a request; see `sim.hosted.requests`
+    REQUEST_SENT: REQUEST_SENT,  # a hosted program sends a request; see `leadersim._hosted.requests`
     **{kind: kind for kind in NOTES},  # what protocols report
 }
 """Maps each event name in a scenario to its kind in `sim.engine.recorder`."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sim.schema.selectors import ROLES, Nodes
+from sim.syntax.selectors import ROLES, Nodes
 
 LISTED_MAX = 4
 """More nodes than this are counted instead of named."""

@@ -9,7 +9,7 @@ class UncaughtException(Invariant):
     """No thread or task of a hosted program ends with or reports a built-in exception other than OSError.
 
     Such an exception is a programming error. A library's own exception, an `OSError` or an explicit exit is
-    not, because that is how many programs give up the leadership (docs/service.md).
+    not, because that is how many programs give up the leadership (docs/guides/service.md).
     """
 
     name = "uncaught_exception"

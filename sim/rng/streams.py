@@ -16,7 +16,7 @@ from typing import TypeVar
 import numpy as np
 import numpy.typing as npt
 
-from protocols.randomness import Random
+from protocols.common.randomness import Random
 
 Words = npt.NDArray[np.uint64]
 T = TypeVar("T")

@@ -8,8 +8,8 @@ from typing import Annotated, Any
 
 from protocols import registry as protocols
 from protocols.api import Group, effective_fields
-from sim.schema import quantities
-from sim.schema.base import (
+from sim.syntax import quantities
+from sim.syntax.base import (
     Context,
     Names,
     collect_errors,
@@ -18,9 +18,9 @@ from sim.schema.base import (
     required_fields,
     validation_error,
 )
-from sim.schema.csv_tables import text_of
-from sim.schema.quantities import Syntax, describe, mapping
-from sim.schema.trust import Trust
+from sim.syntax.csv_tables import text_of
+from sim.syntax.quantities import Syntax, describe, mapping
+from sim.syntax.trust import Trust
 from sim.workloads import registry as workloads
 
 NODES_MAX = 1000

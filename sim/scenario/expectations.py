@@ -13,9 +13,9 @@ from protocols.api import SECOND
 from protocols.registry import BUILT_IN
 from sim.invariants import PROPERTIES
 from sim.invariants.registry import OF_LIVENESS, OF_LOGS, OF_OWN_WRITES, OPT_IN
-from sim.schema import quantities
-from sim.schema.base import Context, collect_errors, nearest
-from sim.schema.quantities import Syntax, describe
+from sim.syntax import quantities
+from sim.syntax.base import Context, collect_errors, nearest
+from sim.syntax.quantities import Syntax, describe
 from sim.trace.expectation import (
     DETAIL,
     PERCENTILES,

@@ -9,8 +9,8 @@ from pydantic import Field, model_validator
 
 from protocols.api import RestartPolicy
 from sim.rng.distributions import Distribution
-from sim.schema import distributions, quantities
-from sim.schema.base import (
+from sim.syntax import distributions, quantities
+from sim.syntax.base import (
     SHARED,
     Context,
     Duration,
@@ -23,9 +23,9 @@ from sim.schema.base import (
     either,
     validation_error,
 )
-from sim.schema.distributions import DurationDistribution, FsyncDistribution, OffsetDistribution
-from sim.schema.quantities import Syntax
-from sim.schema.selectors import per_node
+from sim.syntax.distributions import DurationDistribution, FsyncDistribution, OffsetDistribution
+from sim.syntax.quantities import Syntax
+from sim.syntax.selectors import per_node
 
 
 def _drift(written: Any, context: Context) -> dict[str, Distribution]:

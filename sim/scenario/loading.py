@@ -17,19 +17,19 @@ from protocols import registry as protocols
 from protocols.api import Remark
 from protocols.registry import BUILT_IN
 from sim.errors import Problem, ScenarioError, UserError
-from sim.file_kinds import FileKind, kind_of, mismatch
-from sim.files import entries, read_file, resolve, walk
 from sim.scenario.components import known_keys, specification
 from sim.scenario.expectations import conditions
 from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
-from sim.schema import yaml_document as documents
-from sim.schema.base import Context, Model, block_context, collect_errors, keys_of, nearest, synonyms
-from sim.schema.links import Network
-from sim.schema.quantities import describe
-from sim.schema.trust import Trust
-from sim.schema.yaml_document import Document, Path, Place, parse_value
+from sim.syntax import yaml_document as documents
+from sim.syntax.base import Context, Model, block_context, collect_errors, keys_of, nearest, synonyms
+from sim.syntax.links import Network
+from sim.syntax.quantities import describe
+from sim.syntax.trust import Trust
+from sim.syntax.yaml_document import Document, Path, Place, parse_value
 from sim.trace.expectation import MetricInfo
+from sim.untrusted.file_kinds import FileKind, kind_of, mismatch
+from sim.untrusted.files import entries, read_file, resolve, walk
 from sim.workloads import registry as workloads
 
 S = TypeVar("S", bound=Scenario)

@@ -18,12 +18,12 @@ from sim.scenario.expectations import Expect, Preconditions, expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.names import GivenNames, Machines
 from sim.scenario.notices import of_workload
-from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound, validation_error
-from sim.schema.links import Network
-from sim.schema.quantities import written_duration
-from sim.schema.selectors import TriggerTargets
-from sim.schema.times import Start, Time
-from sim.schema.yaml_document import to_yaml
+from sim.syntax.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound, validation_error
+from sim.syntax.links import Network
+from sim.syntax.quantities import written_duration
+from sim.syntax.selectors import TriggerTargets
+from sim.syntax.times import Start, Time
+from sim.syntax.yaml_document import to_yaml
 from sim.trace.expectation import MetricInfo
 
 VERSION = 2

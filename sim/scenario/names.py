@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated, Any
 
-from sim.schema import distributions
-from sim.schema.base import Context, Names, collect_errors
-from sim.schema.quantities import Syntax, describe
-from sim.schema.selectors import DEFAULT_NAME, NAME, ROLES, WORDS, Nodes, default_name, node_ranges
+from sim.syntax import distributions
+from sim.syntax.base import Context, Names, collect_errors
+from sim.syntax.quantities import Syntax, describe
+from sim.syntax.selectors import DEFAULT_NAME, NAME, ROLES, WORDS, Nodes, default_name, node_ranges
 
 LENGTH_MAX = 32
 """The longest name. A timeline on a terminal must have room beside it."""

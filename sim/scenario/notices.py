@@ -8,7 +8,7 @@ from protocols.api import Remark
 from sim.faults.base import Fault
 from sim.faults.network import Degrade
 from sim.scenario.components import Component
-from sim.schema.links import Network
+from sim.syntax.links import Network
 from sim.workloads.fencing import fence_for
 from sim.workloads.registry import RESOURCE
 

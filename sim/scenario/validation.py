@@ -20,8 +20,8 @@ from sim.faults.network import ResetConnections
 from sim.faults.process import ProcessFault
 from sim.faults.triggers import REQUEST_SENT
 from sim.scenario.components import Component
-from sim.schema.base import Context, collect_errors, nearest, validation_error
-from sim.schema.selectors import ROLE_OF_WORD, Selector, static_nodes
+from sim.syntax.base import Context, collect_errors, nearest, validation_error
+from sim.syntax.selectors import ROLE_OF_WORD, Selector, static_nodes
 from sim.trace.records import kind_of
 from sim.workloads import registry as workloads
 

@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from protocols.api import NodeId, ProtocolSpec
-from protocols.tcp import PACKETS
+from protocols.common.tcp import PACKETS
 from protocols.testing import Effect, RecordingHost, group_of
 from sim.invariants import PROPERTIES
-from sim.schema.base import nearest
 from sim.steps.world import StepWorld
+from sim.syntax.base import nearest
 
 
 class _ConnectedHost(RecordingHost):

@@ -18,7 +18,6 @@ from functools import partial
 from math import ceil, inf
 from typing import Any, Literal, NamedTuple
 
-from protocols import tcp
 from protocols.api import (
     NOTES,
     ChangeMembers,
@@ -30,6 +29,7 @@ from protocols.api import (
     Stop,
     TransferLeadership,
 )
+from protocols.common import tcp
 from protocols.testing import group_of
 from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
 from sim.engine.clock import BILLION, WALL_EPOCH_NS
@@ -61,7 +61,7 @@ Action = Literal["receive", "timer", "wait", "request", "transfer", "members", "
 
 
 class Step(NamedTuple):
-    """One choice of what happens next. docs/steps.md describes the actions.
+    """One choice of what happens next. docs/guides/steps.md describes the actions.
 
     Attributes:
         action: What happens.
@@ -178,7 +178,7 @@ class _NeverFires:
 
 
 class StepHost:
-    """The `protocols.api.Host` of a node's processes, and the `protocols.tcp.Machine` of its stack.
+    """The `protocols.api.Host` of a node's processes, and the `protocols.common.tcp.Machine` of its stack.
 
     Attributes:
         rate: The nanoseconds that its clock counts in a true second.

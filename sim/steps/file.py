@@ -1,4 +1,4 @@
-"""The format of a step file, which docs/steps.md describes: how one is validated, and how one is written."""
+"""The format of a step file (docs/guides/steps.md): how one is validated, and how one is written."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from protocols.api import ChangeMembers, ProtocolSpec
 from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
 from sim.invariants import PROPERTIES
 from sim.scenario.components import Component, Protocol
-from sim.schema.base import Context, Model, PositiveDuration, RateError, Read, nearest, validation_error
-from sim.schema.quantities import written_duration
 from sim.steps.execution import Action, Command, Execution, Setup, Step
+from sim.syntax.base import Context, Model, PositiveDuration, RateError, Read, nearest, validation_error
+from sim.syntax.quantities import written_duration
 
 _ACTIONS: tuple[Action, ...] = ("receive", "timer", "wait", "request", "transfer", "members", "disconnect")
 

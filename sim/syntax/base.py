@@ -31,11 +31,11 @@ from pydantic_core import CoreSchema, InitErrorDetails, PydanticCustomError, cor
 
 from protocols.api import Group
 from sim.errors import Problem, ScenarioError
-from sim.schema import quantities
-from sim.schema.quantities import SHARED as SHARED
-from sim.schema.quantities import describe
-from sim.schema.trust import Trust
-from sim.schema.yaml_document import Document, Path, of_mapping
+from sim.syntax import quantities
+from sim.syntax.quantities import SHARED as SHARED
+from sim.syntax.quantities import describe
+from sim.syntax.trust import Trust
+from sim.syntax.yaml_document import Document, Path, of_mapping
 from sim.trace.expectation import MetricInfo
 
 Duration = Annotated[int, quantities.duration]

@@ -13,8 +13,8 @@ from decimal import Decimal, InvalidOperation
 from pathlib import Path
 from typing import NamedTuple
 
-from sim.files import read_file
-from sim.schema.quantities import DURATION_MAX_NS, DURATIONS
+from sim.syntax.quantities import DURATION_MAX_NS, DURATIONS
+from sim.untrusted.files import read_file
 
 FILE_MAX = 1 << 24
 LINES_MAX = 1_000_000

@@ -17,10 +17,10 @@ from sim.rng.distributions import (
     Pareto,
     Uniform,
 )
-from sim.schema import histograms, quantities
-from sim.schema.base import Context, collect_errors, nearest, read_fields, required_fields
-from sim.schema.csv_tables import column
-from sim.schema.quantities import Quantity, Syntax, describe, mapping
+from sim.syntax import histograms, quantities
+from sim.syntax.base import Context, collect_errors, nearest, read_fields, required_fields
+from sim.syntax.csv_tables import column
+from sim.syntax.quantities import Quantity, Syntax, describe, mapping
 
 BY_FIELDS = {kind.__name__.lower(): kind for kind in (Normal, Lognormal, Exponential, Pareto)}
 """The distributions that are written as a mapping of their dataclass fields."""

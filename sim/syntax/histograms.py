@@ -14,10 +14,10 @@ from typing import Any
 
 from protocols.api import MS, SECOND
 from sim.rng.distributions import Histogram
-from sim.schema import quantities
-from sim.schema.base import Context, collect_errors, nearest
-from sim.schema.csv_tables import text_of
-from sim.schema.quantities import DURATION_MAX_NS, describe, mapping, written_duration
+from sim.syntax import quantities
+from sim.syntax.base import Context, collect_errors, nearest
+from sim.syntax.csv_tables import text_of
+from sim.syntax.quantities import DURATION_MAX_NS, describe, mapping, written_duration
 
 ETCD_FSYNC = "etcd_disk_wal_fsync_duration_seconds"
 ETCD_ROUND_TRIP = "etcd_network_peer_round_trip_time_seconds"

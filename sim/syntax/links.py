@@ -9,8 +9,8 @@ from pydantic import Field
 
 from sim.engine.network.spec import Loss
 from sim.rng.distributions import Distribution, Uniform
-from sim.schema import quantities
-from sim.schema.base import (
+from sim.syntax import quantities
+from sim.syntax.base import (
     Bandwidth,
     Context,
     Fraction,
@@ -21,10 +21,10 @@ from sim.schema.base import (
     nearest,
     validation_error,
 )
-from sim.schema.csv_tables import RoundTrips, round_trips
-from sim.schema.distributions import DurationDistribution
-from sim.schema.quantities import Syntax
-from sim.schema.selectors import FixedTargets, per_node
+from sim.syntax.csv_tables import RoundTrips, round_trips
+from sim.syntax.distributions import DurationDistribution
+from sim.syntax.quantities import Syntax
+from sim.syntax.selectors import FixedTargets, per_node
 
 
 class _Burst(Model):

@@ -12,8 +12,8 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 
-from sim.schema.base import Context, Names, collect_errors, nearest
-from sim.schema.quantities import Syntax, describe
+from sim.syntax.base import Context, Names, collect_errors, nearest
+from sim.syntax.quantities import Syntax, describe
 
 if TYPE_CHECKING:
     from protocols.api import Group

@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from typing import Annotated, Any
 
 from protocols.api import SECOND
-from sim.schema.base import Context
-from sim.schema.quantities import DURATIONS, Syntax, describe, duration, written_duration
+from sim.syntax.base import Context
+from sim.syntax.quantities import DURATIONS, Syntax, describe, duration, written_duration
 
 _DAY_NS = DURATIONS["d"]
 _TIME_OF_DAY = r"([01]?[0-9]|2[0-3]):([0-5][0-9])(?::([0-5][0-9])(?:\.([0-9]{1,9}))?)?"

@@ -20,8 +20,8 @@ from types import UnionType
 from typing import Any, BinaryIO, Literal, Union, get_args, get_origin, get_type_hints
 
 from sim.errors import TraceError, one_line
-from sim.files import open_file, write_atomically
 from sim.trace.records import BY_KIND, Record, as_dict
+from sim.untrusted.files import open_file, write_atomically
 
 FORMAT = "leadersim-trace"
 VERSION = 5

@@ -10,7 +10,7 @@ import re
 from enum import Enum
 from pathlib import Path
 
-from sim.files import entries, is_folder, read_file, text_of
+from sim.untrusted.files import entries, is_folder, read_file, text_of
 
 
 class FileKind(Enum):

@@ -79,7 +79,7 @@ def client_names(parameters: ClientParameters) -> tuple[str, ...]:
 Draw = Callable[["Stream", int], tuple[Any, ...]]
 """Returns the next command of a client, given its stream of choices and the value to use if it writes.
 
-No two commands of a run get the same value, which `analysis.linearizability` relies on.
+No two commands of a run get the same value, which `analysis.measures.linearizability` relies on.
 """
 OnAcknowledged = Callable[[NodeId, int], None]
 

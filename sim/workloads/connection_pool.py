@@ -13,7 +13,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import SECOND, NodeId
-from protocols.tcp import Connection, Connections
+from protocols.common.tcp import Connection, Connections
 from sim.workloads.registry import RESOURCE
 from sim.workloads.timer_queue import TimerQueue
 

@@ -14,7 +14,7 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from protocols.api import MS, SECOND, Host, NodeId
-from protocols.replication import FindPrimary, Position, PrimaryIs
+from protocols.common.replication import FindPrimary, Position, PrimaryIs
 from sim.workloads.client import ClientParameters, Command, Draw, OpenLoopClient, client_names
 from sim.workloads.registry import LOST_WRITE_PERIOD, UPDATES_LOST, ExtraNode
 from sim.workloads.resource import AnomalyChecker

@@ -15,7 +15,7 @@ from copy import copy
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from protocols.api import Handler, Host, NodeId, message, record
-from protocols.tcp import Connection, Connections
+from protocols.common.tcp import Connection, Connections
 from sim.trace.records import AnomalyDetected, AnomalyTotal, Led, WriteJudged, WritePending
 from sim.workloads.fencing import NONE_ADMITTED, Admitted, OwnerQuery, OwnerReply, fence_for
 from sim.workloads.registry import ExtraNode

@@ -21,7 +21,7 @@ MODULES = (
     "analysis.tables.phase_breakdown",
     "analysis.tables.per_run",
     "analysis.measures.metrics",
-    "analysis.answers.catalogue",
+    "analysis.render.catalogue",
 )
 TABLES = [name for name in dir(tables) if isfunction(getattr(tables, name))]
 WIDE = ("display.width", 200, "display.max_columns", 30, "display.max_colwidth", 100)

@@ -7,7 +7,7 @@ import pytest
 from analysis.formatting import format_duration, format_value, three_digits
 from analysis.measures.metrics import format_metric
 from protocols.api import SECOND
-from sim.schema.quantities import written_parameter
+from sim.syntax.quantities import written_parameter
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ import pytest
 from analysis.measures.expectations import ConditionOutcome
 from analysis.measures.metrics import Metrics
 from analysis.verdict import Verdict, judge
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from sim.trace.expectation import Condition
 from sim.trace.records import Followed, LastContact, Led, Record, Served, Started, Violated, WriteJudged
 from tests.support.handmade_runs import crash, crash_fault, elected, fault, recorded, run

@@ -12,8 +12,8 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
-from leadersim._sweeps import plan
-from leadersim._sweeps.store import schema
+from leadersim._sweep import plan
+from leadersim._sweep.store import schema
 from tests.support.paths import ROOT
 
 RUNS, PARTS = 10_000, 20

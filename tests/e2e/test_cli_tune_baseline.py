@@ -8,7 +8,7 @@ from subprocess import CompletedProcess
 
 import pytest
 
-from leadersim._sweeps import plan
+from leadersim._sweep import plan
 from tests.support import program
 
 TOY = """\

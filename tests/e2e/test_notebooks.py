@@ -20,9 +20,9 @@ CLAIMS: dict[str, dict[str, str]] = yaml.safe_load(
 SETUP = """
 %reset -f
 import gc, os
-import leadersim._sweeps.pools
+import leadersim._sweep.pools
 gc.freeze()  # so that the collections after each run do not visit the libraries
-leadersim._sweeps.pools.cores = lambda: 1  # other tests use the other cores
+leadersim._sweep.pools.cores = lambda: 1  # other tests use the other cores
 os.chdir({folder!r})
 """
 

@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from leadersim._loading import loads
 from leadersim._play.course import menu
 from leadersim._play.playground import Playground
 from leadersim._play.server import PlayServer
+from leadersim._run.loading import loads
 from sim.scenario import find
 from tests.e2e.browsing import Page
 

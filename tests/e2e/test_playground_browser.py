@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from leadersim._loading import loads
+from leadersim._run.loading import loads
 from tests.e2e.browsing import Page
 from tests.support.paths import ROOT
 

@@ -13,7 +13,7 @@ from subprocess import PIPE, CompletedProcess, Popen
 
 import pytest
 
-from leadersim import _replay_command as replay_command
+from leadersim._run import replay_command
 from tests.e2e.test_untrusted_folder import YEARLY
 from tests.support.program import COMMAND, leadersim, python, script
 

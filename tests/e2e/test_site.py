@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from tests.e2e.browsing import Page
-from tests.support.paths import ROOT
+from tests.support.paths import DOCUMENTS, ROOT
 
 pytestmark = [pytest.mark.slow, pytest.mark.browser]
 
@@ -40,7 +40,7 @@ def test_site_is_small_and_alone(site: Path) -> None:
     asked = {page.name: found for page in pages if (found := ASKED.findall(page.read_text("utf-8")))}
 
     assert asked == {}
-    assert {page.stem for page in (ROOT / "docs").glob("*.md")} <= {page.stem for page in pages}
+    assert {page.stem for page in DOCUMENTS} <= {page.stem for page in pages}
     assert sum(file.stat().st_size for file in site.rglob("*") if file.is_file()) < 10_000_000
 
 
@@ -53,7 +53,9 @@ def test_python_reference_shows_no_internals(site: Path) -> None:
 
 def test_pages_show_runs(browser: Any, site: Path) -> None:
     """From disk, on a phone, and dark when the page is."""
-    opened = Page(browser, (site / "kubernetes.html").as_uri(), viewport={"width": 400, "height": 800})
+    opened = Page(
+        browser, (site / "systems" / "kubernetes.html").as_uri(), viewport={"width": 400, "height": 800}
+    )
     frame = opened.page.locator("figure iframe").first
     frame.scroll_into_view_if_needed()
     lanes = frame.content_frame.locator("leader-lanes")

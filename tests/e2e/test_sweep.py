@@ -33,10 +33,10 @@ expect:
 TABLES = ("runs", "leader_changes", "split_brain", "outages")
 # However fast the machine is, workers run all but the first seed, in many small parts.
 SMALL_PARTS = """\
-import leadersim._sweeps
-leadersim._sweeps.planning.PROBE_S = 0.0
-leadersim._sweeps.pools.SERIAL_S = 0.0
-leadersim._sweeps.dispatch.TARGET_S = 0.05
+import leadersim._sweep
+leadersim._sweep.planning.PROBE_S = 0.0
+leadersim._sweep.pools.SERIAL_S = 0.0
+leadersim._sweep.dispatch.TARGET_S = 0.05
 """
 
 
@@ -138,7 +138,7 @@ def test_rows_are_the_same_for_any_number_of_jobs(
 ) -> None:
     """The rows have the same digests, and come in the order of configurations and seeds."""
     for limit in ("planning.PROBE_S", "pools.SERIAL_S", "dispatch.TARGET_S"):
-        monkeypatch.setattr(f"leadersim._sweeps.{limit}", 0.0)
+        monkeypatch.setattr(f"leadersim._sweep.{limit}", 0.0)
     arguments = ("run", toy, "--seeds", "5..14", "--vary", "network.loss=0%,2%")
     for jobs in ("1", "2"):
         done = leadersim(*arguments, "--jobs", jobs, "--out", tmp_path / jobs)
@@ -281,7 +281,7 @@ def test_exit_code_is_the_worst_verdict(toy: Path) -> None:
 
 # A stand-in for a protocol with a bug: it kills or crashes the run of one seed, after the probe.
 BREAKING = """\
-leadersim._sweeps.dispatch.TARGET_S = 0.0  # one seed per chunk; test_dispatch.py tests the bisection
+leadersim._sweep.dispatch.TARGET_S = 0.0  # one seed per chunk; test_dispatch.py tests the bisection
 import os
 import sim.run
 real = sim.run.build

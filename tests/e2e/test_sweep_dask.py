@@ -22,7 +22,7 @@ from typing import Any
 import pytest
 
 import leadersim as api
-from leadersim._sweeps import dispatch, pools
+from leadersim._sweep import dispatch, pools
 from tests.e2e.test_sweep import TOY, content, environment, wait_until
 from tests.support.paths import ROOT
 from tests.support.program import leadersim

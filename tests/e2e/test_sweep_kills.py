@@ -19,7 +19,7 @@ import pandas as pd
 import pytest
 
 import leadersim
-from leadersim._sweeps import SweepPlan, dispatch, plan, run_sweep
+from leadersim._sweep import SweepPlan, dispatch, plan, run_sweep
 from sim.errors import UserError
 
 KILLS = int(os.environ.get("KILLS", "60"))
@@ -69,8 +69,8 @@ def test_kills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Whoever is killed: the sweep, a worker, the server that forks them, a second writer."""
     monkeypatch.setattr(dispatch, "TARGET_S", 0.02)  # small parts, so that there are many moments
     monkeypatch.setattr(dispatch, "LEAST_S", 0.01)
-    monkeypatch.setattr("leadersim._sweeps.planning.PROBE_S", 0.01)
-    monkeypatch.setattr("leadersim._sweeps.pools.SERIAL_S", 0.0)
+    monkeypatch.setattr("leadersim._sweep.planning.PROBE_S", 0.01)
+    monkeypatch.setattr("leadersim._sweep.pools.SERIAL_S", 0.0)
     made = plan(TOY, seeds=range(60))
     list(run_sweep(made, made.store(tmp_path / "whole", resume=False), jobs=1))
     whole, random = _rows(tmp_path / "whole"), Random(1)

@@ -12,13 +12,13 @@ import pytest
 from tests.support.paths import ROOT
 
 SCRIPT = """\
-import leadersim._sweeps
+import leadersim._sweep
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
-from leadersim._sweeps import sweep
+from leadersim._sweep import sweep
 
 print("imported", flush=True)
-leadersim._sweeps.pools.SERIAL_S = leadersim._sweeps.planning.PROBE_S = 0  # so that workers start
+leadersim._sweep.pools.SERIAL_S = leadersim._sweep.planning.PROBE_S = 0  # so that workers start
 SCENARIO = {
     "schema": 2, "name": "toy", "description": "The leader is killed.", "duration": "1s",
     "protocol": {"name": "raft", "nodes": 3}, "faults": [{"at": "500ms", "crash": "leader"}],

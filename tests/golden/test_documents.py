@@ -29,12 +29,12 @@ import yaml
 
 from leadersim._cli import cli, status
 from leadersim._cli.output.console import Exit
-from leadersim._loading import load
 from leadersim._pytest_plugin import SCENARIO_KEYS
-from sim.schema import distributions, quantities, selectors
-from tests.support.paths import ROOT
+from leadersim._run.loading import load
+from sim.syntax import distributions, quantities, selectors
+from tests.support.paths import DOCUMENTS, ROOT
 
-PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
+PAGES = [ROOT / "README.md", *DOCUMENTS]
 LONG = ("check",)
 """The pages whose commands simulate for minutes, and are therefore left to the soak."""
 FILE = re.compile(r"^`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -129,7 +129,7 @@ def test_screens_are_real(page: Path, shown: Shown, request: pytest.FixtureReque
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_scenarios_are_valid(page: Path, shown: Shown, monkeypatch: pytest.MonkeyPatch) -> None:
     """A scenario can be run, and so can the last scenario with the keys of a fragment."""
-    monkeypatch.setattr("tools.conformance.libraries.load", lambda *program: None)  # it would need Go
+    monkeypatch.setattr("validation.conformance.libraries.load", lambda *program: None)  # it would need Go
     text = page.read_text("utf-8")
     write_files(text)
     files = {content for _, content in FILE.findall(text)}
@@ -238,7 +238,7 @@ def test_shell_commands_run(page: Path, shown: Shown) -> None:
 
 def test_the_syntax_is_complete(shown: Shown) -> None:
     """The page on values has every selector, unit and distribution, and its distributions are valid."""
-    text = (ROOT / "docs" / "syntax.md").read_text("utf-8")
+    text = (ROOT / "docs" / "reference" / "syntax.md").read_text("utf-8")
     write_files(text)
     units = (*quantities.DURATIONS, *quantities.RATES, *quantities.SIZES, *quantities.RATE_ERRORS)
     examples = dict(re.findall(r"^\| `(\w+)` \| `(\{.*?\})` \|", text, re.MULTILINE))

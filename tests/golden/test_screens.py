@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from analysis.answers.terminal import Look, render
+from analysis.render.terminal import Look, render
 from leadersim._cli import status
 from leadersim._cli.output.screens import of_only_run
 from tests.conftest import Golden

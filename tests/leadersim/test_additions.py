@@ -12,9 +12,9 @@ import pytest
 
 from leadersim import Result, read, run
 from leadersim._cli import status
-from leadersim._diagnosis.fault_classes import FAULT_CLASSES
-from leadersim._fuzzing.generate import CaseGenerator
-from leadersim._loading import from_dict
+from leadersim._explain.fault_classes import FAULT_CLASSES
+from leadersim._fuzz.scenarios.generate import CaseGenerator
+from leadersim._run.loading import from_dict
 from leadersim.faults import ActiveFault, Fault, Targets
 from protocols import registry
 from protocols.api import SECOND, Assumptions, parameter

@@ -18,7 +18,7 @@ from leadersim._arguments import CHECKS
 from leadersim.config import Raft
 from leadersim.errors import UserError
 from sim.faults import FAULTS
-from sim.schema.base import Model, keys_of
+from sim.syntax.base import Model, keys_of
 
 VALUES = {"duration": "500ms", "protocol": {"name": "raft", "nodes": 3}}
 VALID: dict[str, dict[str, Any]] = {

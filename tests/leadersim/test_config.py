@@ -22,7 +22,7 @@ from leadersim.errors import ScenarioError
 from leadersim.faults import Crash, Fault, Heal, Partition, Pause, Targets
 from protocols import registry
 from sim.faults import FAULTS
-from sim.schema.base import Model
+from sim.syntax.base import Model
 from sim.workloads import registry as workloads
 from tests.support.paths import ROOT
 from tests.support.scenarios import all_scenarios

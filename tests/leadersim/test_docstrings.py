@@ -103,7 +103,7 @@ def test_the_examples_run(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_no_page_or_notebook_names_a_private_module() -> None:
     """Private modules have other names in a wheel than in a checkout."""
-    patterns = ("README.md", "docs/*.md", "notebooks/*.ipynb", "tools/gallery/*/*.py")
+    patterns = ("README.md", "docs/*.md", "notebooks/*.ipynb", "validation/gallery/*/*.py")
     paths = [path for pattern in patterns for path in ROOT.glob(pattern)]
 
     assert [

@@ -11,13 +11,13 @@ import pytest
 from analysis.measures.facts import Facts
 from analysis.summary.events import events
 from leadersim import run
-from leadersim._diagnosis.chain import causal_chain
+from leadersim._explain.chain import causal_chain
 from leadersim.faults import ActiveFault, Fault
 from sim.errors import ScenarioError, UserError
 from sim.trace.records import Crashed, FaultEnded, FaultStarted, Started
 from tests.support.paths import ROOT
 
-PAGE = ROOT / "docs" / "extend.md"
+PAGE = ROOT / "docs" / "guides" / "extend.md"
 S = 1_000_000_000
 
 

@@ -14,7 +14,7 @@ from click.testing import CliRunner
 
 from leadersim import from_dict
 from leadersim._cli.commands.show import show
-from leadersim._diagnosis.mitigations import mitigations
+from leadersim._explain.mitigations import mitigations
 from protocols import registry
 from sim.errors import ScenarioError
 from sim.scenario.loading import names

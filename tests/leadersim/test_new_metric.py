@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from analysis.measures.metrics import METRICS, metric
-from leadersim._loading import json_schema, loads
+from leadersim._run.loading import json_schema, loads
 from sim.errors import ScenarioError
 
 SCENARIO = "duration: 2s\nprotocol: raft\nexpect: {%s: 2s}\n"

@@ -10,16 +10,16 @@ from typing import Any
 import pytest
 
 import leadersim
-from analysis.answers import Finding
-from analysis.summary.comparison import Comparison
-from leadersim._checking.deployment import deployments_of
-from leadersim._checking.election import Options
-from leadersim._checking.readers import read
+from analysis.compare.comparison import Comparison
+from analysis.render import Finding
+from leadersim._check.deployment import deployments_of
+from leadersim._check.election import Options
+from leadersim._check.readers import read
 from leadersim._cli import status
-from leadersim._diagnosis.ablation import diagnose
-from leadersim._diagnosis.failure import signature_of
-from leadersim._diagnosis.mitigations import mitigations
-from leadersim._loading import from_dict, load, notices_of
+from leadersim._explain.ablation import diagnose
+from leadersim._explain.failure import signature_of
+from leadersim._explain.mitigations import mitigations
+from leadersim._run.loading import from_dict, load, notices_of
 from protocols import registry
 from protocols.api import MS, Environment
 from sim.cluster.topology import Topology

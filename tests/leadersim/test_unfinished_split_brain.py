@@ -10,7 +10,7 @@ import pytest
 import leadersim
 from analysis import tables
 from leadersim._play.playground import Playground
-from leadersim._sweeps import baseline
+from leadersim._sweep import baseline
 from tests.support.screens import command
 
 

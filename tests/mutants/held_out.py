@@ -6,7 +6,7 @@ tune the fuzzer on them. `test_held_out.py` shows that each breaks a safety prop
 
 from __future__ import annotations
 
-from protocols.client_sessions import KeyValue
+from protocols.common.client_sessions import KeyValue
 from protocols.etcd.election import wait_deletes
 from protocols.lease.lock_server import LockServer, LockTable
 from protocols.lease.redlock import RedisNode

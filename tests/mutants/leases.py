@@ -2,7 +2,7 @@
 
 A mutant is a process class, or a setting that the protocol rejects unless `unsafe` is set. L02, L06, L07, L13
 and L28 are hazards of the environment, not of a protocol, and are tested in `test_leases.py`. L08 concerns
-the store. L21 needs only one server, and is in `tests/paper/test_lease_database_row.py`.
+the store. L21 needs only one server, and is in `tests/protocols/lease/test_database_row.py`.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from typing import Any, ClassVar
 
 from protocols import registry
 from protocols.api import SECOND, Group, Host, NodeId
+from protocols.common.script import Script, Sleep
 from protocols.lease.kubernetes import (
     KubernetesParameters,
     LeaderElectionRecord,
@@ -29,7 +30,6 @@ from protocols.lease.lock_server import (
     RenewReply,
 )
 from protocols.lease.redlock import NO_KEY, DeleteIfEqual, Key, RedisNode, RedlockContender, SetIfAbsent
-from protocols.script import Script, Sleep
 from sim.workloads.fencing import ByOrder
 from tests.support.lease import Outcome, outcome, world_of
 

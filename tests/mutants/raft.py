@@ -16,8 +16,8 @@ from typing import Any, TypeVar
 from unittest.mock import patch
 
 from protocols.api import MS, Entry, Host, NodeId, ProtocolSpec
-from protocols.client_sessions import NOOP
-from protocols.quorum import committed_index, majority
+from protocols.common.client_sessions import NOOP
+from protocols.common.quorum import committed_index, majority
 from protocols.raft import make_spec, server
 from protocols.raft.log import HardState
 from protocols.raft.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply

@@ -13,8 +13,8 @@ from typing import Any
 from unittest.mock import patch
 
 from protocols.api import ChangeMembers, Entry, NodeId, ProtocolSpec, Request, TransferLeadership
-from protocols.client_sessions import NOOP, KeyValueState
-from protocols.quorum import has_majority, majority
+from protocols.common.client_sessions import NOOP, KeyValueState
+from protocols.common.quorum import has_majority, majority
 from protocols.raft.clients import Clients
 from protocols.raft.log import Appended, HardState, RaftStorage
 from protocols.raft.membership import Configuration, ConfiguredState, Membership, first_configuration

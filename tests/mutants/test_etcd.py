@@ -14,7 +14,7 @@ import pytest
 
 from analysis.result import Result
 from leadersim import run
-from leadersim._loading import load
+from leadersim._run.loading import load
 from protocols.api import MS
 from protocols.etcd import election
 from protocols.etcd.client import Changed, Deleted, Do, Script
@@ -236,7 +236,7 @@ def test_e07_an_old_leader_must_not_answer_keep_alives(ensure: bool, leaders: in
     """A stuck old leader keeps its client leading for ever (etcd 15247). CheckQuorum is off for that."""
     # The clients start at different members, so that not all of them watch through the one that is cut off.
     orders = [["s1", "s2", "s3"], ["s2", "s3", "s1"], ["s3", "s1", "s2"]]
-    with patch("protocols.randomness.Random.sample", side_effect=orders):
+    with patch("protocols.common.randomness.Random.sample", side_effect=orders):
         bench = led_by_n1(ensure_leadership=ensure, check_quorum=False)
     # Client and leader are together, and apart from all others, which go on elsewhere.
     client = bench.contender("n1").client

@@ -15,7 +15,7 @@ from unittest.mock import patch
 
 import pytest
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import MS, Entry, Host
 from protocols.zookeeper import election, history, recipes, server, service
 from protocols.zookeeper.election import FOLLOWING, FastLeaderElection, Vote, supporters

@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 
 import yaml
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols import registry
 from sim.errors import UserError
 from sim.faults import FAULTS

@@ -15,9 +15,9 @@ import pytest
 import yaml
 
 from analysis.measures.metrics import Metrics
-from leadersim._loading import from_dict
+from leadersim._hosted import patroni
+from leadersim._run.loading import from_dict
 from sim.faults import FAULTS
-from sim.hosted import patroni
 from sim.run import simulate
 from tests.property import generated_scenarios as generated
 from tests.property.generated_scenarios import Entry, Written

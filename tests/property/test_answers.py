@@ -21,9 +21,9 @@ import pytest
 import yaml
 
 import leadersim
-from analysis.answers.catalogue import catalogue
-from analysis.answers.terminal import Look, render
 from analysis.formatting import format_duration, format_value
+from analysis.render.catalogue import catalogue
+from analysis.render.terminal import Look, render
 from leadersim._cli import status
 from leadersim._cli.output.console import Exit
 from protocols import registry

@@ -25,8 +25,8 @@ from tests.property import generated_scenarios as generated
 from tests.property import matrix
 from tests.property.generated_scenarios import Entry, Written
 from tests.property.matrix import SYSTEMS, Coverage, measured, over_protocols, scenario, time, window
-from tools.conformance import outcomes
-from tools.conformance.combinations import CLIENT_GO, ETCD, LIBRARIES, Disturbance
+from validation.conformance import outcomes
+from validation.conformance.combinations import CLIENT_GO, ETCD, LIBRARIES, Disturbance
 
 IMPAIRING = ("crash", "power_off", "stop", "pause", "isolate")
 
@@ -41,7 +41,7 @@ def comparable_times(ours: Metrics, theirs: Metrics) -> tuple[list[float], list[
     """Return the election times of two runs, without the changes that both time from the last contact.
 
     That estimate moves with a single message, with the latest fault if the leader needs no contact, and with
-    whether the workload shows that its log has stalled. docs/measure.md lists these limits.
+    whether the workload shows that its log has stalled. docs/concepts/measure.md lists these limits.
     """
     changes = [[each for each in run.facts.leader_changes if each.new] for run in (ours, theirs)]
     pairs = enumerate(zip(*changes, strict=False))

@@ -137,6 +137,10 @@ def test_the_result_names_the_store(protocol: str, external: bool, store: str) -
 
 
 def test_the_result_says_that_a_service_replaces_the_workload() -> None:
-    scenario = {"duration": "1s", "protocol": "tests.sim.hosted.lock:PAYING", "workload": "job-scheduler"}
+    scenario = {
+        "duration": "1s",
+        "protocol": "tests.leadersim.hosted.lock:PAYING",
+        "workload": "job-scheduler",
+    }
 
     assert topology_of(leadersim.load(scenario)).start_record.system.endswith("instead of job-scheduler")

@@ -105,8 +105,8 @@ def test_expensive_import_is_found_only_where_it_costs(text: str, expected: set[
 
 IMPORT_EVERYTHING = """
 import importlib, pkgutil, sys
-import protocols, sim
-for package in (protocols, sim):
+import leadersim._hosted, protocols, sim
+for package in (protocols, sim, leadersim._hosted):
     for module in pkgutil.walk_packages(package.__path__, package.__name__ + "."):
         if module.name not in ("sim.__main__", "leadersim._pytest_plugin"):
             importlib.import_module(module.name)
@@ -155,8 +155,8 @@ CONTRACTS = PYPROJECT["tool"]["importlinter"]["contracts"]
 # A contract, and a file with its text that breaks this contract and no other.
 OFFENCES = [
     ("packages", "protocols/api.py", "import sim.errors"),
-    ("leadersim", "leadersim/_diagnosis/ablation.py", "import leadersim._fuzzing.search"),
-    ("leadersim", "leadersim/_fuzzing/search.py", "def f():\n    import leadersim._checking.battery"),
+    ("leadersim", "leadersim/_explain/ablation.py", "import leadersim._fuzz.search"),
+    ("leadersim", "leadersim/_fuzz/search.py", "def f():\n    import leadersim._check.battery"),
     ("leadersim", "leadersim/_unlisted.py", ""),
     ("sim", "sim/faults/nemesis.py", "import sim.cluster.liveness"),
     ("sim", "sim/workloads/client.py", "if TYPE_CHECKING:\n    import sim.cluster.cluster"),
@@ -226,10 +226,10 @@ def test_downward_imports_keep_every_import_contract(tmp_path: Path) -> None:
 
 def test_only_patroni_is_registered_from_a_higher_layer() -> None:
     """The registry imports by name, which no contract can see."""
-    assert [name for name, target in BUILT_IN.items() if target.startswith("..")] == ["patroni"]
+    assert [name for name, target in BUILT_IN.items() if not target.startswith(".")] == ["patroni"]
 
 
-PRODUCT_MODULE = re.compile(r"protocols\.(\w+)\.(?!base\b)")
+PRODUCT_MODULE = re.compile(r"protocols\.(?!api\b|common\b)(\w+)\.(?!base\b)")
 """A name in a package under protocols/, except in the base classes that a family of protocols shares."""
 
 
@@ -246,7 +246,7 @@ def product_imports(source: Source) -> list[str]:
 
 def test_only_hosted_programs_and_check_import_a_product() -> None:
     """Elsewhere, a protocol says what it needs through `protocols.api`, as a user's own protocol has to."""
-    allowed = ("sim/hosted/", "leadersim/_checking/", "leadersim/_cli/commands/check.py")
+    allowed = ("leadersim/_hosted/", "leadersim/_check/", "leadersim/_cli/commands/check.py")
     checked = [each for each in sources("sim", "analysis", "leadersim") if not each.path.startswith(allowed)]
 
     assert {each.path: names for each in checked if (names := product_imports(each))} == {}
@@ -292,7 +292,7 @@ def every_import() -> dict[str, set[str]]:
     return found
 
 
-OWNERS = ("protocols.raft.server", "sim.hosted.patroni.machine", "sim.hosted.patroni.postgres")
+OWNERS = ("protocols.raft.server", "leadersim._hosted.patroni.machine", "leadersim._hosted.patroni.postgres")
 """The modules of objects that consist of components. An interface for those would only repeat the class."""
 
 

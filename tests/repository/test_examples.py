@@ -7,11 +7,11 @@ from pathlib import Path
 
 from sim.scenario import find, library
 from sim.scenario.loading import folder, names
-from tests.support.paths import ROOT
+from tests.support.paths import DOCUMENTS, ROOT
 from tests.support.scenarios import TEST_SCENARIOS
 
 MOST_EXAMPLES = 60
-PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
+PAGES = [ROOT / "README.md", *DOCUMENTS]
 PACKAGES = ("leadersim", "analysis", "sim", "protocols")
 COMMAND = re.compile(r"leadersim (?:run|compare|tune|explain|year|play) ([a-z][\w/-]*\w)(?:`| --|\n)")
 """A command line with a scenario that is given by its name."""
@@ -33,7 +33,7 @@ def test_pages_link_to_every_example_and_to_no_other() -> None:
     linked = {
         (page.parent / target).resolve()
         for page in PAGES
-        for target in re.findall(r"\]\(((?:\.\./)?scenarios/\S+\.yaml)\)", page.read_text("utf-8"))
+        for target in re.findall(r"\]\(((?:\.\./)*scenarios/\S+\.yaml)\)", page.read_text("utf-8"))
     }
 
     assert linked == set(library())

@@ -36,7 +36,7 @@ def test_imports_of_the_parts_go_through_leadersim(source: str, installed: str) 
     "source",
     [
         "from simpy import Environment",
-        "from leadersim._sweeps import sim",
+        "from leadersim._sweep import sim",
         "import simpy, numpy.sim",
         '"""Example.\n\nfrom sim import run\n"""\ntext = "import sim"  # import sim',
         "def f():\n    yield from sim.x\n    raise ValueError from sim",

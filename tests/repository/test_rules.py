@@ -18,8 +18,8 @@ from tests.support.repository_rules import (
 from tests.support.repository_rules_data import message_classes, messages_stay_as_sent, sets_decide_no_order
 
 LIBRARY = ("leadersim", "sim", "protocols", "analysis")
-ENGINE = ("sim", "protocols")
-EVERYTHING = (*LIBRARY, "tests", "tools")
+ENGINE = ("sim", "protocols", "leadersim/_hosted")
+EVERYTHING = (*LIBRARY, "tests", "tools", "validation")
 
 # Where each rule holds, a snippet on which it fires, and the closest correct code, on which it must not.
 RULES: dict[FileRule, tuple[tuple[str, ...], str, str]] = {
@@ -108,12 +108,15 @@ def test_command_line_may_time_its_progress_bar() -> None:
 
 
 def test_what_answers_services_may_name_what_they_ask() -> None:
-    """sim/hosted/stdlib_patches.py replaces clocks and dice; the rest of the services' engine may not
+    """leadersim/_hosted/stdlib/patches.py replaces clocks and dice; the rest of the services' engine may not
     use them."""
     assert (
-        lines(nothing_but_the_seed_decides, "import time\ntime.time()", "sim/hosted/stdlib_patches.py") == []
+        lines(nothing_but_the_seed_decides, "import time\ntime.time()", "leadersim/_hosted/stdlib/patches.py")
+        == []
     )
-    assert lines(nothing_but_the_seed_decides, "import time\ntime.time()", "sim/hosted/scheduler.py") == [2]
+    assert lines(
+        nothing_but_the_seed_decides, "import time\ntime.time()", "leadersim/_hosted/scheduler.py"
+    ) == [2]
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from leadersim._fuzzing.random_faults import log_uniform
+from leadersim._fuzz.scenarios.random_faults import log_uniform
 from sim.rng.streams import Seed, Stream
 
 Entry = dict[str, Any]

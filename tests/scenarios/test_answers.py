@@ -17,10 +17,10 @@ import yaml
 import leadersim
 from sim.trace.records import Led
 from tests.support.answers import codes
-from tests.support.paths import ROOT
+from tests.support.paths import DOCUMENTS
 from tests.support.scenarios import scenario_file
 
-DOCS = ROOT / "docs"
+PAGES = {page.stem: page for page in DOCUMENTS}
 RUNS = 40
 DRAWS = 50_000
 Times = np.ndarray[Any, np.dtype[np.float64]]
@@ -28,7 +28,7 @@ Times = np.ndarray[Any, np.dtype[np.float64]]
 
 def page(name: str, file: str) -> dict[str, Any]:
     """Return the scenario that a page shows under this file name."""
-    text = (DOCS / f"{name}.md").read_text("utf-8")
+    text = PAGES[name].read_text("utf-8")
     found = re.search(rf"`{file}`:\n\n```yaml\n(.*?)```", text, re.DOTALL)
     assert found, f"docs/{name}.md shows no {file}"
     return dict(yaml.safe_load(found[1]))

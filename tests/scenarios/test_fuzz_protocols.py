@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import leadersim
-from tools.corpus.alarms import PROTOCOLS
+from validation.corpus.alarms import PROTOCOLS
 
 DATABASES = ("patroni", "redis-sentinel")
 """Their test cases are slow and have few elections, so only `make alarms` fuzzes them."""

@@ -20,7 +20,7 @@ from sim.run import build
 from tests.support.lease import longest_overlap_s, outcome, phase, takeover_s, world_of
 from tests.support.paths import ROOT
 
-MEASURED = ROOT / "tools" / "calibration" / "failover.csv"
+MEASURED = ROOT / "validation" / "calibration" / "failover.csv"
 CRASH = [{"at": "1s", "crash": "leader"}]
 
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import SECOND
 from sim.run import build
 from sim.trace.records import Followed, Started

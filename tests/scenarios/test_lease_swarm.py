@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from sim.run import simulate
 from sim.trace.records import Led, Violated, WriteJudged
 from sim.workloads import resource

@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from analysis.answers import Severity
-from analysis.answers.terminal import Look, render
+from analysis.render import Severity
+from analysis.render.terminal import Look, render
 from leadersim import Result, run
-from leadersim._loading import load
+from leadersim._run.loading import load
 from protocols.registry import BUILT_IN
 from sim.scenario import find
 from tests.support.answers import too_wide

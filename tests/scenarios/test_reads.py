@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from analysis.linearizability import Conflict, Linearizable, check
+from analysis.measures.linearizability import Conflict, Linearizable, check
 from leadersim import explain, run
-from leadersim._loading import load
+from leadersim._run.loading import load
 from sim.errors import ScenarioError
 from tests.support.scenarios import scenario_file
 

@@ -18,8 +18,8 @@ import leadersim
 from analysis.measures.columns import Row
 from leadersim import Comparison, Scenario, Summary
 from leadersim._cli.output.console import Exit
+from leadersim._hosted import patroni
 from protocols.api import MS, SECOND
-from sim.hosted import patroni
 from tests.support.paths import ROOT
 from tests.support.screens import command
 from tests.support.years import first_round_only

@@ -1,4 +1,4 @@
-"""`leadersim year` agrees with simulating every hour. `python -m tools.calibration.yearly` compares more."""
+"""`leadersim year` agrees with simulating every hour. `validation.calibration.yearly` compares more."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from leadersim._annual import Year, year
+from leadersim._year import Year, year
 from tests.support.years import first_round_only
-from tools.calibration.yearly import SCENARIOS, Comparison, compare, every_hour, is_chance
+from validation.calibration.yearly import SCENARIOS, Comparison, compare, every_hour, is_chance
 
 
 @pytest.fixture(scope="module")
@@ -59,7 +59,7 @@ def test_worker_processes_change_no_number(monkeypatch: pytest.MonkeyPatch) -> N
     scenario = {"duration": "1h", "protocol": {"name": "lock-server", "nodes": 2}, "faults": faults}
     with first_round_only():
         here = year(scenario, jobs=1)
-        monkeypatch.setattr("leadersim._sweeps.pools.SERIAL_S", 0.0)
+        monkeypatch.setattr("leadersim._sweep.pools.SERIAL_S", 0.0)
         there = year(scenario, jobs=2)
 
     assert here.rows == there.rows

@@ -9,7 +9,7 @@ from unittest.mock import patch
 import pytest
 
 from leadersim import run
-from protocols.tcp import Connection
+from protocols.common.tcp import Connection
 from protocols.zookeeper.service import ClientService
 from sim.trace.records import Led
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from unicodedata import east_asian_width
 
-from analysis.answers import Finding, Table
-from analysis.summary.comparison import Comparison
+from analysis.compare.comparison import Comparison
+from analysis.render import Finding, Table
 from analysis.summary.summary import Summary
 
 

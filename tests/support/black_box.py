@@ -2,7 +2,7 @@
 
 It knows who claimed to lead, which processes ran, when faults struck, and when each request was sent and how
 it ended. It knows nothing of links, quorums or readiness, and shares no code with the measurements. It is
-written from the definitions in docs/measure.md, and must stay independent of their implementation.
+written from the definitions in docs/concepts/measure.md, and must stay independent of their implementation.
 """
 
 from __future__ import annotations

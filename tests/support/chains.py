@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from analysis.measures.facts import Facts
 from leadersim._cases.editing import Case
-from leadersim._diagnosis.chain import causal_chain
-from leadersim._diagnosis.failure import FailureSignature, full_trace
-from leadersim._diagnosis.step import ChainStep
-from leadersim._diagnosis.subjects import subject_of
+from leadersim._explain.chain import causal_chain
+from leadersim._explain.failure import FailureSignature, full_trace
+from leadersim._explain.step import ChainStep
+from leadersim._explain.subjects import subject_of
 
 
 def chain_of(case: Case, signature: FailureSignature) -> list[ChainStep]:

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from leadersim import Result
-from leadersim._replay_command import command
+from leadersim._run.replay_command import command
 from sim.faults import FAULTS
 from sim.scenario.model import File
 from sim.trace.client_stats import Costs, OperationTally
@@ -171,9 +171,9 @@ def install(
         return replace(execute(scenario, seed), replay=command(scenario, seed))
 
     # First, because this imports a module that would keep the replaced `load` for good.
-    patch.setattr("leadersim._runner.single.run", run)
+    patch.setattr("leadersim._run.single.run", run)
     patch.setattr("sim.scenario.find", lambda arguments: list(files))
-    patch.setattr("leadersim._loading.load", load)
+    patch.setattr("leadersim._run.loading.load", load)
 
 
 def words(command: str) -> list[str]:

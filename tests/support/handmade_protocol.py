@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import Handler, ProtocolSpec, Role
 from protocols.quorum_rules import QuorumRules
 from sim.cluster.cluster import Cluster

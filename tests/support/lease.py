@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import SECOND, ProtocolSpec
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology

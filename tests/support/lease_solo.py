@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from protocols import tcp
 from protocols.api import Group, NodeId, ProtocolSpec
+from protocols.common import tcp
 from protocols.testing import FollowedNow, LedNow, Noted, RecordingHost, Saved, Sent
 
 

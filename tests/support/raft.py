@@ -7,7 +7,7 @@ from typing import Any
 
 import leadersim
 from protocols.api import MS, Entry, Group, ProtocolSpec, Reply, Request
-from protocols.client_sessions import KeyValue
+from protocols.common.client_sessions import KeyValue
 from protocols.raft import SPEC
 from protocols.raft.log import Appended, HardState, RaftStorage, SnapshotTaken
 from protocols.raft.messages import AppendEntries, RequestVote, RequestVoteReply

@@ -20,7 +20,7 @@ from protocols.api import (
     message,
     parameter,
 )
-from protocols.replication import Commits, FindPrimary, Position, PrimaryIs
+from protocols.common.replication import Commits, FindPrimary, Position, PrimaryIs
 
 
 @dataclass(frozen=True)

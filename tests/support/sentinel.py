@@ -7,9 +7,9 @@ from itertools import product
 from typing import Any
 
 from protocols.api import SECOND, Reply, Request, Stop
+from protocols.common.tcp import PACKETS, Segment
 from protocols.sentinel import SPEC
 from protocols.sentinel.parameters import SentinelParameters
-from protocols.tcp import PACKETS, Segment
 from protocols.testing import Sent, TimerCancelled, TimerSet
 from sim.steps.bench import Bench
 

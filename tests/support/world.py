@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import MS, Handler, Host, ProtocolSpec, Role, message, record
 from protocols.api import Refused as Refused
 from sim.cluster.cluster import Cluster

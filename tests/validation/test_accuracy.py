@@ -11,10 +11,10 @@ from pydantic import TypeAdapter
 from leadersim._cli.commands.show import show
 from protocols.registry import BUILT_IN, get
 from sim.accuracy import Condition, general, of_protocols
-from tools.conformance import page
-from tools.conformance.build import release
-from tools.conformance.combinations import LIBRARIES, Library
-from tools.conformance.known import KNOWN
+from validation.conformance import page
+from validation.conformance.build import release
+from validation.conformance.combinations import LIBRARIES, Library
+from validation.conformance.known import KNOWN
 
 CONDITION = TypeAdapter(Condition)
 
@@ -33,7 +33,7 @@ def test_every_protocol_and_preset_has_an_entry() -> None:
 
 
 def test_the_page_is_up_to_date() -> None:
-    """`python -m tools.conformance.page` renews it."""
+    """`python -m validation.conformance.page` renews it."""
     text = page.PAGE.read_text("utf-8")
 
     assert page.renewed(page.renewed(text, "models", page.models()), "known", page.known()) == text

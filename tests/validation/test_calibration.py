@@ -12,8 +12,8 @@ import pytest
 from leadersim import Result
 from sim.errors import ScenarioError, SimulatorError
 from sim.rng.streams import Seed
-from tools.calibration.__main__ import main
-from tools.calibration.experiments import (
+from validation.calibration.__main__ import main
+from validation.calibration.experiments import (
     Experiment,
     Found,
     Series,
@@ -23,7 +23,7 @@ from tools.calibration.experiments import (
     ks_of_a_run,
     published,
 )
-from tools.calibration.measures import split_vote_share, stable_leader_ms
+from validation.calibration.measures import split_vote_share, stable_leader_ms
 
 SERIES = Series(
     name="a", scenario="calibration/split-vote", set={"network.latency": "0ms"}, measure=split_vote_share,

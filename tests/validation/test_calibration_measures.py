@@ -7,7 +7,7 @@ from typing import Any, Literal
 
 import pytest
 
-from analysis.linearizability import Conflict, check
+from analysis.measures.linearizability import Conflict, check
 from leadersim import Result, run
 from protocols.api import MS
 from sim.trace.client_stats import Costs, OperationTally
@@ -28,7 +28,7 @@ from sim.trace.records import (
 )
 from tests.support.handmade_runs import assessed
 from tests.support.scenarios import scenario_file
-from tools.calibration import measures
+from validation.calibration import measures
 
 NODES = ("n1", "n2", "n3")
 

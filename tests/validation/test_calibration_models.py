@@ -18,11 +18,11 @@ from sim.run import build
 from sim.trace.records import FaultStarted
 from tests.mutants.raft import MUTANTS
 from tests.support.scenarios import scenario_file
-from tools.calibration import models
-from tools.calibration.experiments import Series, Settings, calibrate, overrides
-from tools.calibration.measured import CONSUL, KEYS, OWN, UNSEEN, Group, Hit, column, hit_of, read
-from tools.calibration.measures import acknowledged_writes
-from tools.calibration.models import MODELS, experiment, silent_after_ms
+from validation.calibration import models
+from validation.calibration.experiments import Series, Settings, calibrate, overrides
+from validation.calibration.measured import CONSUL, KEYS, OWN, UNSEEN, Group, Hit, column, hit_of, read
+from validation.calibration.measures import acknowledged_writes
+from validation.calibration.models import MODELS, experiment, silent_after_ms
 
 # The table ------------------------------------------------------------------------------------------
 

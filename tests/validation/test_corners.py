@@ -8,13 +8,13 @@ from typing import Any
 import pytest
 from scipy.stats import fisher_exact
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import MS
 from sim.run import simulate
 from sim.scenario import ScenarioError
 from sim.trace.records import Followed, Led
 from tests.support.raft import measured
-from tools.conformance.outcomes import QUANTILES, quantiles_agree
+from validation.conformance.outcomes import QUANTILES, quantiles_agree
 
 REJOINS_MS = (
     1370, 1510, 1820, 1830, 1840, 2090, 2110, 2380, 2400, 2420, 2630, 2710, 2710, 2800, 3220,

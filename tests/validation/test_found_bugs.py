@@ -6,16 +6,16 @@ import re
 from dataclasses import replace
 from importlib.util import find_spec
 
-from leadersim._fuzzing.service_search import Cause
-from tools.bugs import page
-from tools.bugs.found.catalogue import FINDS, FOLDER
-from tools.bugs.found.check import ends_like
-from tools.bugs.found.real.servers import SERVERS
-from tools.conformance.page import renewed
+from leadersim._fuzz.services.search import Cause
+from validation.bugs import page
+from validation.bugs.found.catalogue import FINDS, FOLDER
+from validation.bugs.found.check import ends_like
+from validation.bugs.found.real.servers import SERVERS
+from validation.conformance.page import renewed
 
 
 def test_the_page_shows_the_catalogue() -> None:
-    """`python -m tools.bugs.page` renews it."""
+    """`python -m validation.bugs.page` renews it."""
     text = page.PAGE.read_text("utf-8")
 
     for section in (page.found_summary, page.found_bugs):

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from tools.conformance.combinations import LIBRARIES, Combination, Library
-from tools.conformance.known import KNOWN, waived, with_experiments
-from tools.conformance.outcomes import (
+from validation.conformance.combinations import LIBRARIES, Combination, Library
+from validation.conformance.known import KNOWN, waived, with_experiments
+from validation.conformance.outcomes import (
     MODEL_SEEDS,
     SEEDS,
     differences,
@@ -20,7 +20,7 @@ COMBINATIONS = [combination for library in LIBRARIES for combination in with_exp
 
 @pytest.mark.parametrize("library", LIBRARIES, ids=lambda library: library.name)
 def test_the_tables_are_complete(library: Library) -> None:
-    """A combination that is new or was changed needs `python -m tools.conformance --run missing`."""
+    """A combination that is new or was changed needs `python -m validation.conformance --run missing`."""
     runs = [len(recorded(combination)) for combination in with_experiments(library)]
 
     assert len(runs) >= 20

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from protocols.api import MS
 from sim.trace.records import FaultStarted, Followed, Led, Paused, Resumed
-from tools.conformance.combinations import CLIENT_GO, Combination
-from tools.conformance.outcomes import Outcome, differences, measure, misses_split_brain
+from validation.conformance.combinations import CLIENT_GO, Combination
+from validation.conformance.outcomes import Outcome, differences, measure, misses_split_brain
 
 
 def test_a_paused_leader_causes_split_brain_only_after_it_resumes() -> None:

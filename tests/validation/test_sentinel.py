@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tools.calibration import measured
-from tools.calibration.sentinel import TABLE, of_model, of_trials
+from validation.calibration import measured
+from validation.calibration.sentinel import TABLE, of_model, of_trials
 
 GROUPS = measured.read(TABLE)
 

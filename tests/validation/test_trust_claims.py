@@ -1,4 +1,4 @@
-"""The statements about calibration in README.md and docs/accuracy.md follow from the measured data."""
+"""The statements about calibration in the README and the accuracy page follow from the measured data."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from protocols.api import MS, SECOND
 from sim.accuracy import of_protocols
 from tests.support.paths import ROOT
 from tests.support.scenarios import scenario_file
-from tools.calibration.measured import CONSUL, OWN, UNSEEN, Group, read, third
-from tools.calibration.models import experiment
+from validation.calibration.measured import CONSUL, OWN, UNSEEN, Group, read, third
+from validation.calibration.models import experiment
 
-ACCURACY, README = ROOT / "docs" / "accuracy.md", ROOT / "README.md"
+ACCURACY, README = ROOT / "docs" / "reference" / "accuracy.md", ROOT / "README.md"
 OWN_FILES = {"consul-lock": "consul_lock.csv", "patroni": "patroni.csv", "redis-sentinel": "sentinel.csv"}
 """The measurements that the tests of these protocols compare them with."""
 
@@ -103,7 +103,7 @@ def test_readme_quotes_the_largest_difference_of_the_held_out_trials() -> None:
 
 def test_readme_quotes_bugs_that_were_found() -> None:
     """Each has the release and the title of a row of the full table, and none is a mere reproduction."""
-    page = ROOT / "docs" / "upstream-bugs.md"
+    page = ROOT / "docs" / "reference" / "upstream-bugs.md"
     rows = list(table(page, "| release | bug |"))
     found = {(release, link[1:].partition("]")[0]) for release, link, _ in rows}
     quoted = re.findall(r"^- \*\*(.+)\*\*: (.+)\.$", README.read_text("utf-8"), re.MULTILINE)
@@ -131,7 +131,7 @@ def test_readme_quotes_the_default_timeouts() -> None:
 
 
 def test_only_what_was_measured_is_said_to_be_compared_with_real_processes() -> None:
-    """The claim needs data in tools/calibration."""
+    """The claim needs data in validation/calibration."""
     claimed = {name for name, each in of_protocols().items() if "real processes" in each.compared_with}
     sentence = re.search(r"Some models, such as ([^.]+) were never compared", prose(README))
 

@@ -12,17 +12,17 @@ import pytest
 from click.testing import CliRunner
 
 import leadersim
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from sim.errors import UserError
-from tools.bugs import page, symptoms
-from tools.bugs.__main__ import main
-from tools.bugs.catalogue import BUGS, Bug
-from tools.bugs.runs import Seeds, checksum, record, recorded, run_model, shows
-from tools.bugs.symptoms import History, Leadership
-from tools.conformance import libraries
-from tools.conformance.combinations import CLIENT_GO, Combination
-from tools.conformance.machine import Program
-from tools.conformance.outcomes import recorded as recorded_outcomes
+from validation.bugs import page, symptoms
+from validation.bugs.__main__ import main
+from validation.bugs.catalogue import BUGS, Bug
+from validation.bugs.runs import Seeds, checksum, record, recorded, run_model, shows
+from validation.bugs.symptoms import History, Leadership
+from validation.conformance import libraries
+from validation.conformance.combinations import CLIENT_GO, Combination
+from validation.conformance.machine import Program
+from validation.conformance.outcomes import recorded as recorded_outcomes
 
 NAMED = {bug.name: bug for bug in BUGS}
 SUCCESSOR, DEADLOCK = NAMED["client-go-releases-successor"], NAMED["etcd-pre-vote-deadlock"]
@@ -30,7 +30,7 @@ SUCCESSOR, DEADLOCK = NAMED["client-go-releases-successor"], NAMED["etcd-pre-vot
 
 @pytest.mark.parametrize("bug", BUGS, ids=list(NAMED))
 def test_the_recording_is_current_and_shows_the_bug(bug: Bug) -> None:
-    """`python -m tools.bugs --record` renews it."""
+    """`python -m validation.bugs --record` renews it."""
     recording = recorded(bug)
 
     assert recording.checksum == checksum(bug)
@@ -70,7 +70,7 @@ def test_a_symptom_tells_its_bug_from_another_failure(symptom: Any, with_it: Any
 
 @pytest.mark.slow
 def test_the_page_is_up_to_date() -> None:
-    """`python -m tools.bugs.page` renews it."""
+    """`python -m validation.bugs.page` renews it."""
     assert page.text() == page.PAGE.read_text("utf-8")
 
 
@@ -123,7 +123,7 @@ def test_what_a_release_cannot_do_is_refused(program: str, settings: dict[str, A
 def wasm() -> Any:
     if not shutil.which("go"):
         pytest.skip("needs Go")
-    return pytest.importorskip("tools.conformance.wasm")
+    return pytest.importorskip("validation.conformance.wasm")
 
 
 @pytest.mark.soak

@@ -33,10 +33,10 @@ import psutil
 import simpy
 
 import leadersim
-from leadersim._loading import from_dict
 from leadersim._play.playground import shipped
 from leadersim._play.server import PlayServer
-from leadersim._sweeps import plan, run_sweep
+from leadersim._run.loading import from_dict
+from leadersim._sweep import plan, run_sweep
 from sim.cluster.topology import Topology
 from sim.engine.kernel import Kernel
 from sim.run import build, simulate
@@ -502,7 +502,10 @@ def hosted_libraries(rounds: int) -> Iterator[Measurement]:
     """Three copies of a service that uses a real library, whose leader crashes: a short run and a long."""
 
     def runs(module: str, duration: str, seeds: int) -> Callable[[], object]:
-        protocol, crash = {"name": f"tools.gallery.hardened.{module}:SPEC"}, {"at": "5s", "crash": "leader"}
+        protocol, crash = (
+            {"name": f"validation.gallery.hardened.{module}:SPEC"},
+            {"at": "5s", "crash": "leader"},
+        )
         loaded = from_dict(scenario(duration, protocol=protocol, faults=[crash]))
         return lambda: [simulate(loaded, seed) for seed in range(seeds)]
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import leadersim
-from analysis.answers.lanes import strikes
+from analysis.render.lanes import strikes
 from protocols.api import SECOND
 from sim.trace.records import WriteJudged
 from tools.pictures.svg import HERE, render

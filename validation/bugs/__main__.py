@@ -1,4 +1,4 @@
-"""Reproduces known bugs of the Go libraries. See docs/upstream-bugs.md."""
+"""Reproduces known bugs of the Go libraries. See docs/reference/upstream-bugs.md."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ import sys
 import click
 
 from sim.errors import UserError
-from tools.bugs import runs
-from tools.bugs.catalogue import BUGS, Bug
-from tools.bugs.page import share
+from validation.bugs import runs
+from validation.bugs.catalogue import BUGS, Bug
+from validation.bugs.page import share
 
 
 def _reproduce(bug: Bug, record: bool) -> bool:

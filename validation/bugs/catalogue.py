@@ -9,8 +9,8 @@ from typing import Any
 
 import yaml
 
-from tools.bugs import symptoms
-from tools.conformance.combinations import LIBRARIES, Library
+from validation.bugs import symptoms
+from validation.conformance.combinations import LIBRARIES, Library
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Writes the generated sections of docs/upstream-bugs.md from the catalogues. It needs no Go."""
+"""Writes the generated sections of docs/reference/upstream-bugs.md from the catalogues. It needs no Go."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ import re
 from collections.abc import Iterator
 
 from tests.support.paths import ROOT
-from tools.bugs.catalogue import BUGS, Bug
-from tools.bugs.found.catalogue import FINDS
-from tools.bugs.runs import Seeds, model_of, recorded, run_model
-from tools.conformance.page import renewed
+from validation.bugs.catalogue import BUGS, Bug
+from validation.bugs.found.catalogue import FINDS
+from validation.bugs.runs import Seeds, model_of, recorded, run_model
+from validation.conformance.page import renewed
 
-PAGE = ROOT / "docs" / "upstream-bugs.md"
+PAGE = ROOT / "docs" / "reference" / "upstream-bugs.md"
 NAMES = {"clientgo": "client-go", "etcdraft": "etcd", "hashicorp": "hashicorp/raft"}
 
 
@@ -38,10 +38,10 @@ def found_bugs() -> Iterator[str]:
     """Yield a section for each bug that leadersim found."""
     for find in FINDS:
         scenario, service = find.path.relative_to(ROOT).as_posix(), find.protocol.partition(":")[0]
-        service, script = (f"../{module.replace('.', '/')}.py" for module in (service, find.script))
+        service, script = (f"../../{module.replace('.', '/')}.py" for module in (service, find.script))
         yield f"### {find.title}\n\n**{find.release}.** {find.description}\n"
         yield f"- **Fix.** The faulty line is `{find.faulty_line}`. {find.fix}"
-        yield f"- **Simulated.** [`{find.name}`](../{scenario}) runs [this service]({service})."
+        yield f"- **Simulated.** [`{find.name}`](../../{scenario}) runs [this service]({service})."
         yield f"- **[Confirmed]({script}).** {find.confirmation}"
         yield f"- **Upstream.** {find.tracker}\n"
 

@@ -11,12 +11,12 @@ from typing import Any
 import yaml
 
 import leadersim
-from analysis.answers.lanes.text import picture
-from leadersim._loading import from_dict
-from tools.bugs.catalogue import Bug
-from tools.bugs.symptoms import History
-from tools.conformance.combinations import ms
-from tools.conformance.models import WRITE_INTERVAL_MS, with_writes
+from analysis.render.lanes.text import picture
+from leadersim._run.loading import from_dict
+from validation.bugs.catalogue import Bug
+from validation.bugs.symptoms import History
+from validation.conformance.combinations import ms
+from validation.conformance.models import WRITE_INTERVAL_MS, with_writes
 
 RESULTS = Path(__file__).parent / "results"
 WIDTH = 80

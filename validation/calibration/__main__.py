@@ -11,10 +11,10 @@ from pathlib import Path
 
 from analysis.confidence import Estimate
 from sim.errors import UserError
-from tools.calibration.experiments import Experiment, Found, Row, calibrate, published
-from tools.calibration.measured import OWN, read, third
-from tools.calibration.models import experiment
-from tools.calibration.pictures import draw
+from validation.calibration.experiments import Experiment, Found, Row, calibrate, published
+from validation.calibration.measured import OWN, read, third
+from validation.calibration.models import experiment
+from validation.calibration.pictures import draw
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -22,7 +22,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
     Return 1 if one is not what others found, 3 if a measured system has no model, else 0.
     """
-    parser = argparse.ArgumentParser(prog="python -m tools.calibration", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m validation.calibration", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="EXPERIMENT", help="some of them; by default all")
     parser.add_argument("--data", type=Path, help="a table of measured fail-overs, to compare with instead")
     parser.add_argument(

@@ -23,8 +23,8 @@ import leadersim
 from analysis.confidence import Estimate
 from sim.errors import SimulatorError
 from tests.support.scenarios import scenario_file
-from tools.calibration import measures, statistics
-from tools.calibration.statistics import STATISTICS
+from validation.calibration import measures, statistics
+from validation.calibration.statistics import STATISTICS
 
 Settings = Mapping[str, Any]
 Numbers = Sequence[float]

@@ -1,6 +1,6 @@
 """Measures when real Consul servers lose and regain their votes, and whether the others can then elect.
 
-python -m tools.calibration.measure_consul_autopilot FILE EXPERIMENT --setting min_quorum=3
+python -m validation.calibration.measure_consul_autopilot FILE EXPERIMENT --setting min_quorum=3
 
 It needs root, `consul` and `iptables`. Each trial is a new cluster in a network namespace of its own. A row
 has the seconds until an event, and is blank if the event did not occur within `PATIENCE_S`.
@@ -25,7 +25,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from tools.calibration.measure_consul_lock import GROUP, send
+from validation.calibration.measure_consul_lock import GROUP, send
 
 COLUMNS = ("version", "experiment", "servers", "setting", "trial", "event", "seconds")
 PATIENCE_S = 90

@@ -1,6 +1,6 @@
 """Measures how long a real Consul session lock takes to pass to the next contender.
 
-python -m tools.calibration.measure_consul_lock FILE --client vault --ttl 10 --lock-delay 1 --fault kill
+python -m validation.calibration.measure_consul_lock FILE --client vault --ttl 10 --lock-delay 1 --fault kill
 
 It needs root, `consul` (conda-forge), `iptables`, and Go for `--client vault`. Each trial is a new cluster in
 a network namespace of its own: the servers, and two machines that each have a client agent and a contender.

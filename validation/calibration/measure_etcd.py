@@ -1,6 +1,6 @@
 """Measures how long real etcd takes to replace a leader, for `make calibrate DATA=FILE`.
 
-python -m tools.calibration.measure_etcd FILE --members 5 --heartbeat 50 --election 500 --trials 30
+python -m validation.calibration.measure_etcd FILE --members 5 --heartbeat 50 --election 500 --trials 30
 
 It needs `etcd` (Debian: etcd-server). Each trial is a new cluster on this machine, whose leader is hit at a
 random moment once it has led for a while. The members' own logs say when they campaign and lead.

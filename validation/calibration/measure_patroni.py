@@ -1,6 +1,6 @@
 """Measures how real Patroni responds to faults. The results are in `patroni.csv`.
 
-python -m tools.calibration.measure_patroni FILE --patroni VENV/bin/patroni [EXPERIMENT ...]
+python -m validation.calibration.measure_patroni FILE --patroni VENV/bin/patroni [EXPERIMENT ...]
 
 It needs root for network namespaces, Debian's `postgresql-15` and `etcd-server`, and `patroni[etcd3]` in
 a virtual environment that the user `postgres` can read. All servers run as that user.

@@ -1,6 +1,6 @@
 """Does a leader stop at its renew deadline when the API server no longer answers? On real sockets.
 
-    python tools/real_renew_deadline.py [threads|asyncio]
+    python validation/calibration/measure_renew_deadline.py [threads|asyncio]
 
 `LeaderElection` of the Kubernetes clients for Python has a `renew_deadline`: a leader that cannot renew its
 lease for so long stops. This runs one contender in a network namespace of its own, and drops its packets once

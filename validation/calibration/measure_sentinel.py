@@ -1,6 +1,6 @@
 """Measures failovers and lost writes of real Redis Sentinel, and appends them to a table like sentinel.csv.
 
-python -m tools.calibration.measure_sentinel FILE --fault partition --for 40 quorum=3
+python -m validation.calibration.measure_sentinel FILE --fault partition --for 40 quorum=3
 
 It needs root, `redis-server`, `unshare`, `ip` and `iptables`. Each trial is a new deployment in a network
 namespace of its own, in which every process has its own address. One client writes to the first master ten

@@ -12,9 +12,9 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
-from tools.calibration import measures
-from tools.calibration.experiments import Experiment, Series, Settings
-from tools.calibration.measured import Group, Hit, Trial, column, hit_of
+from validation.calibration import measures
+from validation.calibration.experiments import Experiment, Series, Settings
+from validation.calibration.measured import Group, Hit, Trial, column, hit_of
 
 
 @dataclass(frozen=True, slots=True)

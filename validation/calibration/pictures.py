@@ -11,7 +11,7 @@ from typing import Any
 from matplotlib.figure import Figure
 
 from sim.errors import UserError
-from tools.calibration.experiments import Found, Row
+from validation.calibration.experiments import Found, Row
 
 
 def draw(found: Sequence[Found], folder: Path) -> None:

@@ -1,6 +1,6 @@
 """Compares `redis-sentinel` with a table that `measure_sentinel` wrote.
 
-python -m tools.calibration.sentinel [FILE] [RUNS]
+python -m validation.calibration.sentinel [FILE] [RUNS]
 
 No parameter of the model was fitted. The experiment `held-out` was compared only when the model was finished.
 """
@@ -14,10 +14,10 @@ from statistics import median
 from typing import Any, NamedTuple
 
 import leadersim
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import MS, SECOND
 from sim.trace.records import FaultStarted, Led
-from tools.calibration import measured
+from validation.calibration import measured
 
 TABLE = Path(__file__).with_name("sentinel.csv")
 UNITS = {"down_after_milliseconds": "ms", "failover_timeout": "ms", "min_replicas_max_lag": "s"}

@@ -1,6 +1,6 @@
 """Compare `leadersim year`, which simulates only the incidents, with a simulation of every hour.
 
-    python -m tools.calibration.yearly --hours 3000
+    python -m validation.calibration.yearly --hours 3000
 
 Faults strike every few minutes, so that there is much to compare. A difference counts in standard errors.
 """
@@ -18,12 +18,12 @@ from multiprocessing import get_context
 from typing import Any
 
 from analysis.measures.metrics import Metrics
-from leadersim._annual import Year, year
-from leadersim._annual.arrivals import YEAR_S
-from leadersim._annual.estimator import mean_and_error
-from leadersim._annual.strata import SPREAD_NS, figures_of
-from leadersim._loading import from_dict
-from leadersim._sweeps.pools import cores
+from leadersim._run.loading import from_dict
+from leadersim._sweep.pools import cores
+from leadersim._year import Year, year
+from leadersim._year.arrivals import YEAR_S
+from leadersim._year.estimator import mean_and_error
+from leadersim._year.strata import SPREAD_NS, figures_of
 from protocols.api import SECOND
 from sim.run import simulate
 
@@ -140,7 +140,7 @@ def compare(name: str, rows: Sequence[dict[str, float]], found: Year) -> list[Co
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Compare and print; return 1 if more figures are apart than chance allows."""
-    parser = argparse.ArgumentParser(prog="python -m tools.calibration.yearly", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m validation.calibration.yearly", description=__doc__)
     parser.add_argument("names", nargs="*", choices=[*SCENARIOS, []], help="by default all")
     parser.add_argument("--hours", type=int, default=3000, help="of each scenario")
     parser.add_argument(

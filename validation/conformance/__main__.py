@@ -7,9 +7,9 @@ import sys
 import click
 
 from sim.errors import UserError
-from tools.conformance.combinations import LIBRARIES
-from tools.conformance.known import waived, with_experiments
-from tools.conformance.outcomes import (
+from validation.conformance.combinations import LIBRARIES
+from validation.conformance.known import waived, with_experiments
+from validation.conformance.outcomes import (
     COUNTS,
     MODEL_SEEDS,
     QUANTILES,

@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any
 
-from tools.conformance.build import MODULES
-from tools.conformance.models import WRITE_INTERVAL_MS, with_writes
+from validation.conformance.build import MODULES
+from validation.conformance.models import WRITE_INTERVAL_MS, with_writes
 
 Settings = dict[str, Any]
 """The settings of a Go program. Durations are whole milliseconds, as other numbers do not occur."""

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, NamedTuple
 
-from tools.conformance.combinations import NETWORK, Combination, Library
+from validation.conformance.combinations import NETWORK, Combination, Library
 
 
 class Difference(NamedTuple):

@@ -19,11 +19,11 @@ from protocols.quorum_rules import QuorumRules
 from protocols.raft.hashicorp import LIBRARY, LibraryParameters
 from protocols.raft.parameters import inherited
 from sim.errors import UserError
-from tools.conformance.build import BUILT, build, numbers
-from tools.conformance.machine import Journal, Program
+from validation.conformance.build import BUILT, build, numbers
+from validation.conformance.machine import Journal, Program
 
 if TYPE_CHECKING:
-    from tools.conformance.wasm import Module
+    from validation.conformance.wasm import Module
 
 
 @cache
@@ -37,7 +37,7 @@ def load(program: str, version: str = "") -> Module:
         path = build(folder, program, version)
         if not find_spec("wasmtime"):
             raise UserError("the Go libraries need wasmtime: pip install --editable '.[conformance]'")
-        from tools.conformance.wasm import Module
+        from validation.conformance.wasm import Module
 
         return Module(path)
 

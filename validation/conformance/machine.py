@@ -3,7 +3,7 @@
 Go seeds its scheduler and its maps from `random_get`, and time passes only in `poll_oneoff`, so a run depends
 only on its seed. A program prints `leading` with its term, and `following`. Its files are:
 
-- `/net/dial/HOST:PORT` and `/net/listen/HOST:PORT`, which give sockets on `protocols.tcp`;
+- `/net/dial/HOST:PORT` and `/net/listen/HOST:PORT`, which give sockets on `protocols.common.tcp`;
 - `/dev/signal`, which gives a byte for each SIGTERM;
 - `/journal`, to which every write is appended durably.
 """
@@ -17,10 +17,10 @@ from struct import iter_unpack, pack_into
 from typing import TYPE_CHECKING
 
 from protocols.api import SECOND, Group, Handler, Host, NodeId, Stop, message, record
-from protocols.tcp import Connection, Connections
+from protocols.common.tcp import Connection, Connections
 
 if TYPE_CHECKING:
-    from tools.conformance.wasm import Module
+    from validation.conformance.wasm import Module
 
 EAGAIN, EBADF, ECONNREFUSED, ENOENT, EPIPE = 6, 8, 14, 44, 64
 TERMINAL, DIRECTORY, REGULAR, STREAM = 2, 3, 4, 6

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any
 
 from protocols.api import MS, ProtocolSpec
-from protocols.client_sessions import NOOP
+from protocols.common.client_sessions import NOOP
 from protocols.etcd import cluster
 from protocols.raft.hashicorp import LIBRARY, VAULT
 from protocols.raft.service import Member, Service

@@ -17,11 +17,11 @@ from typing import Any, NamedTuple
 
 from numpy import quantile
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import MS
 from sim.run import simulate
 from sim.trace.records import FaultStarted, Followed, Led, Paused, Resumed
-from tools.conformance.combinations import Combination, Library
+from validation.conformance.combinations import Combination, Library
 
 TABLES = Path(__file__).parent / "results"
 SEEDS, MODEL_SEEDS = 50, 100

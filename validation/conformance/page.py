@@ -1,4 +1,4 @@
-"""Writes the generated sections of docs/accuracy.md. It needs no Go, and takes a few minutes."""
+"""Writes the generated sections of docs/reference/accuracy.md. It needs no Go, and takes a few minutes."""
 
 from __future__ import annotations
 
@@ -8,12 +8,20 @@ from collections.abc import Iterator
 
 from sim.accuracy import Deviation, general, of_protocols
 from tests.support.paths import ROOT
-from tools.conformance.build import release
-from tools.conformance.combinations import LIBRARIES
-from tools.conformance.known import KNOWN, with_experiments
-from tools.conformance.outcomes import COUNTS, MODEL_SEEDS, QUANTILES, cells, differences, outcomes, recorded
+from validation.conformance.build import release
+from validation.conformance.combinations import LIBRARIES
+from validation.conformance.known import KNOWN, with_experiments
+from validation.conformance.outcomes import (
+    COUNTS,
+    MODEL_SEEDS,
+    QUANTILES,
+    cells,
+    differences,
+    outcomes,
+    recorded,
+)
 
-PAGE = ROOT / "docs" / "accuracy.md"
+PAGE = ROOT / "docs" / "reference" / "accuracy.md"
 
 
 def _code(names: tuple[str, ...]) -> str:

@@ -1,7 +1,7 @@
 """`make corpus`: which mutants the fuzzer finds, by which property, and how fast.
 
-python -m tools.corpus R01 X02 --for 20                     # print the results for these mutants
-python -m tools.corpus --write tests/mutants/corpus.md R01  # also update their rows in the table
+python -m validation.corpus R01 X02 --for 20                     # print the results for these mutants
+python -m validation.corpus --write tests/mutants/corpus.md R01  # also update their rows in the table
 """
 
 from __future__ import annotations
@@ -11,11 +11,11 @@ import re
 from pathlib import Path
 
 from leadersim._cases.oracle import judge
-from leadersim._fuzzing.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits, first_case
+from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits, first_case
 from leadersim._steps.replay import Replayer, load_steps
-from leadersim._sweeps.pools import Pool
+from leadersim._sweep.pools import Pool
 from sim.steps.file import has_steps
-from tools.corpus.mutants import KEEP, WHY_NOT, CorpusEntry, corpus
+from validation.corpus.mutants import KEEP, WHY_NOT, CorpusEntry, corpus
 
 HEAD = """\
 # Mutants that fuzzing finds

@@ -1,7 +1,7 @@
 """`make alarms`: fuzz the correct protocols further, and add the time to tests/mutants/alarms.md.
 
-python -m tools.corpus.alarms raft etcd-election --for 60  # one turn of 60 CPU seconds for each
-python -m tools.corpus.alarms --minutes 20                 # turns for 20 minutes of elapsed time
+python -m validation.corpus.alarms raft etcd-election --for 60  # one turn of 60 CPU seconds for each
+python -m validation.corpus.alarms --minutes 20                 # turns for 20 minutes of elapsed time
 
 The table is written after every turn, so an interruption loses only the current one.
 """
@@ -14,9 +14,9 @@ import sys
 import time
 from pathlib import Path
 
-from leadersim._fuzzing.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits, first_case
-from leadersim._sweeps.pools import cores, pool_for
-from sim.files import write_text
+from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits, first_case
+from leadersim._sweep.pools import cores, pool_for
+from sim.untrusted.files import write_text
 from tests.support.paths import ROOT
 
 TABLE = ROOT / "tests" / "mutants" / "alarms.md"

@@ -1,6 +1,6 @@
 """Libraries that elect leaders, as their documentation uses them and hardened, under three faults.
 
-`make gallery` runs them all, in minutes, and writes the table in docs/gallery.md.
+`make gallery` runs them all, in minutes, and writes the table in docs/reference/gallery.md.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import leadersim
 from analysis.formatting import format_duration
 from tests.support.paths import ROOT
 
-PAGE = ROOT / "docs" / "gallery.md"
+PAGE = ROOT / "docs" / "reference" / "gallery.md"
 FAULTS = {
     "killed": {"crash": "leader", "restart_after": "5s"},
     # Longer than every lease, but over before Linux gives up the data of a closed connection.
@@ -88,7 +88,7 @@ def scenario(row: Row, fault: dict[str, str], duration_s: int = 120) -> dict[str
         "name": "gallery",
         "description": "One fault hits the leader.",
         "duration": f"{duration_s}s",
-        "protocol": {"name": f"tools.gallery.{row.module}:SPEC"},
+        "protocol": {"name": f"validation.gallery.{row.module}:SPEC"},
         "network": {"latency": {"uniform": ["1ms", "5ms"]}, "loss": "0.1%"},
         "clocks": {"drift": {"uniform": ["-100ppm", "100ppm"]}},
         "workload": {"name": "external-store", "rate": "10/s", "work": "10ms"},

@@ -1,7 +1,7 @@
 """Record what the real servers answer, for the tests of the simulated ones.
 
 `make servers` starts each server on loopback, runs its dialogue (`NAME_calls.py` in this folder)
-and writes the answers to `answers/`. `tests/sim/hosted/servers` runs the same dialogues in the
+and writes the answers to `answers/`. `tests/leadersim/hosted/servers` runs the same dialogues in the
 simulator. The programs must be on PATH: Debian has postgresql and etcd-server, and conda-forge has
 kubernetes-server and redis-server=7.4. Give names as arguments to record only those servers.
 """
@@ -21,7 +21,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from tools.servers.dialogues import ANSWERS, answers
+from validation.servers.dialogues import ANSWERS, answers
 
 HOST = "127.0.0.1"
 

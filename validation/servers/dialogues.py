@@ -12,7 +12,7 @@ ANSWERS = Path(__file__).parent / "answers"
 
 def answers(server: str, host: str, port: int) -> list[Any]:
     """Return the labels and answers of the dialogue with a server, as JSON values."""
-    dialogue = import_module(f"tools.servers.{server}_calls").dialogue(host, port)
+    dialogue = import_module(f"validation.servers.{server}_calls").dialogue(host, port)
     return [json.loads(json.dumps(line, default=repr, sort_keys=True)) for line in dialogue]
 
 

@@ -14,7 +14,7 @@ import psycopg2
 import sqlalchemy
 from sqlalchemy.ext.asyncio import create_async_engine
 
-from tools.servers import postgres_table_calls
+from validation.servers import postgres_table_calls
 
 MINE = "locktype = 'advisory' AND pid = pg_backend_pid()"
 DATABASE = "select oid from pg_database where datname = current_database()"

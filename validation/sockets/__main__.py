@@ -1,4 +1,4 @@
-"""Record what the programs of `timelines.yaml` observe on Linux, for tests/sim/hosted/test_like_linux.py.
+"""Record what the programs of `timelines.yaml` observe on Linux, for `test_like_linux.py`.
 
 It needs root and iproute2, and changes nothing outside its own network namespaces. Each timeline has one for
 each machine, and one for a bridge between them. The bridge drops the packets and ARP is static, so that a
@@ -25,7 +25,7 @@ from typing import Any
 
 import yaml
 
-from tools.sockets.program import ADDRESSES, DURATION_S
+from validation.sockets.program import ADDRESSES, DURATION_S
 
 FOLDER = Path(__file__).parent
 MAC = {"n1": "02:00:00:00:00:01", "n2": "02:00:00:00:00:02"}

@@ -3,7 +3,7 @@
 `data` computes what is drawn, `messages` adds the messages of a close-up, and `element` renders both as HTML.
 """
 
-from analysis.answers.lanes.data import (
+from analysis.render.lanes.data import (
     NOBODY,
     LaneSegment,
     Strike,

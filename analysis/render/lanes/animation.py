@@ -11,8 +11,8 @@ from collections.abc import Iterator, Sequence
 from operator import attrgetter, itemgetter
 from typing import Any, NamedTuple
 
-from analysis.answers.lanes.messages import HIDDEN, MAX_LABEL
 from analysis.measures.state_history import end_ns, nodes_of, started
+from analysis.render.lanes.messages import HIDDEN, MAX_LABEL
 from sim.trace.records import (
     Campaigned,
     Crashed,

@@ -13,14 +13,14 @@ from dataclasses import dataclass
 from operator import attrgetter
 from typing import Any, Literal
 
-from analysis.answers.downtime import downtime_of, remarks_on
-from analysis.answers.finding import CODE_OF_ANOMALY, Finding
 from analysis.formatting import format_duration
 from analysis.grouping import group_by
 from analysis.measures.facts import Facts
 from analysis.measures.leaderships import Leadership, leaderships
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import end_ns, fault_spans, nodes_of, started, state_spans
+from analysis.render.downtime import downtime_of, remarks_on
+from analysis.render.finding import CODE_OF_ANOMALY, Finding
 from sim.trace.records import (
     AnomalyDetected,
     Campaigned,

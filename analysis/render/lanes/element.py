@@ -10,12 +10,12 @@ from operator import attrgetter
 from pathlib import Path
 from typing import Any, Literal
 
-from analysis.answers.lanes.animation import animation, window
-from analysis.answers.lanes.data import NOBODY, STALE, drawing
-from analysis.answers.lanes.messages import HIDDEN, messages
 from analysis.grouping import group_by
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import nodes_of, started
+from analysis.render.lanes.animation import animation, window
+from analysis.render.lanes.data import NOBODY, STALE, drawing
+from analysis.render.lanes.messages import HIDDEN, messages
 from sim.trace.records import Message, Record, Violated
 from sim.trace.run_data import Run
 

@@ -6,12 +6,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby, pairwise
 
-from analysis.answers.finding import violation_code
-from analysis.answers.lanes import NOBODY, LaneSegment, parts, roles
 from analysis.formatting import filled, format_duration, format_time_of_day, round_steps
 from analysis.grouping import group_by
 from analysis.measures.facts import Facts
 from analysis.measures.state_history import FaultSpan, end_ns, fault_spans, nodes_of, started
+from analysis.render.finding import violation_code
+from analysis.render.lanes import NOBODY, LaneSegment, parts, roles
 from sim.trace.records import FaultStarted, LinksCut, Record, Violated
 
 

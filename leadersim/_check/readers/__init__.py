@@ -5,6 +5,6 @@
 its systems, and `completion` adds the project file. A path inside a file is never opened.
 """
 
-from leadersim._checking.readers.reading import read
+from leadersim._check.readers.reading import read
 
 __all__ = ["read"]

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import fields, replace
 
-from leadersim._checking.election import (
+from leadersim._check.election import (
     SCALES,
     ConfiguredElection,
     Count,
@@ -17,10 +17,10 @@ from leadersim._checking.election import (
     size_of,
     status_of,
 )
-from leadersim._checking.project import SKIP, Project, Statement, joined
-from leadersim._checking.readers.draft import Draft
-from leadersim._checking.readers.placement import count_processes, guessed_servers, link, shared_machines
-from leadersim._checking.readers.processes import ConfiguredProcess
+from leadersim._check.project import SKIP, Project, Statement, joined
+from leadersim._check.readers.draft import Draft
+from leadersim._check.readers.placement import count_processes, guessed_servers, link, shared_machines
+from leadersim._check.readers.processes import ConfiguredProcess
 
 
 def clusters(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -> list[list[Draft]]:

@@ -12,10 +12,10 @@ from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from leadersim._checking.readers import kustomize
-from leadersim._checking.readers.documents import ConfigDocument
-from leadersim._checking.readers.files import InputFile
-from leadersim._checking.readers.processes import volumes_of
+from leadersim._check.readers import kustomize
+from leadersim._check.readers.documents import ConfigDocument
+from leadersim._check.readers.files import InputFile
+from leadersim._check.readers.processes import volumes_of
 
 _COMPLETES_OTHERS = re.compile("containers|ConfigMap|RoleBinding|HorizontalPodAutoscaler|services:")
 

@@ -16,7 +16,7 @@ from typing import Any, Literal
 
 import yaml
 
-from leadersim._checking.election import Location
+from leadersim._check.election import Location
 
 DEPTH_MAX = 100
 STEPS_MAX = 600_000

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from itertools import product
 
-from leadersim._checking.election import (
+from leadersim._check.election import (
     CODES,
     SCALES,
     ConfiguredElection,
@@ -23,9 +23,9 @@ from leadersim._checking.election import (
     status_of,
     translated,
 )
-from leadersim._checking.project import SKIP
-from leadersim._checking.readers.documents import RENDER, ConfigDocument, ConfigNode, printable
-from leadersim._checking.readers.processes import ConfigEntry, ConfiguredProcess
+from leadersim._check.project import SKIP
+from leadersim._check.readers.documents import RENDER, ConfigDocument, ConfigNode, printable
+from leadersim._check.readers.processes import ConfigEntry, ConfiguredProcess
 from protocols.api import MS, SECOND
 
 _GO_UNITS = {"ns": 1, "us": 1000, "µs": 1000, "ms": MS, "s": SECOND, "m": 60 * SECOND, "h": 3600 * SECOND}

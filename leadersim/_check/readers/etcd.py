@@ -6,14 +6,14 @@ import re
 from bisect import bisect_left
 from collections.abc import Iterator
 
-from leadersim._checking.election import EtcdMetrics, FileSetting, Location, Unit
-from leadersim._checking.readers.documents import UNKNOWN, ConfigDocument, ConfigNode, Unreadable
-from leadersim._checking.readers.draft import Draft, hosts_in
-from leadersim._checking.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, in_file
+from leadersim._check.election import EtcdMetrics, FileSetting, Location, Unit
+from leadersim._check.readers.documents import UNKNOWN, ConfigDocument, ConfigNode, Unreadable
+from leadersim._check.readers.draft import Draft, hosts_in
+from leadersim._check.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, in_file
 from protocols.api import MS
 from protocols.etcd.cluster import SPEC, ClusterParameters
 from sim.rng.distributions import Histogram
-from sim.schema import histograms
+from sim.syntax import histograms
 
 UNITS: dict[str, Unit] = {"heartbeat-interval": "ms", "election-timeout": "ms", "pre-vote": "flag"}
 NAMES = (*UNITS, "initial-cluster", "initial-cluster-state")

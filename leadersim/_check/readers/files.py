@@ -10,9 +10,9 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 
-from leadersim._checking.election import Location
-from leadersim._checking.project import FILE_NAMES, Project, repository_of
-from leadersim._checking.readers.documents import (
+from leadersim._check.election import Location
+from leadersim._check.project import FILE_NAMES, Project, repository_of
+from leadersim._check.readers.documents import (
     TOO_LARGE,
     Budget,
     ConfigDocument,
@@ -20,10 +20,10 @@ from leadersim._checking.readers.documents import (
     Unreadable,
     parse,
 )
-from leadersim._checking.readers.ignored import Ignored
-from leadersim._checking.readers.programs import of_image
-from sim.file_kinds import OWN_FORMAT, FileKind, mismatch
-from sim.files import is_folder, read_argument, read_file, resolve, text_of, walk
+from leadersim._check.readers.ignored import Ignored
+from leadersim._check.readers.programs import of_image
+from sim.untrusted.file_kinds import OWN_FORMAT, FileKind, mismatch
+from sim.untrusted.files import is_folder, read_argument, read_file, resolve, text_of, walk
 
 SIZE_MAX = 16 << 20
 """Bundles of operators reach several MiB, most of it in resource definitions."""

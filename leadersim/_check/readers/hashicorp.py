@@ -6,10 +6,10 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from leadersim._checking.election import FileSetting, Unit
-from leadersim._checking.readers.documents import UNKNOWN, ConfigDocument, ConfigNode, replicas
-from leadersim._checking.readers.draft import Draft, hosts_in, is_placeholder, value_of
-from leadersim._checking.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, basename, in_file
+from leadersim._check.election import FileSetting, Unit
+from leadersim._check.readers.documents import UNKNOWN, ConfigDocument, ConfigNode, replicas
+from leadersim._check.readers.draft import Draft, hosts_in, is_placeholder, value_of
+from leadersim._check.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, basename, in_file
 from protocols.lease import consul as lock
 from protocols.raft.hashicorp import CONSUL, NOMAD, VAULT
 

@@ -8,8 +8,8 @@ from functools import cache, cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from leadersim._checking.project import repository_of
-from sim.files import GIT, entries, open_file, read_file
+from leadersim._check.project import repository_of
+from sim.untrusted.files import GIT, entries, open_file, read_file
 
 if TYPE_CHECKING:
     from dulwich.ignore import IgnoreFilter

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from leadersim._checking.election import FileSetting, Unit
-from leadersim._checking.readers.documents import (
+from leadersim._check.election import FileSetting, Unit
+from leadersim._check.readers.documents import (
     UNKNOWN,
     ConfigDocument,
     ConfigNode,
@@ -15,8 +15,8 @@ from leadersim._checking.readers.documents import (
     printable,
     replicas,
 )
-from leadersim._checking.readers.draft import Draft, letters, value_of
-from leadersim._checking.readers.processes import (
+from leadersim._check.readers.draft import Draft, letters, value_of
+from leadersim._check.readers.processes import (
     KEYED,
     ConfigEntry,
     ConfiguredProcess,
@@ -25,7 +25,7 @@ from leadersim._checking.readers.processes import (
     in_file,
     version_of,
 )
-from leadersim._checking.readers.programs import KnownProgram, Version, known
+from leadersim._check.readers.programs import KnownProgram, Version, known
 from protocols.api import SECOND
 from protocols.lease.kubernetes import KubernetesParameters, check
 

@@ -16,8 +16,8 @@ from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from pathlib import Path
 
-from leadersim._checking.readers.documents import ConfigDocument, ConfigNode, Unreadable, parse, with_root
-from leadersim._checking.readers.files import InputFile
+from leadersim._check.readers.documents import ConfigDocument, ConfigNode, Unreadable, parse, with_root
+from leadersim._check.readers.files import InputFile
 
 NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _LISTS_BY_NAME = ("containers", "initContainers", "env", "volumes", "volumeMounts")

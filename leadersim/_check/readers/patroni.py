@@ -13,9 +13,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from leadersim._checking.election import FileFinding, FileSetting
-from leadersim._checking.project import SKIP
-from leadersim._checking.readers.documents import (
+from leadersim._check.election import FileFinding, FileSetting
+from leadersim._check.project import SKIP
+from leadersim._check.readers.documents import (
     UNKNOWN,
     ConfigDocument,
     ConfigNode,
@@ -23,8 +23,8 @@ from leadersim._checking.readers.documents import (
     printable,
     replicas,
 )
-from leadersim._checking.readers.draft import Draft, hosts_in, is_placeholder
-from leadersim._checking.readers.processes import KEYED, ConfigEntry, ConfiguredProcess
+from leadersim._check.readers.draft import Draft, hosts_in, is_placeholder
+from leadersim._check.readers.processes import KEYED, ConfigEntry, ConfiguredProcess
 from protocols.api import SECOND
 
 _BOOLEAN = ("false", "true")
@@ -135,7 +135,7 @@ def _entries(node: ConfigNode, prefix: str = "") -> dict[str, ConfigEntry]:
 
 def _strictly(draft: Draft, document: ConfigDocument) -> Mapping[str, Any]:
     """Return a member's file as Patroni parses it, which is less tolerant. A template gives nothing."""
-    from sim.hosted.patroni.config import parse  # imported late: few files need it
+    from leadersim._hosted.patroni.config import parse  # imported late: few files need it
 
     text = "\n" * (document.location.line - 1) + "\n".join(document.lines)
     if document.outer or re.search(rf"{UNKNOWN}|\{{[{{%]|<%|\$\{{|: \$", text):
@@ -241,8 +241,8 @@ def _completed(
 
     `tags` replaces those of `member`, whose nodes do not show the quotes that make any tag true.
     """
-    from sim.hosted.patroni import SPEC  # imported late: few files need it
-    from sim.hosted.patroni.config import Rejected
+    from leadersim._hosted.patroni import SPEC  # imported late: few files need it
+    from leadersim._hosted.patroni.config import Rejected
 
     if _is_template(dynamic) or any(UNKNOWN in key for key in dynamic.keys):
         draft.refuse(
@@ -293,7 +293,7 @@ def _completed(
 
 
 def _verify(draft: Draft, parameters: ConfigNode) -> None:
-    from sim.hosted.patroni import SPEC  # imported late: few files need it
+    from leadersim._hosted.patroni import SPEC  # imported late: few files need it
 
     if draft.status != "ok":
         return

@@ -10,10 +10,10 @@ import re
 from collections.abc import Iterable, Iterator
 
 from analysis.grouping import group_by
-from leadersim._checking.election import Count
-from leadersim._checking.readers.documents import ConfigNode, printable
-from leadersim._checking.readers.draft import Draft, hosts_in, is_placeholder
-from leadersim._checking.readers.processes import ConfiguredProcess, running
+from leadersim._check.election import Count
+from leadersim._check.readers.documents import ConfigNode, printable
+from leadersim._check.readers.draft import Draft, hosts_in, is_placeholder
+from leadersim._check.readers.processes import ConfiguredProcess, running
 
 _COORDINATORS = {
     ("patroni", "etcd"): ("etcd",),

@@ -17,8 +17,8 @@ from dataclasses import dataclass, field, replace
 from itertools import dropwhile
 from typing import NamedTuple
 
-from leadersim._checking.election import Location
-from leadersim._checking.readers.documents import (
+from leadersim._check.election import Location
+from leadersim._check.readers.documents import (
     UNKNOWN,
     Budget,
     ConfigDocument,
@@ -28,7 +28,7 @@ from leadersim._checking.readers.documents import (
     printable,
     replicas,
 )
-from leadersim._checking.readers.workloads import KubernetesWorkload, Objects
+from leadersim._check.readers.workloads import KubernetesWorkload, Objects
 
 ASSIGNED, KEYED = "{name}={value}", "{name}: {value}"
 QUOTED, LISTED = '{name}: "{value}"', '{{name: {name}, value: "{value}"}}'

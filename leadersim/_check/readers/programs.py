@@ -8,9 +8,9 @@ from pathlib import Path
 
 from pydantic import Field
 
-from leadersim._checking.election import Unit
-from leadersim._checking.project import Settings
-from sim.schema import yaml_document
+from leadersim._check.election import Unit
+from leadersim._check.project import Settings
+from sim.syntax import yaml_document
 
 Version = tuple[int, int]
 

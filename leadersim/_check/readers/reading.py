@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from leadersim._checking.election import (
+from leadersim._check.election import (
     ConfiguredElection,
     EtcdMetrics,
     FileFinding,
@@ -17,18 +17,18 @@ from leadersim._checking.election import (
     Options,
     ParsedFiles,
 )
-from leadersim._checking.project import Project, Statement, find, joined, passed_over
-from leadersim._checking.readers import etcd, hashicorp, kubernetes, patroni, sentinel, unread, zookeeper
-from leadersim._checking.readers.completion import clusters, completed, lines_in_use, statements_about
-from leadersim._checking.readers.deployments import deployments
-from leadersim._checking.readers.documents import RENDER, ConfigDocument, Unreadable
-from leadersim._checking.readers.draft import Draft
-from leadersim._checking.readers.files import STDIN, InputFile, collect
-from leadersim._checking.readers.placement import link_across_folders
-from leadersim._checking.readers.processes import ConfiguredProcess, processes
+from leadersim._check.project import Project, Statement, find, joined, passed_over
+from leadersim._check.readers import etcd, hashicorp, kubernetes, patroni, sentinel, unread, zookeeper
+from leadersim._check.readers.completion import clusters, completed, lines_in_use, statements_about
+from leadersim._check.readers.deployments import deployments
+from leadersim._check.readers.documents import RENDER, ConfigDocument, Unreadable
+from leadersim._check.readers.draft import Draft
+from leadersim._check.readers.files import STDIN, InputFile, collect
+from leadersim._check.readers.placement import link_across_folders
+from leadersim._check.readers.processes import ConfiguredProcess, processes
 from leadersim._symptoms import symptoms_in_file
-from sim.files import is_folder
-from sim.schema.base import nearest
+from sim.syntax.base import nearest
+from sim.untrusted.files import is_folder
 
 READERS = (etcd.read, kubernetes.read, zookeeper.read, hashicorp.read, patroni.read, sentinel.read)
 

@@ -13,8 +13,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 
-from leadersim._checking.election import Count, FileSetting
-from leadersim._checking.readers.documents import (
+from leadersim._check.election import Count, FileSetting
+from leadersim._check.readers.documents import (
     COMMAND_KEYS,
     RENDER,
     UNKNOWN,
@@ -23,9 +23,9 @@ from leadersim._checking.readers.documents import (
     Trail,
     printable,
 )
-from leadersim._checking.readers.draft import Draft, hosts_in, is_placeholder
-from leadersim._checking.readers.placement import shared_pods
-from leadersim._checking.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, running
+from leadersim._check.readers.draft import Draft, hosts_in, is_placeholder
+from leadersim._check.readers.placement import shared_pods
+from leadersim._check.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, running
 from protocols.api import SECOND
 
 SPACED = "{name} {value}"

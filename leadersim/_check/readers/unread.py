@@ -9,12 +9,12 @@ import re
 from collections.abc import Container, Iterable, Iterator
 from pathlib import Path
 
-from leadersim._checking.election import Location
-from leadersim._checking.readers.documents import RENDER, ConfigDocument, ConfigNode, printable
-from leadersim._checking.readers.draft import Draft
-from leadersim._checking.readers.files import CLOUD_NATIVE_PG, UNREAD_KINDS, InputFile, has_word_of_election
-from leadersim._checking.readers.kustomize import NAMES
-from leadersim._checking.readers.processes import ConfiguredProcess, basename
+from leadersim._check.election import Location
+from leadersim._check.readers.documents import RENDER, ConfigDocument, ConfigNode, printable
+from leadersim._check.readers.draft import Draft
+from leadersim._check.readers.files import CLOUD_NATIVE_PG, UNREAD_KINDS, InputFile, has_word_of_election
+from leadersim._check.readers.kustomize import NAMES
+from leadersim._check.readers.processes import ConfiguredProcess, basename
 
 _IMAGES = {
     "etcd": "etcd",

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
 
-from leadersim._checking.readers.documents import ConfigDocument, ConfigNode
+from leadersim._check.readers.documents import ConfigDocument, ConfigNode
 
 
 class Objects:

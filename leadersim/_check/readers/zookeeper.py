@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from leadersim._checking.election import FileSetting, Unit
-from leadersim._checking.readers.documents import (
+from leadersim._check.election import FileSetting, Unit
+from leadersim._check.readers.documents import (
     UNKNOWN,
     ConfigDocument,
     ConfigNode,
@@ -19,8 +19,8 @@ from leadersim._checking.readers.documents import (
     printable,
     replicas,
 )
-from leadersim._checking.readers.draft import Draft, hosts_in
-from leadersim._checking.readers.processes import (
+from leadersim._check.readers.draft import Draft, hosts_in
+from leadersim._check.readers.processes import (
     ASSIGNED,
     KEYED,
     ConfigEntry,

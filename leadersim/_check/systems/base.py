@@ -9,14 +9,14 @@ from functools import cached_property
 from typing import Any, ClassVar, Literal, NamedTuple, Self
 
 from analysis.formatting import counted
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import MS, SECOND, BrokenRule, Environment, ProtocolSpec
 from sim.cluster.topology import Topology
 from sim.rng.distributions import Histogram
 from sim.scenario import Scenario
-from sim.schema import histograms
-from sim.schema.quantities import written_duration
+from sim.syntax import histograms
+from sim.syntax.quantities import written_duration
 from sim.trace.expectation import PERCENTILES
 
 Values = Mapping[str, int]

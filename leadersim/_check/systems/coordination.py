@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from leadersim._checking.systems.base import FaultCase, FaultRow, FigureName, LimitKind, System
+from leadersim._check.systems.base import FaultCase, FaultRow, FigureName, LimitKind, System
 from protocols.api import SECOND
-from sim.schema.quantities import written_duration
+from sim.syntax.quantities import written_duration
 from sim.trace.expectation import PERCENTILES
 
 FAILOVER_RUNS = PERCENTILES["p99"][1]

@@ -10,9 +10,9 @@ from abc import abstractmethod
 from dataclasses import dataclass
 from typing import Any
 
-from leadersim._checking.systems.base import FaultCase, FaultRow, FigureName, System
+from leadersim._check.systems.base import FaultCase, FaultRow, FigureName, System
 from protocols.api import MS, SECOND
-from sim.schema.quantities import written_duration
+from sim.syntax.quantities import written_duration
 from sim.workloads.replicated_database import MISSED_CHECKS
 
 CLIENTS, WRITES_PER_SECOND = 2, 10

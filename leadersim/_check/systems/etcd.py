@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from leadersim._checking.systems.base import FigureName, Values
-from leadersim._checking.systems.coordination import ConsensusSystem
+from leadersim._check.systems.base import FigureName, Values
+from leadersim._check.systems.coordination import ConsensusSystem
 from protocols.api import MS
-from protocols.validation import rounded_up
+from protocols.common.validation import rounded_up
 
 
 class Etcd(ConsensusSystem):

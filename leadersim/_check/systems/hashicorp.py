@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from analysis.formatting import counted
-from leadersim._checking.systems.base import FaultRow, FigureName, Values, numbered
-from leadersim._checking.systems.coordination import (
+from leadersim._check.systems.base import FaultRow, FigureName, Values, numbered
+from leadersim._check.systems.coordination import (
     OF_COORDINATOR,
     OF_ENSEMBLE,
     OF_LEADER,

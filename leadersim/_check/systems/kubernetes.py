@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from leadersim._checking.systems.base import (
+from leadersim._check.systems.base import (
     FINE_TIMEOUTS_NS,
     ROUND_TIMEOUTS_NS,
     FaultRow,
@@ -13,7 +13,7 @@ from leadersim._checking.systems.base import (
     System,
     Values,
 )
-from leadersim._checking.systems.coordination import OF_COORDINATOR, OF_LEADER, LeaseSystem
+from leadersim._check.systems.coordination import OF_COORDINATOR, OF_LEADER, LeaseSystem
 from protocols.api import SECOND
 from protocols.lease.kubernetes import READ_IDLE_TIMEOUT, KubernetesParameters
 

@@ -7,11 +7,11 @@ from collections.abc import Iterable
 from typing import Any
 
 from analysis.formatting import counted
-from leadersim._checking.systems.base import Alternative, FaultCase, FaultRow, FigureName, Values, numbered
-from leadersim._checking.systems.database import FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
+from leadersim._check.systems.base import Alternative, FaultCase, FaultRow, FigureName, Values, numbered
+from leadersim._check.systems.database import FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
 from protocols.api import SECOND
 from sim.errors import UserError, install_command
-from sim.schema.quantities import written_duration
+from sim.syntax.quantities import written_duration
 
 _TTL_MIN_NS = 20 * SECOND
 _REQUIRED = 2
@@ -175,8 +175,8 @@ class Patroni(DatabaseSystem):
 
     def unavailable(self) -> str:
         """Return how to get Patroni, or why this platform cannot run it."""
-        from sim.hosted import patroni
-        from sim.hosted.fork_server import check_platform
+        from leadersim._hosted import patroni
+        from leadersim._hosted.fork_server import check_platform
 
         try:
             check_platform()

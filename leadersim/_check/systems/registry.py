@@ -1,14 +1,14 @@
 """The systems that `check` can simulate, by the name that their reader gives them."""
 
-from leadersim._checking.election import ConfiguredElection
-from leadersim._checking.systems import coordination, patroni, sentinel
-from leadersim._checking.systems.base import System
-from leadersim._checking.systems.etcd import Etcd
-from leadersim._checking.systems.hashicorp import Consul, Nomad, Vault, VaultOnConsul
-from leadersim._checking.systems.kubernetes import Kubernetes
-from leadersim._checking.systems.patroni import Patroni
-from leadersim._checking.systems.sentinel import RedisSentinel
-from leadersim._checking.systems.zookeeper import ZooKeeper, ZooKeeperClients
+from leadersim._check.election import ConfiguredElection
+from leadersim._check.systems import coordination, patroni, sentinel
+from leadersim._check.systems.base import System
+from leadersim._check.systems.etcd import Etcd
+from leadersim._check.systems.hashicorp import Consul, Nomad, Vault, VaultOnConsul
+from leadersim._check.systems.kubernetes import Kubernetes
+from leadersim._check.systems.patroni import Patroni
+from leadersim._check.systems.sentinel import RedisSentinel
+from leadersim._check.systems.zookeeper import ZooKeeper, ZooKeeperClients
 
 SYSTEMS: dict[str, type[System]] = {
     "kubernetes": Kubernetes,

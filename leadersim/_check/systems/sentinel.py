@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
-from leadersim._checking.systems.base import (
+from leadersim._check.systems.base import (
     HARMS,
     Alternative,
     FaultCase,
@@ -15,7 +15,7 @@ from leadersim._checking.systems.base import (
     Values,
     numbered,
 )
-from leadersim._checking.systems.database import FAILOVERS, FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
+from leadersim._check.systems.database import FAILOVERS, FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
 from protocols.api import MS, SECOND
 from protocols.sentinel.parameters import PERSISTENCE
 

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from leadersim._checking.systems.base import FaultRow, FigureName, System, Values, numbered
-from leadersim._checking.systems.coordination import (
+from leadersim._check.systems.base import FaultRow, FigureName, System, Values, numbered
+from leadersim._check.systems.coordination import (
     OF_COORDINATOR,
     OF_ENSEMBLE,
     OF_LEADER,
@@ -16,7 +16,7 @@ from leadersim._checking.systems.coordination import (
 )
 from protocols.api import MS, SECOND
 from protocols.zookeeper.parameters import CURATOR
-from sim.schema.quantities import written_duration
+from sim.syntax.quantities import written_duration
 
 CLIENTS = 2
 _TICK_STEP_NS = 100 * MS

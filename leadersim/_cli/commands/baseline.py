@@ -8,21 +8,21 @@ from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
 
-from analysis.answers import Answer
 from analysis.confidence import FEWEST_FOR_A_MEAN
+from analysis.render import Answer
 from analysis.verdict import ACCEPTED
-from leadersim import _replay_command as replay_command
 from leadersim._arguments import Choice
 from leadersim._cli.options import Request
 from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, warn, worst
 from leadersim._cli.output.documents import check_out, write_answers
 from leadersim._cli.output.screens import brief, verdict_of_all
 from leadersim._cli.sweep_runner import SweepRunner
-from leadersim._sweeps import baseline as baselines
-from leadersim._sweeps.baseline import BaselineCheck, Recorded
+from leadersim._run import replay_command
+from leadersim._sweep import baseline as baselines
+from leadersim._sweep.baseline import BaselineCheck, Recorded
 from sim.errors import UserError
-from sim.file_kinds import FileKind, mismatch
-from sim.files import check_writable, is_below
+from sim.untrusted.file_kinds import FileKind, mismatch
+from sim.untrusted.files import check_writable, is_below
 
 
 def save(request: Request, out: Path) -> Exit:

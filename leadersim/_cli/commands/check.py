@@ -23,11 +23,11 @@ from leadersim._cli.output.console import (
 from leadersim._cli.output.documents import check_out, is_document
 from leadersim._cli.output.progress import Line
 from sim.errors import UserError
-from sim.files import check_writable, write_text
+from sim.untrusted.files import check_writable, write_text
 
 if TYPE_CHECKING:
-    from leadersim._checking.election import FileFinding
-    from leadersim._checking.results import Check
+    from leadersim._check.election import FileFinding
+    from leadersim._check.results import Check
 
 
 def _duration(text: str) -> int:
@@ -121,11 +121,11 @@ def check(
     an unmet requirement or a loss since the inventory, 2 if input cannot be read, and 3 if a requirement
     finds no election, or rests on a guess or on a workload that was skipped.
     """
-    from leadersim._checking import formats
-    from leadersim._checking.assessment import Detail
-    from leadersim._checking.election import Options
-    from leadersim._checking.results import Check
-    from leadersim._checking.runner import ExperimentRunner
+    from leadersim._check import formats
+    from leadersim._check.assessment import Detail
+    from leadersim._check.election import Options
+    from leadersim._check.results import Check
+    from leadersim._check.runner import ExperimentRunner
 
     if as_json and form not in (None, "json"):
         raise UserError(f"--json and --format {form} exclude each other")
@@ -165,7 +165,7 @@ def check(
 
 
 def _text(result: Check, form: str, unseen: list[FileFinding]) -> str:
-    from leadersim._checking import formats
+    from leadersim._check import formats
 
     match form:
         case "json":

@@ -11,7 +11,7 @@ from analysis.formatting import format_value
 from leadersim._cli.options import Request
 from leadersim._cli.output.console import Exit, color_option, import_matplotlib, json_of, read_seed, rendered
 from leadersim._cli.output.progress import Line
-from sim.files import check_writable
+from sim.untrusted.files import check_writable
 
 
 @click.command()
@@ -53,7 +53,7 @@ def explain(
     If nothing failed, the longest outage is explained. The scenario is rerun under several seeds, without
     each fault and with each candidate setting.
     """
-    from leadersim._diagnosis import explanation
+    from leadersim._explain import explanation
 
     protocols = () if protocol is None else (protocol,)
     request = Request.of(trust, paths=(scenario,), protocols=protocols, overrides=overrides)

@@ -28,8 +28,8 @@ from leadersim._cli.output.progress import Line
 from sim.errors import UserError, user_places
 
 if TYPE_CHECKING:
-    from leadersim._fuzzing import FuzzResult
-    from leadersim._fuzzing.search import Counterexample
+    from leadersim._fuzz import FuzzResult
+    from leadersim._fuzz.search import Counterexample
 
 
 @click.command()
@@ -100,11 +100,11 @@ def fuzz(
     A service first gets each fault at each of its distinct requests, and is inconclusive until all were
     tried. Its search goes on after a counterexample, and saves one for each cause.
     """
-    from analysis.answers import Step
-    from leadersim._fuzzing.fuzzer import FuzzCampaign, fuzz_target
-    from leadersim._fuzzing.search import SearchLimits, first_case
+    from analysis.render import Step
+    from leadersim._fuzz.fuzzer import FuzzCampaign, fuzz_target
+    from leadersim._fuzz.search import SearchLimits, first_case
     from leadersim.errors import SweepLost
-    from sim.schema.trust import modules
+    from sim.syntax.trust import modules
 
     find_modules_here(modules([protocol]))
     target = fuzz_target(protocol, keep, ignore)

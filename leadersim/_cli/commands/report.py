@@ -20,7 +20,7 @@ from leadersim._cli.output.console import (
 )
 from leadersim._cli.output.documents import DOCUMENTS, PLOTS, write_document, write_plot
 from sim.errors import LeadersimError, UserError, one_line
-from sim.files import write_text
+from sim.untrusted.files import write_text
 
 # Duplicated from `analysis.plots`, so that --help does not import matplotlib. A test keeps them equal.
 KINDS = (
@@ -113,9 +113,9 @@ def _refuse_unused_options(out: Path, options: Mapping[str, Any]) -> None:
 
 def _refuse_scenario(path: Path, out: Path) -> None:
     """Raise UserError, with the command that runs it, for a scenario file or the name of an example."""
-    from leadersim._replay_command import quoted
-    from sim.file_kinds import FileKind, kind_of
+    from leadersim._run.replay_command import quoted
     from sim.scenario import find
+    from sim.untrusted.file_kinds import FileKind, kind_of
 
     try:
         files = [path] if path.exists() else find([path])

@@ -12,7 +12,6 @@ import click
 from click.core import ParameterSource
 
 import leadersim
-from leadersim import _replay_command as replay
 from leadersim._cli.options import Request, need_paths, request_options
 from leadersim._cli.output.console import (
     OF_VERDICT,
@@ -27,12 +26,13 @@ from leadersim._cli.output.console import (
 )
 from leadersim._cli.output.documents import check_out, write_document
 from leadersim._cli.program import report_exception
+from leadersim._run import replay_command as replay
 from sim.errors import OUT_OF_MEMORY, Problem, ScenarioError, UserError
-from sim.file_kinds import FileKind, kind_of
-from sim.files import check_writable
+from sim.untrusted.file_kinds import FileKind, kind_of
+from sim.untrusted.files import check_writable
 
 if TYPE_CHECKING:
-    from analysis.answers import Finding
+    from analysis.render import Finding
     from analysis.summary.summary import Summary
     from leadersim._cli.output.progress import Progress
     from sim.engine.recorder import Level
@@ -178,7 +178,7 @@ def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
 
 def _check_only(request: Request) -> Exit:
     """Validate scenarios without running them. Print `FILE: ok` and the notices, or each problem."""
-    from analysis.answers import Answer, Code
+    from analysis.render import Answer, Code
     from sim.scenario import find
 
     problems: dict[Path, list[Problem]] = {}
@@ -215,9 +215,9 @@ def _check_only(request: Request) -> Exit:
 
 def _validated(path: Path, request: Request) -> list[Finding]:
     """Return the distinct notices of the configurations of a file, or raise UserError if one is invalid."""
-    from analysis.answers import by_severity
+    from analysis.render import by_severity
     from leadersim._cli.sweep_runner import plan_sweep
-    from leadersim._loading import load, notices_of
+    from leadersim._run.loading import load, notices_of
     from sim.run import build, topology_of
 
     if kind_of(path) is FileKind.STEPS:
@@ -243,7 +243,7 @@ def _load_all(request: Request, skipped: list[Finding]) -> list[leadersim.Scenar
     If there are several scenarios, one that is valid only with its own protocol is added to `skipped`. For
     example, it may name a node that the other protocol does not have.
     """
-    from leadersim._sweeps.grid import load_or_skip, nothing_to_run
+    from leadersim._sweep.grid import load_or_skip, nothing_to_run
     from sim.scenario import find
 
     files = find(request.paths)
@@ -370,7 +370,7 @@ class SingleRuns:
     def _report_exception(self, scenario: leadersim.Scenario, seed: int, progress: Progress) -> None:
         """Print the current exception, and count its run as a sweep would."""
         from analysis.summary.summary import Summary
-        from leadersim._sweeps.store import crashed
+        from leadersim._sweep.store import crashed
 
         command = replay.command(scenario, seed)
         with progress.hidden():
@@ -400,8 +400,8 @@ class SingleRuns:
 
     def _verify(self, scenario: leadersim.Scenario, seed: int, progress: Progress) -> None:
         """Run the scenario twice more, and report whether the two traces are identical."""
-        from analysis.answers import Answer, Step
-        from leadersim._sweeps.user_code import UserCode
+        from analysis.render import Answer, Step
+        from leadersim._sweep.user_code import UserCode
 
         divergence = leadersim.verify_determinism(scenario, seed)
         runs = f"two runs of {scenario.name}, seed {seed}"

@@ -18,16 +18,16 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple, get_args, get_origin
 
 import click
 
-from analysis.answers import Answer, Block, Code, Column, Paragraph, Section, Step, Table
-from analysis.answers.catalogue import catalogue
 from analysis.grouping import group_by
 from analysis.measures.metrics import METRICS, anomaly_metric
+from analysis.render import Answer, Block, Code, Column, Paragraph, Section, Step, Table
+from analysis.render.catalogue import catalogue
 from leadersim._cli.output.console import Exit, color_option, json_of, rendered, say
 from protocols.api import ParameterKind, has_effect, listed_fields
 from sim.errors import UserError
-from sim.file_kinds import FileKind, mismatch
-from sim.files import read_argument, text_of
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX
+from sim.untrusted.file_kinds import FileKind, mismatch
+from sim.untrusted.files import read_argument, text_of
 
 if TYPE_CHECKING:
     from pydantic.fields import FieldInfo
@@ -86,7 +86,7 @@ def show(words: tuple[str, ...], verbose: bool, as_json: bool) -> Exit:
         words, verbose = ("scenarios", "course/"), True
     topic = next((name for name in TOPICS if TOPIC_ALIASES.get(words[0], words[0]) in (name, name[:-1])), "")
     if words == ("schema",):
-        from leadersim._loading import json_schema
+        from leadersim._run.loading import json_schema
 
         sys.stdout.write(json_of(json_schema()))
     elif topic and len(words) == 1:
@@ -234,7 +234,7 @@ def _search(words: Sequence[str], verbose: bool, as_json: bool) -> None:
             does not repeat the words, which may be a log line with a secret.
     """
     from protocols.registry import no_model
-    from sim.schema.base import synonyms
+    from sim.syntax.base import synonyms
 
     if len(" ".join(words)) > SEARCH_LENGTH_MAX:
         raise UserError(f"nothing matches; {LISTS_HINT}")
@@ -313,7 +313,7 @@ def _one_line(text: str) -> str:
 
 def _yaml(value: Any) -> str:
     """Return a default in YAML flow style; None means that there is no default."""
-    from sim.schema.quantities import flow_text
+    from sim.syntax.quantities import flow_text
 
     return "required" if value is None else flow_text(value)
 
@@ -353,7 +353,7 @@ def _component(spec: Any) -> Item:
 
 
 def _parameter(field: Field[Any]) -> Item:
-    from sim.schema.quantities import written_parameter
+    from sim.syntax.quantities import written_parameter
 
     unit, minimum = field.metadata["unit"], field.metadata["minimum"]
     minimum_unit = "duration" if unit == "duration_range" else unit  # it applies to both ends of a range
@@ -369,7 +369,7 @@ def _parameter(field: Field[Any]) -> Item:
 
 
 def _preset(spec: Any, preset: Any) -> Item:
-    from sim.schema.quantities import written_parameter
+    from sim.syntax.quantities import written_parameter
 
     units = {field.name: field.metadata["unit"] for field in listed_fields(spec.parameters)}
     settings = [
@@ -443,7 +443,7 @@ def _workload_details(workload: Item, verbose: bool) -> Answer:
 
 def _faults() -> list[Item]:
     from sim.faults import FAULTS, Fault
-    from sim.schema.base import keys_of
+    from sim.syntax.base import keys_of
 
     items, common = [], keys_of(Fault)
     for name, fault in FAULTS.items():
@@ -466,7 +466,7 @@ def _faults() -> list[Item]:
 
 def _keys(infos: Mapping[str, FieldInfo]) -> list[Item]:
     """Describe the fields of a model. A field that is itself a model has its own `keys`."""
-    from sim.schema.base import Model, keys_of
+    from sim.syntax.base import Model, keys_of
 
     keys = []
     for name, info in infos.items():
@@ -512,8 +512,8 @@ def _fault_details(fault: Item, verbose: bool) -> Answer:
 def _faults_footer() -> list[Block]:
     """Return what all faults have in common: the timings and the node selectors."""
     from sim.faults.base import TIMING_OPTIONS, TIMINGS, Fault
-    from sim.schema.base import keys_of
-    from sim.schema.selectors import ROLES, WORDS
+    from sim.syntax.base import keys_of
+    from sim.syntax.selectors import ROLES, WORDS
 
     rows = []
     for timing in TIMINGS:

@@ -6,11 +6,11 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from analysis.answers import Answer, Step
+from analysis.render import Answer, Step
 from leadersim._cli.options import SAFETY_ONLY, Request
 from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, warn, worst
 from leadersim._cli.output.documents import check_out, write_answers
-from leadersim._replay_command import flags, quoted
+from leadersim._run.replay_command import flags, quoted
 from leadersim._steps.replay import Replay, Replayer, load_steps
 from sim.errors import UserError
 from sim.steps.file import StepFile

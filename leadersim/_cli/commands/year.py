@@ -26,12 +26,12 @@ from leadersim._cli.output.console import (
 )
 from leadersim._cli.output.documents import check_out, write_answers
 from leadersim._cli.output.progress import Line, bar
-from leadersim._replay_command import quoted
+from leadersim._run.replay_command import quoted
 from sim.errors import SweepLost, UserError
-from sim.files import check_writable, write_text
+from sim.untrusted.files import check_writable, write_text
 
 if TYPE_CHECKING:
-    from leadersim._annual import Year
+    from leadersim._year import Year
 
 
 @click.command()
@@ -77,9 +77,9 @@ def year(
     simulated, until the confidence intervals are narrow enough. Faults are assumed to be independent. The
     verdict and the exit code are those of the worst incident.
     """
-    from leadersim._annual import Year
-    from leadersim._annual.runner import IncidentRunner
-    from leadersim._loading import load
+    from leadersim._run.loading import load
+    from leadersim._year import Year
+    from leadersim._year.runner import IncidentRunner
 
     if not 0 < relative_error <= 1:
         raise click.BadParameter("expected a percentage such as 10%", param_hint="--relative-error")
@@ -138,9 +138,9 @@ def _number(show: str) -> int:
 
 def _write(estimate: Year, number: int, out: Path | None) -> Exit:
     """Write an incident as a scenario file, and print what happened in it."""
-    from analysis.answers import Step
-    from leadersim._runner.single import run
-    from sim.schema.yaml_document import to_yaml
+    from analysis.render import Step
+    from leadersim._run.single import run
+    from sim.syntax.yaml_document import to_yaml
 
     values = estimate.incident(number)
     target = out or Path(f"{estimate.scenario.name}-{number}.yaml")

@@ -23,8 +23,8 @@ from sim.errors import SweepLost
 from sim.escaping import escape, without_ci_commands
 
 if TYPE_CHECKING:
-    from analysis.answers import Answer
-    from analysis.answers.terminal import Look
+    from analysis.render import Answer
+    from analysis.render.terminal import Look
 
 
 class Exit(IntEnum):
@@ -151,7 +151,7 @@ def read_percentage(text: str) -> float:
 
 def read_duration(text: str) -> int:
     """Parse a duration such as `150ms` into nanoseconds."""
-    from sim.schema.quantities import duration
+    from sim.syntax.quantities import duration
 
     try:
         return duration(text)
@@ -166,7 +166,7 @@ def say(*lines: str) -> None:
     """Print lines on stderr, escaped. On a terminal, those that are too long are wrapped at their spaces."""
     message = "\n".join(map(escape, lines))
     if _is_too_long(message):
-        from analysis.answers import Answer, Code
+        from analysis.render import Answer, Code
 
         say_answer(Answer(blocks=[Code(message)]))
     else:
@@ -180,7 +180,7 @@ def _is_too_long(message: str) -> bool:
 
 def say_answer(answer: Answer) -> None:
     """Print an answer on stderr, for example because stdout has JSON."""
-    from analysis.answers.terminal import render
+    from analysis.render.terminal import render
 
     _to_stderr(render(answer, current_look(sys.stderr)))
 
@@ -260,7 +260,7 @@ def look(stream: TextIO, wanted: bool | None, environment: Mapping[str, str]) ->
 
     `wanted` forces colour on or off. With None, the environment and the stream decide.
     """
-    from analysis.answers.terminal import Look  # imported late, so that --help starts quickly
+    from analysis.render.terminal import Look  # imported late, so that --help starts quickly
 
     watched = stream.isatty()
     width = _columns(stream) if watched else 80
@@ -298,7 +298,7 @@ def current_look(stream: TextIO | None = None) -> Look:
 
 def rendered(answer: Answer) -> str:
     """Return an answer as text for stdout."""
-    from analysis.answers.terminal import render
+    from analysis.render.terminal import render
 
     return render(answer, current_look())
 

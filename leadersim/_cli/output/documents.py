@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any
 
 from leadersim._cli.output.console import import_matplotlib
 from sim.errors import UserError
-from sim.files import check_writable, write_atomically, write_text
+from sim.untrusted.files import check_writable, write_atomically, write_text
 
 if TYPE_CHECKING:
-    from analysis.answers import Answer
+    from analysis.render import Answer
     from analysis.result import Result
     from analysis.sweep import Sweep
 
@@ -70,7 +70,7 @@ def write_plot(out: Path, kind: str, source: Any, **options: Any) -> None:
 
 def write_answers(out: Path, answers: Sequence[Answer]) -> None:
     """Write answers as a page or as Markdown, depending on the suffix."""
-    from analysis.answers import html, markdown
+    from analysis.render import html, markdown
 
     if out.suffix.lower() == ".html":
         write_text(out, html.page(answers))

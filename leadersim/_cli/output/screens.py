@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from analysis.answers import (
+from analysis.compare.side_by_side import merged
+from analysis.formatting import counted
+from analysis.measures.distribution import format_observed
+from analysis.render import (
     LABELS,
     Answer,
     Column,
@@ -16,16 +19,13 @@ from analysis.answers import (
     Table,
     by_severity,
 )
-from analysis.formatting import counted
-from analysis.measures.distribution import format_observed
 from analysis.result import Result, year_steps
 from analysis.summary.figures import availability_title
 from analysis.summary.goal import Goal
-from analysis.summary.side_by_side import merged
 from analysis.summary.summary import Summary
 from analysis.sweep import missing_runs, not_finished
 from analysis.verdict import decide
-from leadersim._sweeps.grid import settings
+from leadersim._sweep.grid import settings
 
 
 def of_only_run(result: Result, verbose: bool) -> Answer:

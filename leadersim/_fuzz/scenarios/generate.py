@@ -27,8 +27,9 @@ from functools import cached_property, lru_cache
 from typing import Any
 
 from leadersim._cases.oracle import STEPS
-from leadersim._fuzzing.probe import EventProfile, ProbeResult, can_be_fenced, probe, profile_events
-from leadersim._fuzzing.random_faults import (
+from leadersim._fuzz.random_parameters import ParameterSampler, timeouts_of
+from leadersim._fuzz.scenarios.probe import EventProfile, ProbeResult, can_be_fenced, probe, profile_events
+from leadersim._fuzz.scenarios.random_faults import (
     FaultContext,
     Fragment,
     largest_drift_ppm,
@@ -36,8 +37,7 @@ from leadersim._fuzzing.random_faults import (
     random_faults,
     us,
 )
-from leadersim._fuzzing.random_parameters import ParameterSampler, timeouts_of
-from leadersim._fuzzing.targeted_faults import (
+from leadersim._fuzz.scenarios.targeted_faults import (
     bad_network,
     churn,
     lost_replies,
@@ -50,7 +50,7 @@ from protocols.lease.base import PPM
 from protocols.testing import group_of
 from sim.cluster.fault_model import strictest_assumptions
 from sim.rng.streams import Seed, Stream
-from sim.schema.quantities import duration
+from sim.syntax.quantities import duration
 from sim.workloads.registry import keeps_log
 
 CASES_PER_SEED = 1_000_000

@@ -13,8 +13,8 @@ from typing import Any
 
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import run_case
-from leadersim._fuzzing.random_faults import us
-from leadersim._loading import from_dict
+from leadersim._fuzz.scenarios.random_faults import us
+from leadersim._run.loading import from_dict
 from protocols.api import ChangeMembers, TransferLeadership
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology

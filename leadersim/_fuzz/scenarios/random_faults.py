@@ -11,7 +11,7 @@ from typing import Any
 from protocols.api import Assumptions
 from sim.faults import FAULTS, Fault
 from sim.rng.streams import Stream
-from sim.schema.quantities import written_duration
+from sim.syntax.quantities import written_duration
 
 Fragment = dict[str, Any]
 """Some keys of a scenario file, such as an entry of `faults:` or a part of one."""

@@ -17,8 +17,8 @@ from __future__ import annotations
 
 from copy import deepcopy
 
-from leadersim._fuzzing.probe import EventProfile
-from leadersim._fuzzing.random_faults import (
+from leadersim._fuzz.scenarios.probe import EventProfile
+from leadersim._fuzz.scenarios.random_faults import (
     TARGETS,
     FaultContext,
     Fragment,

@@ -19,15 +19,15 @@ from typing import Any
 
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import only_guarantees
-from leadersim._fuzzing.generate import case_name
-from leadersim._fuzzing.random_faults import FaultContext, Fragment, any_fault, log_uniform
-from leadersim._fuzzing.search import FuzzTarget
+from leadersim._fuzz.scenarios.generate import case_name
+from leadersim._fuzz.scenarios.random_faults import FaultContext, Fragment, any_fault, log_uniform
+from leadersim._fuzz.search import FuzzTarget
+from leadersim._hosted.requests import RecordedRequest
 from protocols import registry
 from protocols.api import MS, SECOND, Assumptions
 from sim.faults.triggers import REQUEST_SENT, begins_like
-from sim.hosted.requests import RecordedRequest
 from sim.rng.streams import Seed, Stream
-from sim.schema.quantities import written_duration
+from sim.syntax.quantities import written_duration
 
 LATENCY_NS = 2 * MS
 RESTART_NS = 5 * SECOND

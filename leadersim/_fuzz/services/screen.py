@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from analysis.answers import Block, Code, Column, Paragraph, Section, Table
 from analysis.formatting import counted, format_seconds, listed
 from analysis.grouping import group_by
-from leadersim._fuzzing.service_search import Coverage, Failure, request_of
+from analysis.render import Block, Code, Column, Paragraph, Section, Table
+from leadersim._fuzz.services.search import Coverage, Failure, request_of
 from protocols.api import SECOND
 from sim.faults import fault_name
-from sim.schema.yaml_document import to_yaml
+from sim.syntax.yaml_document import to_yaml
 
 _TITLES = {
     "progress": "No progress",

@@ -14,22 +14,22 @@ from itertools import count, pairwise
 from pathlib import Path
 from typing import Any
 
-from analysis.answers import Finding
 from analysis.measures.metrics import Metrics
+from analysis.render import Finding
 from analysis.verdict import Verdict, judge
 from leadersim._cases.editing import Case, without_faults
 from leadersim._cases.oracle import only_guarantees
-from leadersim._fuzzing.corpus import Corpus
-from leadersim._fuzzing.search import FuzzStats, FuzzTarget, SearchLimits
-from leadersim._fuzzing.service_cases import ServiceCases, whole_seconds
-from leadersim._loading import from_dict
-from leadersim._sweeps.pools import Pool
+from leadersim._fuzz.corpus import Corpus
+from leadersim._fuzz.search import FuzzStats, FuzzTarget, SearchLimits
+from leadersim._fuzz.services.cases import ServiceCases, whole_seconds
+from leadersim._hosted.requests import RecordedRequest, record_requests
+from leadersim._run.loading import from_dict
+from leadersim._sweep.pools import Pool
 from protocols import registry
 from protocols.api import SECOND
 from sim.engine.run_limits import OutOfTime, cpu_s, time_limit
 from sim.errors import UserError
 from sim.faults.triggers import begins_like
-from sim.hosted.requests import RecordedRequest, record_requests
 from sim.run import not_deterministic, simulate
 from sim.trace.expectation import VIOLATION_PREFIX
 from sim.trace.records import Crashed, FaultStarted, Led, ProcessRaised, ProcessWaiting, Record, Violated

@@ -7,10 +7,10 @@ from functools import lru_cache, partial
 from typing import Any
 
 from leadersim._cases.oracle import CaseFinding
-from leadersim._fuzzing.generate import GROUP_SIZE
-from leadersim._fuzzing.random_faults import largest_drift_ppm
-from leadersim._fuzzing.random_parameters import ParameterSampler, timeouts_of
-from leadersim._fuzzing.scheduler import StepScheduler
+from leadersim._fuzz.random_parameters import ParameterSampler, timeouts_of
+from leadersim._fuzz.scenarios.generate import GROUP_SIZE
+from leadersim._fuzz.scenarios.random_faults import largest_drift_ppm
+from leadersim._fuzz.steps.scheduler import StepScheduler
 from leadersim._steps.verdict import judged
 from protocols import registry
 from protocols.api import ProtocolSpec

@@ -18,8 +18,8 @@ from typing import NamedTuple
 
 from leadersim._cases.complexity import complexity
 from leadersim._cases.oracle import CaseFinding
-from leadersim._fuzzing.scheduler import take_possible
-from leadersim._fuzzing.step_cases import StepCases, explore
+from leadersim._fuzz.steps.cases import StepCases, explore
+from leadersim._fuzz.steps.scheduler import take_possible
 from leadersim._steps.verdict import judged
 from protocols.api import ChangeMembers, NodeId
 from sim.rng.streams import Seed

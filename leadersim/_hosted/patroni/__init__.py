@@ -1,4 +1,4 @@
-"""The protocol `patroni`: the installed Patroni, unmodified, above a model of PostgreSQL (docs/patroni.md).
+"""The protocol `patroni`: the installed Patroni, unmodified, above a model of PostgreSQL.
 
 Patroni's classes change from release to release, whereas what it asks of PostgreSQL and Linux hardly does.
 The simulation therefore calls only `patroni.__main__.main`, and replaces what is below it:
@@ -11,6 +11,6 @@ The simulation therefore calls only `patroni.__main__.main`, and replaces what i
 Only the first three are imported outside the fork server, so this package can be listed without Patroni.
 """
 
-from sim.hosted.patroni.spec import SPEC, is_installed
+from leadersim._hosted.patroni.spec import SPEC, is_installed
 
 __all__ = ["SPEC", "is_installed"]

@@ -13,14 +13,14 @@ from typing import Any
 
 import yaml
 
-from protocols.api import SECOND, Group
-from sim.hosted.patroni.parameters import (
+from leadersim._hosted.patroni.parameters import (
     STORE_SECTIONS,
     TIMERS,
     PatroniConfig,
     PatroniParameters,
     store_section,
 )
+from protocols.api import SECOND, Group
 
 HOME = "/simulated"
 """The folder of a member's files, which exist only in its overlay."""

@@ -18,16 +18,17 @@ from typing import TYPE_CHECKING, Any, cast
 
 import yaml
 
+from leadersim._hosted import isolation, uncaught
+from leadersim._hosted.network import Addresses, SocketEndpoint
+from leadersim._hosted.patroni import programs
+from leadersim._hosted.patroni.config import API_PORT, CONFIG_FILE
+from leadersim._hosted.patroni.sql import gap
+from leadersim._hosted.process import HostedProcess
+from leadersim._hosted.stdlib import patches, signals
 from sim.errors import one_line
-from sim.hosted import isolation, signals, stdlib_patches, uncaught
-from sim.hosted.network import Addresses, SocketEndpoint
-from sim.hosted.patroni import programs
-from sim.hosted.patroni.config import API_PORT, CONFIG_FILE
-from sim.hosted.patroni.sql import gap
-from sim.hosted.process import HostedProcess
 
 if TYPE_CHECKING:
-    from sim.hosted.patroni.machine import DatabaseMachine
+    from leadersim._hosted.patroni.machine import DatabaseMachine
 
 _REASONS = re.compile(
     r"(?i)demot(ed|ing) self (because|after)|not promoting|failed to update leader lock$|lost leader"
@@ -117,7 +118,7 @@ class PatroniProcess(HostedProcess):
     def fail(self, error: BaseException) -> None:
         """End the run because of an exception that a real Patroni is not expected to raise."""
         frame = traceback.extract_tb(error.__traceback__)[-1]
-        place = f"{stdlib_patches.short_path(frame.filename)}:{frame.lineno}"
+        place = f"{patches.short_path(frame.filename)}:{frame.lineno}"
         gap(f"what made Patroni raise {type(error).__name__}: {one_line(error)} at {place}")
 
     def _report_exit(self, request: SystemExit, frames: Any = None) -> str:
@@ -171,12 +172,12 @@ class PatroniProcess(HostedProcess):
 
 def prepare() -> None:
     """Do once, in the fork server, what would otherwise take most of the time of each run."""
-    with stdlib_patches.running(None):
+    with patches.running(None):
         for module in ("patroni.machine", "servers.etcd_port", "servers.zookeeper_port"):
             import_module(f"{__package__.rpartition('.')[0]}.{module}")
     # Patroni replaces a function of urllib3, so each process needs its own. The others keep no state.
     isolation.isolate(["patroni", "urllib3", "etcd"])
-    with stdlib_patches.running(isolation.SHARED):
+    with patches.running(isolation.SHARED):
         for module in ("dns.resolver", "dateutil.parser", "dateutil.tz", "kazoo.client"):
             import_module(module)
         with suppress(ModuleNotFoundError):  # only older releases of those need it

@@ -16,18 +16,18 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar
 
+from leadersim._hosted.network import Addresses
+from leadersim._hosted.patroni.config import CONFIG_FILE, DATA, HOME, WATCHDOG, member_config
+from leadersim._hosted.patroni.daemon import PatroniProcess
+from leadersim._hosted.patroni.parameters import PatroniParameters
+from leadersim._hosted.patroni.postgres import FIRST_POSITION, Postgres, StoredDatabase
+from leadersim._hosted.patroni.programs import FIRST_FILES
+from leadersim._hosted.patroni.sql import gap
+from leadersim._hosted.scheduler import SteadyTimer
+from leadersim._hosted.stdlib import patches
+from leadersim._hosted.stdlib.files import FileSystem, Inode
 from protocols.api import SECOND, DaemonAction, Group, Handler, NodeId, Stop, TransferLeadership
-from protocols.replication import Branch, FindPrimary, Position, PrimaryIs
-from sim.hosted import stdlib_patches
-from sim.hosted.files import FileSystem, Inode
-from sim.hosted.network import Addresses
-from sim.hosted.patroni.config import CONFIG_FILE, DATA, HOME, WATCHDOG, member_config
-from sim.hosted.patroni.daemon import PatroniProcess
-from sim.hosted.patroni.parameters import PatroniParameters
-from sim.hosted.patroni.postgres import FIRST_POSITION, Postgres, StoredDatabase
-from sim.hosted.patroni.programs import FIRST_FILES
-from sim.hosted.patroni.sql import gap
-from sim.hosted.scheduler import SteadyTimer
+from protocols.common.replication import Branch, FindPrimary, Position, PrimaryIs
 from sim.trace.records import Logged
 
 if TYPE_CHECKING:
@@ -62,8 +62,8 @@ class Volume(FileSystem):
 
     def put(self, path: str, text: str) -> None:
         """Replace a file, and create its folders."""
-        now_ns = self._clock.wall() + stdlib_patches.WALL_OFFSET_NS
-        with stdlib_patches.running(None):
+        now_ns = self._clock.wall() + patches.WALL_OFFSET_NS
+        with patches.running(None):
             self.entries[path] = Inode(stat.S_IFREG | 0o600, now_ns, text.encode())
             while (path := os.path.dirname(path)).startswith(HOME) and not self.entries.get(path):
                 self.entries[path] = Inode(stat.S_IFDIR | 0o700, now_ns)
@@ -71,7 +71,7 @@ class Volume(FileSystem):
     def read(self, name: str) -> str | None:
         """Return the text of a file in the data directory, or None if it does not exist."""
         inode = self.entries.get(f"{DATA}/{name}")
-        with stdlib_patches.running(None):
+        with patches.running(None):
             return os.pread(inode.fd, os.fstat(inode.fd).st_size, 0).decode() if inode else None
 
     def write(self, name: str, text: str | None) -> None:

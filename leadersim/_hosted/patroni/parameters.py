@@ -11,8 +11,8 @@ from functools import cache
 from typing import Any
 
 from protocols.api import MS, SECOND, BrokenRule, Environment, parameter
+from protocols.common.validation import rounded_up
 from protocols.quorum_rules import ClusterView, QuorumRules
-from protocols.validation import rounded_up
 
 TIMERS = ("ttl", "loop_wait", "retry_timeout")
 STORES = ("etcd", "zookeeper")

@@ -12,12 +12,9 @@ from dataclasses import dataclass, field, replace
 from itertools import pairwise
 from typing import Any, Literal, Protocol
 
-from protocols.api import MS, SECOND, Handler, Host, NodeId, Request, Timer, message
-from protocols.replication import Branch, Commits, Position
-from protocols.tcp import Connection, Connections
-from sim.hosted.patroni.config import milliseconds
-from sim.hosted.patroni.parameters import PatroniParameters
-from sim.hosted.patroni.streaming import (
+from leadersim._hosted.patroni.config import milliseconds
+from leadersim._hosted.patroni.parameters import PatroniParameters
+from leadersim._hosted.patroni.streaming import (
     SERVICE,
     StandbyStatus,
     StartReplication,
@@ -25,6 +22,9 @@ from sim.hosted.patroni.streaming import (
     WalReceiver,
     WalSenders,
 )
+from protocols.api import MS, SECOND, Handler, Host, NodeId, Request, Timer, message
+from protocols.common.replication import Branch, Commits, Position
+from protocols.common.tcp import Connection, Connections
 
 START_NS = 100 * MS
 """The time until a server that was shut down cleanly accepts connections."""

@@ -19,14 +19,14 @@ from typing import Any, NoReturn
 
 import psutil
 
+from leadersim._hosted.patroni import sql
+from leadersim._hosted.patroni.config import has_checksums
+from leadersim._hosted.patroni.postgres import DEFAULTS, RECORD_SIZE, Postgres, history_file, lsn
+from leadersim._hosted.patroni.sql import gap, local_server
+from leadersim._hosted.scheduler import program
+from leadersim._hosted.stdlib import patches
+from leadersim._hosted.stdlib.patches import patch
 from protocols.api import MS, SECOND
-from sim.hosted import stdlib_patches
-from sim.hosted.patroni import sql
-from sim.hosted.patroni.config import has_checksums
-from sim.hosted.patroni.postgres import DEFAULTS, RECORD_SIZE, Postgres, history_file, lsn
-from sim.hosted.patroni.sql import gap, local_server
-from sim.hosted.scheduler import program
-from sim.hosted.stdlib_patches import patch
 
 EXEC_NS = 5 * MS
 """The time that a short program takes."""
@@ -293,6 +293,6 @@ def install() -> None:
     simulated = {"Process": Process, "Popen": Popen, "wait_procs": lambda *_, **__: ([], [])}
     facade = sys.modules["psutil"] = ModuleType("psutil")
     vars(facade)["__getattr__"] = lambda name: (
-        simulated[name] if stdlib_patches.current and name in simulated else getattr(psutil, name)
+        simulated[name] if patches.current and name in simulated else getattr(psutil, name)
     )
     sys.modules["psycopg2"] = sys.modules["psycopg2.extensions"] = sql

@@ -7,11 +7,11 @@ from importlib.util import find_spec
 from types import SimpleNamespace
 from typing import Any, TypeVar
 
+from leadersim._hosted import fork_server, servers
+from leadersim._hosted.patroni.config import read_config
+from leadersim._hosted.patroni.parameters import PatroniParameters, check, notices, quorum_rules, rules
 from protocols.api import SECOND, Daemon, EmptyStorage, Group, ProtocolSpec, Role, Stop, TransferLeadership
 from sim.errors import UserError, install_command
-from sim.hosted import fork_server, servers
-from sim.hosted.patroni.config import read_config
-from sim.hosted.patroni.parameters import PatroniParameters, check, notices, quorum_rules, rules
 
 T = TypeVar("T")
 _MODULES = ("greenlet", "h11", "patroni", "etcd", "kazoo")
@@ -23,10 +23,10 @@ def is_installed() -> bool:
 
 
 def _prepare() -> None:
-    from sim.hosted import stdlib_patches
+    from leadersim._hosted.stdlib import patches
 
-    with stdlib_patches.running(None):
-        from sim.hosted.patroni import daemon
+    with patches.running(None):
+        from leadersim._hosted.patroni import daemon
     daemon.prepare()
 
 
@@ -45,7 +45,7 @@ def _run(run: Callable[[Any, int], T], scenario: Any, seed: int, echo: bool) -> 
 def _member(host: Any, group: Group, parameters: PatroniParameters, image: Any) -> Any:
     if not fork_server.inside:  # validation asks which commands it accepts
         return SimpleNamespace(handlers=dict.fromkeys((Stop, TransferLeadership)), start=lambda: None)
-    from sim.hosted.patroni.machine import DatabaseMachine
+    from leadersim._hosted.patroni.machine import DatabaseMachine
 
     return DatabaseMachine(host, group, parameters)
 

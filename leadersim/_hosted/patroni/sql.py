@@ -14,12 +14,12 @@ from functools import cache
 from types import SimpleNamespace
 from typing import Any, NoReturn, Self
 
+from leadersim._hosted.network import is_loopback
+from leadersim._hosted.patroni.config import DATA
+from leadersim._hosted.patroni.postgres import DEFAULTS, Postgres, Snapshot, history_file, lsn
+from leadersim._hosted.scheduler import program
+from leadersim._hosted.stdlib import patches
 from protocols.api import SECOND
-from sim.hosted import stdlib_patches
-from sim.hosted.network import is_loopback
-from sim.hosted.patroni.config import DATA
-from sim.hosted.patroni.postgres import DEFAULTS, Postgres, Snapshot, history_file, lsn
-from sim.hosted.scheduler import program
 
 __version__ = "2.9.9"
 SYSTEM_ID = "7000000000000000001"
@@ -46,7 +46,7 @@ class ProgrammingError(DatabaseError):
 
 def gap(what: str) -> NoReturn:
     """End the run, because Patroni needs something that the simulation lacks."""
-    stdlib_patches.refuse(what, "please report this with the version of Patroni")
+    patches.refuse(what, "please report this with the version of Patroni")
 
 
 def local_server() -> Postgres:

@@ -13,11 +13,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from protocols.api import SECOND, NodeId, message
-from protocols.replication import Position
-from protocols.tcp import Connection
+from protocols.common.replication import Position
+from protocols.common.tcp import Connection
 
 if TYPE_CHECKING:
-    from sim.hosted.patroni.postgres import Postgres
+    from leadersim._hosted.patroni.postgres import Postgres
 
 STATUS_INTERVAL_NS = 10 * SECOND  # wal_receiver_status_interval
 

@@ -26,8 +26,8 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING
 
-from sim.hosted.servers.registry import Ensemble as Ensemble
-from sim.hosted.servers.registry import server_named
+from leadersim._hosted.servers.registry import Ensemble as Ensemble
+from leadersim._hosted.servers.registry import server_named
 
 if TYPE_CHECKING:
     etcd: Ensemble

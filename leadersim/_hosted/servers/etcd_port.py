@@ -3,7 +3,7 @@
 The cluster elects its leader, replicates and expires leases exactly as that protocol does, with the settings
 of etcd 3.5. Bodies are the JSON form of `api/etcdserverpb/rpc.proto`: 64-bit integers are strings, bytes are
 base64, and zero values are left out. Like the real gateway, this one skips fields that the API does not
-define. `tools/servers` compares its answers with those of etcd 3.4.
+define. `validation/servers` compares its answers with those of etcd 3.4.
 """
 
 from __future__ import annotations
@@ -16,7 +16,13 @@ from dataclasses import replace
 from operator import attrgetter
 from typing import Any
 
+from leadersim._hosted.origins import PROPOSALS
+from leadersim._hosted.servers.http_connection import HttpConnection, HttpRequest
+from leadersim._hosted.servers.refusal import refuse
+from leadersim._hosted.stdlib import patches
+from leadersim._hosted.stdlib.sockets import Data
 from protocols.api import SECOND, Entry, Group, Host, NodeId, Process, message
+from protocols.common.tcp import Connection
 from protocols.etcd import messages as api
 from protocols.etcd.leases import NOT_PRIMARY, RETRY_INTERVAL
 from protocols.etcd.parameters import EtcdParameters
@@ -24,12 +30,6 @@ from protocols.etcd.service import EtcdService
 from protocols.etcd.store import EtcdMachine
 from protocols.raft import server_role
 from protocols.raft.service import Proposal
-from protocols.tcp import Connection
-from sim.hosted import stdlib_patches
-from sim.hosted.origins import PROPOSALS
-from sim.hosted.servers.http_connection import HttpConnection, HttpRequest
-from sim.hosted.servers.refusal import refuse
-from sim.hosted.sockets import Data
 from sim.workloads.hosted_writes import Origin, WriteChecker
 
 PORT = "2379"
@@ -354,7 +354,7 @@ class Gateway(EtcdService):
         return {"header": _json(cluster_id=1, **numbers)}
 
     def _delivered(self, connection: Connection, payload: Data) -> None:
-        stdlib_patches.last_sender = payload.line
+        patches.last_sender = payload.line
         connection.owner = connection.owner or GatewayClient(connection, self)
         if payload.origin is not None:
             connection.owner.origin = payload.origin

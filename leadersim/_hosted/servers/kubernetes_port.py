@@ -1,7 +1,7 @@
 """The part of the Kubernetes API server that leader election needs: objects with optimistic concurrency.
 
 It has no authentication and no controllers, and every namespace exists. Like the real server, it drops fields
-that the API does not define. `tools/servers` compares its answers with those of kube-apiserver 1.34.
+that the API does not define. `validation/servers` compares its answers with those of kube-apiserver 1.34.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ from urllib.parse import parse_qsl, urlsplit
 
 import jsonpatch
 
-from sim.hosted.origins import origins_of
-from sim.hosted.servers.http_connection import HttpConnection, HttpRequest
-from sim.hosted.servers.refusal import refuse
+from leadersim._hosted.origins import origins_of
+from leadersim._hosted.servers.http_connection import HttpConnection, HttpRequest
+from leadersim._hosted.servers.refusal import refuse
 
 Object = dict[str, Any]
 _PATH = re.compile(r"/apis?/(?P<version>.+)/namespaces/(?P<space>[^/]+)/(?P<plural>[^/]+)/?(?P<name>[^/]*)")

@@ -1,6 +1,6 @@
 """Redis: the command engine of fakeredis behind a port of the simulated network.
 
-`tools/servers` compares its replies with those of Redis 7.4.
+`validation/servers` compares its replies with those of Redis 7.4.
 """
 
 from __future__ import annotations
@@ -14,10 +14,10 @@ from importlib.util import find_spec, module_from_spec
 from types import ModuleType
 from typing import Any
 
+from leadersim._hosted.origins import Origins, origins_of
+from leadersim._hosted.scheduler import program
+from leadersim._hosted.servers.refusal import refuse
 from protocols.api import SECOND
-from sim.hosted.origins import Origins, origins_of
-from sim.hosted.scheduler import program
-from sim.hosted.servers.refusal import refuse
 
 VERSION = (7, 4)
 SENTINEL_PORT = 26379

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from importlib import import_module
 from typing import Any
 
+from leadersim._hosted import fork_server
 from protocols.api import Host, Process
-from sim.hosted import fork_server
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,8 +11,12 @@ from collections.abc import Callable
 from io import BytesIO
 from typing import Any
 
+from leadersim._hosted.origins import PROPOSALS
+from leadersim._hosted.servers.refusal import refuse
+from leadersim._hosted.stdlib import patches
+from leadersim._hosted.stdlib.sockets import Data
 from protocols.api import MS, Group, Host
-from protocols.tcp import Connection
+from protocols.common.tcp import Connection
 from protocols.zookeeper.history import ZooKeeperStorage
 from protocols.zookeeper.messages import (
     Answer,
@@ -29,10 +33,6 @@ from protocols.zookeeper.parameters import ZooKeeperParameters
 from protocols.zookeeper.server import QuorumPeer
 from protocols.zookeeper.service import ClientService
 from protocols.zookeeper.tree import Outcome
-from sim.hosted import stdlib_patches
-from sim.hosted.origins import PROPOSALS
-from sim.hosted.servers.refusal import refuse
-from sim.hosted.sockets import Data
 from sim.workloads.hosted_writes import WriteChecker
 
 PORT = "2181"
@@ -217,7 +217,7 @@ class WirePeer(QuorumPeer):
         if connection.owner is None:
             connection.owner = WireClient(connection, self)
         client = connection.owner
-        stdlib_patches.last_sender = packet.line
+        patches.last_sender = packet.line
         if packet.data == b"srvr":  # the only four-letter command enabled by default
             connection.send(Data(b"Zookeeper version: 3.8.4-0, built on 2024-02-12\nMode: follower\n"))
             self.connections.close(connection)

@@ -25,12 +25,13 @@ from functools import cache
 from itertools import count
 from typing import TYPE_CHECKING, Any, NoReturn
 
+from leadersim._hosted import isolation
+from leadersim._hosted.network import FIRST_FD
+from leadersim._hosted.scheduler import Program, program
+from leadersim._hosted.stdlib import patches
+from leadersim._hosted.stdlib.patches import ServiceOutput, own, patch, running
 from protocols.api import SECOND, record
 from sim.engine.disk import DiskFull
-from sim.hosted import isolation, stdlib_patches
-from sim.hosted.network import FIRST_FD
-from sim.hosted.scheduler import Program, program
-from sim.hosted.stdlib_patches import ServiceOutput, own, patch, running
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -145,7 +146,7 @@ class Files:
     """
 
     def __init__(self) -> None:
-        self._context = stdlib_patches.current
+        self._context = patches.current
         self.system: FileSystem = self._context.state.get(FileSystem) or FileSystem()
         self._cwd, self._umask = _START_FOLDER, 0o022
         self._real_path = cache(os.path.realpath)  # a program can neither make nor change a real link
@@ -243,7 +244,7 @@ class Files:
         if full == os.devnull:
             return os.open(full, flags)
         if self._reveals_host(full):
-            raise _Refused(f"opening {path}", stdlib_patches.STUB_IT)
+            raise _Refused(f"opening {path}", patches.STUB_IT)
         existing = self._mode(full)
         if existing and flags & os.O_CREAT and flags & os.O_EXCL:
             _fail(errno.EEXIST, path)
@@ -271,7 +272,7 @@ class Files:
         else:
             full = self._resolve(path, dir_fd)
             if re.match(r"/proc/(self|\d+)", full) and self._reveals_host(full):
-                raise _Refused(f"looking at {path}", stdlib_patches.STUB_IT)
+                raise _Refused(f"looking at {path}", patches.STUB_IT)
             if self.is_real(full) and (full == os.devnull or not f"{full}/".startswith(_OF_THE_HOST)):
                 try:
                     return os.stat(full, follow_symlinks=follow_symlinks)
@@ -301,7 +302,7 @@ class Files:
         """Return the names in a folder, sorted so that they are the same on every computer."""
         full = self._resolve("." if path is None else path)
         if self._reveals_host(full):
-            raise _Refused(f"listing {path}", stdlib_patches.STUB_IT)
+            raise _Refused(f"listing {path}", patches.STUB_IT)
         self._require_folder(full, full if isinstance(path, int | None) else path)
         names = dict.fromkeys(os.listdir(full) if self.is_real(full) else (), True)
         for entry, inode in self.system.entries.items():
@@ -469,18 +470,18 @@ def _unpatched(method: Callable[..., Any]) -> Callable[..., Any]:
             with running(None):
                 return method(files, *args, **kwargs)
         except _Refused as refused:
-            stdlib_patches.refuse(*refused.args)
+            patches.refuse(*refused.args)
 
     return call
 
 
 def _open(file: Any, mode: str = "r", *args: Any, opener: Any = None, **kwargs: Any) -> Any:
     """Implement the built-in `open`."""
-    context = stdlib_patches.current
+    context = patches.current
     if file in (1, 2, "/dev/stdout", "/dev/stderr"):
         return ServiceOutput() if "b" in mode else isolation.output()
     if isinstance(file, int) and isinstance(context, Program) and file in context.stack.files:
-        stdlib_patches.refuse("a file object for a pipe or socket", "use os.read and os.write")
+        patches.refuse("a file object for a pipe or socket", "use os.read and os.write")
 
     def open_descriptor(path: Any, flags: int) -> Any:
         with running(context):
@@ -523,12 +524,12 @@ def _audit_open(path: Any, mode: Any, flags: int) -> None:
     if isinstance(path, int) or path == os.devnull or "__pycache__" in (name := os.fsdecode(path)):
         return
     if flags & _WRITING or name.startswith(_OF_THE_HOST) or not own(Files).is_real(name):
-        stdlib_patches.refuse(f"opening {name} in this way", "use the built-in `open` or os.open")
+        patches.refuse(f"opening {name} in this way", "use the built-in `open` or os.open")
 
 
 def _audit_sqlite(database: Any) -> None:
     if database not in (":memory:", b":memory:") and "mode=memory" not in os.fsdecode(database):
-        stdlib_patches.refuse("an SQLite database in a file", 'use ":memory:" in this test')
+        patches.refuse("an SQLite database in a file", 'use ":memory:" in this test')
 
 
 def install() -> None:
@@ -549,5 +550,5 @@ def install() -> None:
     builtins.open = io.open
     patch(os, "fsync fdatasync sync", _sync)
     patch(fcntl, "flock", _flock)
-    stdlib_patches.refuse_calls(os, "mkfifo mknod statvfs eventfd openpty", stdlib_patches.STUB_IT)
-    stdlib_patches.audited |= {"open": _audit_open, "sqlite3.connect": _audit_sqlite}
+    patches.refuse_calls(os, "mkfifo mknod statvfs eventfd openpty", patches.STUB_IT)
+    patches.audited |= {"open": _audit_open, "sqlite3.connect": _audit_sqlite}

@@ -129,9 +129,9 @@ def refuse_calls(owner: Any, names: str, instead: str) -> None:
 
 _STANDARD = tuple(sysconfig.get_path(name) for name in ("stdlib", "platstdlib"))
 _PACKAGES = tuple(sysconfig.get_path(name) for name in ("purelib", "platlib"))
-HERE = os.path.dirname(__file__) + os.sep
+HOSTING_FOLDER = os.path.dirname(os.path.dirname(__file__)) + os.sep
 _ROOT = __file__.removesuffix(__name__.replace(".", os.sep) + ".py")  # the folder of the top-level packages
-_SIMULATOR = (HERE, *(f"{_ROOT}{package}{os.sep}" for package in OURS))
+_SIMULATOR = (HOSTING_FOLDER, *(f"{_ROOT}{package}{os.sep}" for package in OURS))
 _START_FOLDER = os.getcwd() + os.sep
 
 
@@ -163,7 +163,9 @@ def frames_from(frame: FrameType | None) -> Iterator[FrameType]:
 
 def innermost(frame: FrameType | None) -> FrameType | None:
     """Return the first of a frame and its callers that a real process would have too."""
-    return next((each for each in frames_from(frame) if not each.f_code.co_filename.startswith(HERE)), frame)
+    return next(
+        (each for each in frames_from(frame) if not each.f_code.co_filename.startswith(HOSTING_FOLDER)), frame
+    )
 
 
 def place_of(frames: Iterable[FrameType]) -> str:
@@ -443,7 +445,7 @@ _REFUSED = {
     **dict.fromkeys(("os.posix_spawn", "os.spawn", "os.system"), ONE_PROCESS),
     **dict.fromkeys(("os.fork", "os.forkpty", "os.exec", "os.killpg"), ONE_PROCESS),
     **dict.fromkeys(("socket.__new__", "socket.connect", "socket.bind", "socket.sendto"), STUB_IT),
-    # These are reached only by calls that `sim.hosted.files` does not replace.
+    # These are reached only by calls that `leadersim._hosted.stdlib.files` does not replace.
     **dict.fromkeys(("os.remove", "os.rename", "os.rmdir", "os.mkdir", "os.truncate", "os.link"), STUB_IT),
     **dict.fromkeys(("os.chmod", "os.chown"), STUB_IT),
     "os.symlink": "copy or rename the file instead, or create the link before the run",

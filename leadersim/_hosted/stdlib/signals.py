@@ -13,10 +13,10 @@ from functools import partial
 from importlib import import_module
 from typing import Any
 
+from leadersim._hosted.scheduler import program
+from leadersim._hosted.stdlib import patches
+from leadersim._hosted.stdlib.patches import own, patch
 from protocols.api import SECOND
-from sim.hosted import stdlib_patches
-from sim.hosted.scheduler import program
-from sim.hosted.stdlib_patches import own, patch
 
 _DEFAULT, _IGNORE = int(signal.SIG_DFL), int(signal.SIG_IGN)
 _HARMLESS = (signal.SIGCHLD, signal.SIGCONT, signal.SIGURG, signal.SIGWINCH)
@@ -53,7 +53,7 @@ class Signals:
     def timer(self, which: int) -> tuple[float, float]:
         """Implement `signal.getitimer`."""
         if which != signal.ITIMER_REAL:
-            stdlib_patches.refuse("a timer of CPU time", "use ITIMER_REAL")
+            patches.refuse("a timer of CPU time", "use ITIMER_REAL")
         return max(0, self._due_ns - program().now) / SECOND, self._interval_ns / SECOND
 
     def _expire(self) -> None:
@@ -75,10 +75,10 @@ def deliver(number: int) -> None:
         if signals.wakeup_fd != -1:
             with suppress(OSError):
                 os.write(signals.wakeup_fd, bytes([number]))
-        program().interrupt(lambda: handler(int(number), stdlib_patches.innermost(sys._getframe())))
+        program().interrupt(lambda: handler(int(number), patches.innermost(sys._getframe())))
         program().notify()
     elif handler == _DEFAULT and number in _STOPPING:
-        stdlib_patches.refuse("a process that stops itself", _USE_A_FAULT)
+        patches.refuse("a process that stops itself", _USE_A_FAULT)
     elif handler == _DEFAULT and number not in _HARMLESS:
         program().service.exit(f"killed by {signal.Signals(number).name}")
 
@@ -129,7 +129,7 @@ def _kill(pid: int, number: int) -> None:
     elif pid > 1:
         raise ProcessLookupError(errno.ESRCH, os.strerror(errno.ESRCH))
     elif number:
-        stdlib_patches.refuse("a signal to another process", _USE_A_FAULT)
+        patches.refuse("a signal to another process", _USE_A_FAULT)
 
 
 def install() -> None:
@@ -147,4 +147,4 @@ def install() -> None:
     patch(os, "kill", _kill)
     patch(os, "abort", lambda: program().service.exit("killed by SIGABRT"))
     waiting = "sigwait sigwaitinfo sigtimedwait pthread_sigmask pthread_kill pidfd_send_signal"
-    stdlib_patches.refuse_calls(signal, waiting, "install a handler with signal.signal")
+    patches.refuse_calls(signal, waiting, "install a handler with signal.signal")

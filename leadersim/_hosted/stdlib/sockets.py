@@ -1,4 +1,4 @@
-"""Implements `socket`, `select`, pipes and the asyncio event loop on the stack of `sim.hosted.network`.
+"""Implements `socket`, `select`, pipes and the asyncio event loop on `leadersim._hosted.network`.
 
 Python's own socket files, event loop and transports run unmodified on top of it.
 """
@@ -21,12 +21,13 @@ from selectors import EVENT_READ as READ
 from selectors import EVENT_WRITE as WRITE
 from typing import Any, NoReturn
 
+from leadersim._hosted import isolation, network
+from leadersim._hosted.network import ANY_ADDRESS, FIRST_FD, LOOPBACK, Datagram, SocketEndpoint, is_loopback
+from leadersim._hosted.network import Data as Data
+from leadersim._hosted.scheduler import program
+from leadersim._hosted.stdlib import patches
+from leadersim._hosted.stdlib.patches import own, patch, refuse, replace_attribute
 from protocols.api import SECOND
-from sim.hosted import isolation, network, stdlib_patches
-from sim.hosted.network import ANY_ADDRESS, FIRST_FD, LOOPBACK, Datagram, SocketEndpoint, is_loopback
-from sim.hosted.network import Data as Data
-from sim.hosted.scheduler import program
-from sim.hosted.stdlib_patches import own, patch, refuse, replace_attribute
 
 # As plain ints, because `&` with a member of an enumeration takes twenty times as long.
 _DONTWAIT, _PEEK, _WAITALL = map(int, (socket.MSG_DONTWAIT, socket.MSG_PEEK, socket.MSG_WAITALL))
@@ -389,7 +390,7 @@ def _patch_for_descriptors(module: Any, name: str, simulated: Callable[..., Any]
     def call(file: Any, *arguments: Any) -> Any:
         fd = _number(file)
         if name == "write" and fd in (1, 2):
-            return stdlib_patches.ServiceOutput().write(*arguments)
+            return patches.ServiceOutput().write(*arguments)
         return simulated(fd, *arguments) if fd >= FIRST_FD else real(file, *arguments)
 
     patch(module, name, call)
@@ -536,9 +537,7 @@ class Loop(asyncio.SelectorEventLoop):
 
 
 def _refused(name: str) -> Any:
-    advice = (
-        stdlib_patches.ONE_PROCESS if "subprocess" in name else "use a TCP connection to a simulated node"
-    )
+    advice = patches.ONE_PROCESS if "subprocess" in name else "use a TCP connection to a simulated node"
     return lambda *_, **__: refuse(f"loop.{name}", advice)
 
 
@@ -572,7 +571,7 @@ class LoopPolicy:
 
     def get_child_watcher(self) -> NoReturn:
         """Refuse, because there are no child processes."""
-        refuse("a subprocess", stdlib_patches.ONE_PROCESS)
+        refuse("a subprocess", patches.ONE_PROCESS)
 
 
 def _addresses(

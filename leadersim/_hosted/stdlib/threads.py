@@ -15,8 +15,9 @@ from functools import partial
 from importlib import import_module
 from typing import Any
 
-from sim.hosted import isolation, stdlib_patches, uncaught
-from sim.hosted.scheduler import Program, Waiter, green_thread, program
+from leadersim._hosted import isolation, uncaught
+from leadersim._hosted.scheduler import Program, Waiter, green_thread, program
+from leadersim._hosted.stdlib import patches
 
 
 class Lock:
@@ -90,9 +91,7 @@ class PerProgramLock:
         return lambda *args, **kwargs: getattr(self._own_lock(), name)(*args, **kwargs)
 
     def _own_lock(self) -> Any:
-        return self._locks.get(stdlib_patches.current) or self._locks.setdefault(
-            stdlib_patches.current, self._make()
-        )
+        return self._locks.get(patches.current) or self._locks.setdefault(patches.current, self._make())
 
     def __enter__(self) -> Any:
         return self._own_lock().__enter__()
@@ -112,12 +111,12 @@ def _reentrant_lock() -> Any:
 def _start(thread: Any) -> None:
     if thread._started.is_set():
         raise RuntimeError("threads can only be started once")
-    if stdlib_patches.current is isolation.SHARED:
+    if patches.current is isolation.SHARED:
         advice = "list that package in `isolate`"
-        stdlib_patches.refuse("a thread that a package shared by all nodes starts on import", advice)
+        patches.refuse("a thread that a package shared by all nodes starts on import", advice)
     if isinstance(program(), Program):  # otherwise the service is only being inspected
         # A refusal names this line if the thread runs no code of the user's, as in `Timer(1, os.system)`.
-        thread._started_at = stdlib_patches.caller() or getattr(_current_thread(), "_started_at", "")
+        thread._started_at = patches.caller() or getattr(_current_thread(), "_started_at", "")
         program().start(thread, partial(_run, thread))
 
 
@@ -163,10 +162,10 @@ def _ident() -> int:
 
 def _current_frames() -> dict[int, Any]:
     if not isinstance(program(), Program):
-        return {_ident(): stdlib_patches.innermost(sys._getframe())}
+        return {_ident(): patches.innermost(sys._getframe())}
     frames = {green.ident: green.gr_frame for green in program().green_threads.values()}
     frames[_ident()] = sys._getframe()
-    return {ident: stdlib_patches.innermost(frame) for ident, frame in frames.items() if frame}
+    return {ident: patches.innermost(frame) for ident, frame in frames.items() if frame}
 
 
 _real_main_thread = threading.main_thread()
@@ -183,32 +182,30 @@ def shut_down() -> None:
 
 def install() -> None:
     """Replace the thread primitives, which would otherwise block the simulator."""
-    stdlib_patches.replace_attribute(_thread, "allocate_lock", Lock)
-    stdlib_patches.replace_attribute(threading, "Lock", _thread.allocate_lock)
-    stdlib_patches.replace_attribute(threading, "_allocate_lock", _thread.allocate_lock)
-    stdlib_patches.replace_attribute(threading, "RLock", _reentrant_lock)
-    stdlib_patches.patch(threading, "get_ident", _ident)
-    stdlib_patches.patch(
-        threading, "get_native_id", lambda: _current_thread().native_id if green_thread() else 1
-    )
-    stdlib_patches.patch(sys, "_current_frames", _current_frames)
-    stdlib_patches.patch(_thread, "get_ident", _ident)
-    stdlib_patches.patch(threading, "current_thread", _current_thread)
-    stdlib_patches.patch(threading, "main_thread", _main_thread)
-    stdlib_patches.patch(threading, "enumerate", _all_threads)
-    stdlib_patches.patch(threading, "active_count", lambda: len(_all_threads()))
-    stdlib_patches.patch(threading.Thread, "start", _start)
-    stdlib_patches.patch(threading.Thread, "join", _join)
-    stdlib_patches.patch(threading.Thread, "is_alive", _is_alive)
-    stdlib_patches.refuse_calls(_thread, "start_new_thread", "use threading")
-    stdlib_patches.refuse_calls(_thread, "interrupt_main", "use os.kill(os.getpid(), signal.SIGINT)")
+    patches.replace_attribute(_thread, "allocate_lock", Lock)
+    patches.replace_attribute(threading, "Lock", _thread.allocate_lock)
+    patches.replace_attribute(threading, "_allocate_lock", _thread.allocate_lock)
+    patches.replace_attribute(threading, "RLock", _reentrant_lock)
+    patches.patch(threading, "get_ident", _ident)
+    patches.patch(threading, "get_native_id", lambda: _current_thread().native_id if green_thread() else 1)
+    patches.patch(sys, "_current_frames", _current_frames)
+    patches.patch(_thread, "get_ident", _ident)
+    patches.patch(threading, "current_thread", _current_thread)
+    patches.patch(threading, "main_thread", _main_thread)
+    patches.patch(threading, "enumerate", _all_threads)
+    patches.patch(threading, "active_count", lambda: len(_all_threads()))
+    patches.patch(threading.Thread, "start", _start)
+    patches.patch(threading.Thread, "join", _join)
+    patches.patch(threading.Thread, "is_alive", _is_alive)
+    patches.refuse_calls(_thread, "start_new_thread", "use threading")
+    patches.refuse_calls(_thread, "interrupt_main", "use os.kill(os.getpid(), signal.SIGINT)")
     # multiprocessing's ThreadPool needs one of its locks, which within one process is an ordinary lock.
-    stdlib_patches.patch(multiprocessing.context.BaseContext, "Lock", lambda context: threading.Lock())
-    refusal = "multiprocessing", stdlib_patches.ONE_PROCESS
+    patches.patch(multiprocessing.context.BaseContext, "Lock", lambda context: threading.Lock())
+    refusal = "multiprocessing", patches.ONE_PROCESS
     for owner, name in (
         (multiprocessing.process.BaseProcess, "start"),
         (multiprocessing.synchronize.SemLock, "__init__"),
     ):
-        stdlib_patches.patch(owner, name, lambda *_, **__: stdlib_patches.refuse(*refusal))
-    stdlib_patches.replace_attribute(threading, "local", import_module("_threading_local").local)
-    stdlib_patches.replace_attribute(queue, "SimpleQueue", queue._PySimpleQueue)  # type: ignore[attr-defined]
+        patches.patch(owner, name, lambda *_, **__: patches.refuse(*refusal))
+    patches.replace_attribute(threading, "local", import_module("_threading_local").local)
+    patches.replace_attribute(queue, "SimpleQueue", queue._PySimpleQueue)  # type: ignore[attr-defined]

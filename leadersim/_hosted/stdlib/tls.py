@@ -9,9 +9,9 @@ import os
 import ssl
 from typing import Any
 
-from sim.hosted import stdlib_patches
-from sim.hosted.sockets import Socket
-from sim.hosted.stdlib_patches import patch
+from leadersim._hosted.stdlib import patches
+from leadersim._hosted.stdlib.patches import patch
+from leadersim._hosted.stdlib.sockets import Socket
 
 
 class _Session:
@@ -140,5 +140,5 @@ def install() -> None:
     patch(
         ssl.SSLContext, "load_verify_locations load_cert_chain set_default_verify_paths", _load_certificates
     )
-    stdlib_patches.replace_attribute(ssl, "SSLSocket", TlsSocket)
-    stdlib_patches.replace_attribute(ssl, "SSLObject", TlsObject)
+    patches.replace_attribute(ssl, "SSLSocket", TlsSocket)
+    patches.replace_attribute(ssl, "SSLObject", TlsObject)

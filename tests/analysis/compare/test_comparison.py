@@ -11,8 +11,8 @@ from matplotlib.axes import Axes
 
 import leadersim
 from analysis import plots
-from analysis.answers import Finding, terminal
-from analysis.summary.dimensions import described, differing
+from analysis.compare.dimensions import described, differing
+from analysis.render import Finding, terminal
 from analysis.summary.summary import Summary
 from analysis.summary.varied import Number
 from analysis.sweep import Sweep

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from analysis.answers import Finding
-from analysis.summary.comparison import Comparison
+from analysis.compare.comparison import Comparison
+from analysis.render import Finding
 from analysis.summary.summary import Candidate, Summary
 from protocols.api import MS, SECOND
 from sim.trace.records import Followed

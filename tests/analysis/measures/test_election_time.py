@@ -9,7 +9,7 @@ import pytest
 
 import leadersim
 from analysis.measures.distribution import Observed
-from analysis.measures.leader_changes import LeaderChange
+from analysis.measures.election_time import LeaderChange
 from analysis.measures.metrics import Metrics
 from analysis.measures.succession import Leader
 from sim.trace.records import (

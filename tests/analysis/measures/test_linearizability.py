@@ -12,7 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import leadersim
-from analysis.linearizability import METRIC, Conflict, Linearizable, Undecided, check
+from analysis.measures.linearizability import METRIC, Conflict, Linearizable, Undecided, check
 from leadersim.protocol import MS, workload
 from sim.trace.records import Operation
 from tests.support.answers import finding_of

@@ -25,7 +25,7 @@ from analysis.measures.state_history import fault_spans
 from analysis.plots.style import HUES
 from analysis.report.page import _distributions
 from leadersim._cli.commands.report import KINDS as NAMES
-from leadersim._sweeps.store import crashed
+from leadersim._sweep.store import crashed
 from sim.errors import UserError
 
 

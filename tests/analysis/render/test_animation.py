@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 import leadersim
-from analysis.answers.lanes.animation import animation, window
-from analysis.answers.lanes.data import drawing
+from analysis.render.lanes.animation import animation, window
+from analysis.render.lanes.data import drawing
 from protocols.api import MS
 from sim.engine.recorder import Level
 from sim.trace.records import Noted

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 import yaml
 
-from analysis.answers.catalogue import catalogue, fill
+from analysis.render.catalogue import catalogue, fill
 from tests.support.paths import ROOT
 from tests.support.repository_rules import sources
 
@@ -44,7 +44,7 @@ def strings(tree: ast.AST) -> set[str]:
 def names_of(module: ast.Module, name: str) -> set[str]:
     """Return how a module may spell a name of the package."""
     imports = (node for node in ast.walk(module) if isinstance(node, ast.ImportFrom))
-    ours = (alias for node in imports if "answers" in (node.module or "") for alias in node.names)
+    ours = (alias for node in imports if "render" in (node.module or "") for alias in node.names)
     return {f"answers.{name}", *(alias.asname or name for alias in ours if alias.name == name)}
 
 
@@ -147,7 +147,7 @@ def test_each_finding_has_whole_sentences_a_title_and_a_paragraph() -> None:
 
 def test_no_key_is_defined_twice() -> None:
     """YAML would silently keep the last."""
-    document: Any = yaml.compose((ROOT / "analysis" / "answers" / "catalogue.yaml").read_text("utf-8"))
+    document: Any = yaml.compose((ROOT / "analysis" / "render" / "catalogue.yaml").read_text("utf-8"))
     keys = Counter(key.value for key, _ in document.value)
 
     assert [key for key, count in keys.items() if count > 1] == []

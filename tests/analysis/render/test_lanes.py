@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from analysis.answers.downtime import REASONS
-from analysis.answers.finding import Finding
-from analysis.answers.lanes import drawing, first_anomalies, outages, parts, roles, strikes
-from analysis.answers.lanes.messages import HIDDEN, messages
 from analysis.examples import split_brain, three_elections
 from analysis.measures.timeline import OutageReason
+from analysis.render.downtime import REASONS
+from analysis.render.finding import Finding
+from analysis.render.lanes import drawing, first_anomalies, outages, parts, roles, strikes
+from analysis.render.lanes.messages import HIDDEN, messages
 from leadersim import run
 from protocols.api import MS
 from sim.trace.files import read, write_jsonl

@@ -8,7 +8,7 @@ from html.parser import HTMLParser
 import pytest
 from markdown_it import MarkdownIt
 
-from analysis.answers import (
+from analysis.render import (
     Answer,
     Code,
     Column,

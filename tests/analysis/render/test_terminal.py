@@ -9,8 +9,8 @@ from dataclasses import replace
 
 import pytest
 
-from analysis.answers import Answer, Block, Code, Column, Conclusion, Finding, Lanes, Paragraph, Step, Table
-from analysis.answers.terminal import Look, render
+from analysis.render import Answer, Block, Code, Column, Conclusion, Finding, Lanes, Paragraph, Step, Table
+from analysis.render.terminal import Look, render
 from tests.support.answers import too_wide
 from tests.support.handmade_summaries import failover, ten_seconds
 

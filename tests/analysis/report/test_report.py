@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
-from analysis.answers.lanes.element import element
 from analysis.examples import nothing_happened, split_brain, three_elections
 from analysis.measures.metrics import format_metric
+from analysis.render.lanes.element import element
 from analysis.report import report
 from analysis.result import Result
 from leadersim import read, run
@@ -220,7 +220,7 @@ def test_card_shows_what_happened_the_lanes_and_metrics(result: Result) -> None:
 
 def test_command_writes_a_report_of_files_and_sweeps(result: Result, tmp_path: Path) -> None:
     """One report can have both runs and sweeps. Invalid input is refused in one line."""
-    from leadersim._sweeps import sweep
+    from leadersim._sweep import sweep
 
     result.write(tmp_path / "run")
     sweep(

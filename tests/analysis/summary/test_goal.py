@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from analysis.summary.comparison import Comparison
+from analysis.compare.comparison import Comparison
 from analysis.summary.goal import Goal
 from analysis.summary.summary import Summary
 from protocols.api import MS

@@ -8,10 +8,10 @@ from dataclasses import replace
 import pytest
 
 import leadersim
-from analysis.answers import Answer, Finding, Lanes, Section, Severity, Table, markdown
-from analysis.answers.catalogue import catalogue
-from analysis.answers.lanes import drawing
 from analysis.formatting import format_seconds
+from analysis.render import Answer, Finding, Lanes, Section, Severity, Table, markdown
+from analysis.render.catalogue import catalogue
+from analysis.render.lanes import drawing
 from analysis.report import of_only_run
 from analysis.summary import incident
 from analysis.summary.events import events, events_table

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
+from analysis.compare.comparison import Comparison
 from analysis.formatting import format_percent, format_seconds
 from analysis.measures.distribution import Distribution, Observed
-from analysis.summary.comparison import Comparison
 from analysis.summary.events import events
 from analysis.summary.summary import Summary
 from protocols.api import MS

@@ -9,7 +9,7 @@ import pytest
 
 from analysis.confidence import Estimate
 from sim.rng.streams import Seed
-from tools.calibration.statistics import STATISTICS, change, distance, mean, quantile
+from validation.calibration.statistics import STATISTICS, change, distance, mean, quantile
 
 SAMPLES = 400
 

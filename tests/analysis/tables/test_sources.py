@@ -18,7 +18,7 @@ from analysis.result import Result, read_run
 from analysis.sweep import Sweep, gather
 from analysis.tables import per_run
 from leadersim import read, run
-from leadersim._sweeps import sweep
+from leadersim._sweep import sweep
 from sim.errors import TraceError, UserError
 from sim.trace.expectation import Condition
 from sim.trace.files import VERSION

@@ -8,15 +8,15 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from leadersim._checking import battery, replays
-from leadersim._checking.measurements import measure
-from leadersim._checking.requirements import Requirement, recommend
-from leadersim._checking.runner import ExperimentRunner
-from leadersim._checking.systems.base import FaultCase, FigureName, LimitKind, System
-from leadersim._checking.systems.coordination import LIMIT_RUNS, LeaseSystem
-from leadersim._checking.systems.hashicorp import VaultOnConsul
-from leadersim._checking.systems.registry import SYSTEMS
-from leadersim._checking.systems.zookeeper import ZooKeeperClients
+from leadersim._check import battery, replays
+from leadersim._check.measurements import measure
+from leadersim._check.requirements import Requirement, recommend
+from leadersim._check.runner import ExperimentRunner
+from leadersim._check.systems.base import FaultCase, FigureName, LimitKind, System
+from leadersim._check.systems.coordination import LIMIT_RUNS, LeaseSystem
+from leadersim._check.systems.hashicorp import VaultOnConsul
+from leadersim._check.systems.registry import SYSTEMS
+from leadersim._check.systems.zookeeper import ZooKeeperClients
 from protocols.api import MS, SECOND
 
 

@@ -11,12 +11,12 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._checking import battery, runner
-from leadersim._checking.deployment import deployment_of
-from leadersim._checking.election import Options
-from leadersim._checking.readers import read
-from leadersim._checking.systems import coordination
-from leadersim._checking.systems.base import FaultCase
+from leadersim._check import battery, runner
+from leadersim._check.deployment import deployment_of
+from leadersim._check.election import Options
+from leadersim._check.readers import read
+from leadersim._check.systems import coordination
+from leadersim._check.systems.base import FaultCase
 from leadersim._cli import status
 from leadersim._play.playground import Playground
 from leadersim.errors import UserError
@@ -42,7 +42,7 @@ def deployment(name: str, lease: str = "15s", deadline: str = "10s", replicas: i
 def run(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Run:
     """Return the command, with `a.yaml` in its directory. Figures take few runs, and tests share them."""
     monkeypatch.setenv("LEADERSIM_CACHE_DIR", str(ROOT / ".cache" / "check-with-few-runs"))
-    monkeypatch.setattr("leadersim._sweeps.pools.cores", lambda: 1)
+    monkeypatch.setattr("leadersim._sweep.pools.cores", lambda: 1)
     monkeypatch.setattr(coordination, "LIMIT_RUNS", 3)
     monkeypatch.setattr(coordination, "FAILOVER_RUNS", 5)
     monkeypatch.chdir(tmp_path)

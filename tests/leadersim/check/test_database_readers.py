@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from leadersim._checking.election import Count
-from leadersim._checking.readers import read
-from tests.leadersim.checking.test_readers import sample, summary, written
+from leadersim._check.election import Count
+from leadersim._check.readers import read
+from tests.leadersim.check.test_readers import sample, summary, written
 
 MEMBER = "scope: a\nrestapi: {listen: ':8008'}\npostgresql: {listen: ':5432', data_dir: /d}\n"
 MONITOR = "sentinel monitor m 10.0.0.1 6379 2\n"

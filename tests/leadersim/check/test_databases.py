@@ -11,16 +11,16 @@ import pytest
 
 import leadersim
 from analysis.measures.distribution import Observed
-from leadersim._checking import battery
-from leadersim._checking.deployment import deployment_of
-from leadersim._checking.readers import read
-from leadersim._checking.systems.base import FigureName
-from leadersim._checking.systems.database import LAGGING
-from leadersim._checking.systems.patroni import Patroni
-from leadersim._checking.systems.sentinel import RedisSentinel
-from sim.hosted import patroni
-from tests.leadersim.checking.test_check import CASES, CONFIGS, Run
-from tests.leadersim.checking.test_check import run as run
+from leadersim._check import battery
+from leadersim._check.deployment import deployment_of
+from leadersim._check.readers import read
+from leadersim._check.systems.base import FigureName
+from leadersim._check.systems.database import LAGGING
+from leadersim._check.systems.patroni import Patroni
+from leadersim._check.systems.sentinel import RedisSentinel
+from leadersim._hosted import patroni
+from tests.leadersim.check.test_check import CASES, CONFIGS, Run
+from tests.leadersim.check.test_check import run as run
 
 SENTINEL = """\
 requirepass hunter2
@@ -197,7 +197,7 @@ def test_a_requirement_that_depends_on_a_dcs_that_is_not_simulated_is_inconclusi
 
 @pytest.mark.soak
 def test_the_check_of_patroni_agrees_with_the_real_one(run: Run) -> None:
-    """The expected values are those of tools/calibration/patroni.csv."""
+    """The expected values are those of validation/calibration/patroni.csv."""
     Path("patroni.yml").write_text(PATRONI)
     code, text, errors = run("patroni.yml", "--full", "--json", "--out", "out")
     (election,) = json.loads(text)["elections"]
@@ -232,7 +232,7 @@ def test_each_of_two_requirements_on_one_limit_is_tried(
     sentinel: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The battery's own pauses last 1 s, 2 s and 5 s. The sentinels need time to notice a pause of 2 s."""
-    monkeypatch.setattr("leadersim._checking.assessment.recommend", lambda *_: None)
+    monkeypatch.setattr("leadersim._check.assessment.recommend", lambda *_: None)
 
     def verdicts(*sizes: str) -> list[bool]:
         _, text, _ = sentinel(*(f"--require=survives.pause >= {size}" for size in sizes), "--json")

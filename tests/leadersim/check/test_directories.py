@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from leadersim._checking.project import FILE_NAME, snippet
-from leadersim._checking.readers import read
-from tests.leadersim.checking.test_database_readers import MEMBER, MONITOR
-from tests.leadersim.checking.test_project import GUESSES, codes, deployment, write
-from tests.leadersim.checking.test_readers import summary, told
+from leadersim._check.project import FILE_NAME, snippet
+from leadersim._check.readers import read
+from tests.leadersim.check.test_database_readers import MEMBER, MONITOR
+from tests.leadersim.check.test_project import GUESSES, codes, deployment, write
+from tests.leadersim.check.test_readers import summary, told
 
 
 @pytest.fixture(autouse=True)

@@ -13,8 +13,8 @@ import pytest
 import yaml
 
 import leadersim
-from tests.leadersim.checking.test_check import CASES, Run, deployment
-from tests.leadersim.checking.test_check import run as run
+from tests.leadersim.check.test_check import CASES, Run, deployment
+from tests.leadersim.check.test_check import run as run
 from tests.support.paths import ROOT
 
 GATE = "--require 'failover_time.p50 < 30s'"

@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from leadersim._checking.inventory import FILE_NAME
+from leadersim._check.inventory import FILE_NAME
 from leadersim._cli import status
 from sim.errors import UserError
-from tests.leadersim.checking.test_directories import BASE, KUBEBUILDER, ROLE, THREE, TURN_ON
-from tests.leadersim.checking.test_project import deployment, write
+from tests.leadersim.check.test_directories import BASE, KUBEBUILDER, ROLE, THREE, TURN_ON
+from tests.leadersim.check.test_project import deployment, write
 
 
 @pytest.fixture(autouse=True)

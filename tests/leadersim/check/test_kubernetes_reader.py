@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.leadersim.checking.test_readers import pod, summary, told, written
+from tests.leadersim.check.test_readers import pod, summary, told, written
 
 
 def operator(args: str = "", rest: str = "", **variables: str) -> str:

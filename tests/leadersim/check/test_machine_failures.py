@@ -9,18 +9,18 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from leadersim._checking import battery
-from leadersim._checking.deployment import deployment_of
-from leadersim._checking.machine_failures import ToleranceSearch
-from leadersim._checking.readers import read
-from leadersim._checking.systems.base import FaultCase, System
-from leadersim._checking.systems.hashicorp import VaultOnConsul
+from leadersim._check import battery
+from leadersim._check.deployment import deployment_of
+from leadersim._check.machine_failures import ToleranceSearch
+from leadersim._check.readers import read
+from leadersim._check.systems.base import FaultCase, System
+from leadersim._check.systems.hashicorp import VaultOnConsul
+from leadersim._hosted import patroni
 from protocols.api import MS, SECOND
-from sim.hosted import patroni
-from tests.leadersim.checking.test_battery import DEFAULTS, system
-from tests.leadersim.checking.test_check import Run
-from tests.leadersim.checking.test_check import run as run
-from tests.leadersim.checking.test_databases import PATRONI, SENTINEL
+from tests.leadersim.check.test_battery import DEFAULTS, system
+from tests.leadersim.check.test_check import Run
+from tests.leadersim.check.test_check import run as run
+from tests.leadersim.check.test_databases import PATRONI, SENTINEL
 
 CONSUL, VAULT = DEFAULTS["consul"], VaultOnConsul((("session_ttl", 15 * SECOND),), "", 3)
 

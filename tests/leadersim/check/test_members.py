@@ -9,12 +9,12 @@ import pytest
 import yaml
 
 import leadersim
-from leadersim._checking.deployment import Deployment, deployments_of
-from leadersim._checking.election import Count, Options, size_of
-from leadersim._checking.readers import read
-from leadersim._checking.readers.documents import ConfigNode
-from leadersim._checking.readers.draft import hosts_in
-from leadersim._checking.rules import lint
+from leadersim._check.deployment import Deployment, deployments_of
+from leadersim._check.election import Count, Options, size_of
+from leadersim._check.readers import read
+from leadersim._check.readers.documents import ConfigNode
+from leadersim._check.readers.draft import hosts_in
+from leadersim._check.rules import lint
 
 Files = dict[str, str]
 

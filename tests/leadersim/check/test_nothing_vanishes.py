@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from leadersim._checking.project import FILE_NAME, snippet
-from leadersim._checking.readers import files, read
-from leadersim._checking.readers.programs import known
+from leadersim._check.project import FILE_NAME, snippet
+from leadersim._check.readers import files, read
+from leadersim._check.readers.programs import known
 from sim.errors import UserError
-from tests.leadersim.checking.test_database_readers import MONITOR
-from tests.leadersim.checking.test_directories import BASE, ETCD, THREE, TURN_ON
-from tests.leadersim.checking.test_project import GUESSES, TIMERS, codes, deployment, with_project, write
-from tests.leadersim.checking.test_readers import SECRET, pod, summary, told
+from tests.leadersim.check.test_database_readers import MONITOR
+from tests.leadersim.check.test_directories import BASE, ETCD, THREE, TURN_ON
+from tests.leadersim.check.test_project import GUESSES, TIMERS, codes, deployment, with_project, write
+from tests.leadersim.check.test_readers import SECRET, pod, summary, told
 
 
 @pytest.fixture(autouse=True)

@@ -7,15 +7,15 @@ from textwrap import dedent, indent
 
 import pytest
 
-from leadersim._checking.election import Location, Options, ParsedFiles
-from leadersim._checking.project import FILE_NAME, snippet
-from leadersim._checking.readers import read
-from leadersim._checking.readers.programs import programs
+from leadersim._check.election import Location, Options, ParsedFiles
+from leadersim._check.project import FILE_NAME, snippet
+from leadersim._check.readers import read
+from leadersim._check.readers.programs import programs
 from protocols.api import MS, SECOND
 from protocols.lease.kubernetes import PRESETS, KubernetesParameters, check
 from sim.errors import UserError
-from tests.leadersim.checking import test_database_readers, test_kubernetes_reader, test_uncertain_values
-from tests.leadersim.checking.test_readers import TEXTS, pod, summary
+from tests.leadersim.check import test_database_readers, test_kubernetes_reader, test_uncertain_values
+from tests.leadersim.check.test_readers import TEXTS, pod, summary
 from tests.support.paths import ROOT
 
 CASES = ROOT / "tests" / "data" / "check"
@@ -225,7 +225,7 @@ def test_a_program_is_known_by_image_subcommand_and_version(container: str, expe
 
 
 def test_each_known_program_is_complete_and_documented() -> None:
-    page = " ".join((ROOT / "docs" / "check-files.md").read_text("utf-8").split())
+    page = " ".join((ROOT / "docs" / "guides" / "check-files.md").read_text("utf-8").split())
     for program in programs():
         assert len(program.values) == 4
         assert not list(check(KubernetesParameters(**program.values)))  # type: ignore[arg-type]

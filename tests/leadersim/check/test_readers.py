@@ -13,8 +13,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from leadersim._checking.election import ConfiguredElection, FileSetting, ParsedFiles
-from leadersim._checking.readers import read
+from leadersim._check.election import ConfiguredElection, FileSetting, ParsedFiles
+from leadersim._check.readers import read
 from protocols.api import MS
 from tests.support.paths import ROOT
 

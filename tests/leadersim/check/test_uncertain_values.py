@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.leadersim.checking.test_readers import SECRET, pod, summary, told, written
+from tests.leadersim.check.test_readers import SECRET, pod, summary, told, written
 
 ETCD = "etcd --election-timeout $T"
 REFUSED, READ = "etcd - unresolved", "etcd - 500 5000 1?"

@@ -199,7 +199,7 @@ def test_problems_of_all_files_are_shown_and_nothing_runs(
             return FakeScenario()
         raise ScenarioError([Problem(path.name, 2, 3, "faults.0", "is wrong")])
 
-    monkeypatch.setattr("leadersim._loading.load", load)
+    monkeypatch.setattr("leadersim._run.loading.load", load)
 
     assert status(words("run b a good")) == 2
     assert capsys.readouterr() == ("", "0-b.yaml:2:3: faults.0: is wrong\n1-a.yaml:2:3: faults.0: is wrong\n")

@@ -13,14 +13,14 @@ from typing import Any, NoReturn
 import pytest
 
 from analysis.result import Result
-from leadersim._annual import Year
-from leadersim._diagnosis import explanation
-from leadersim._fuzzing import fuzzer, search
-from leadersim._sweeps import SweepPlan, run_sweep
+from leadersim._explain import explanation
+from leadersim._fuzz import fuzzer, search
+from leadersim._sweep import SweepPlan, run_sweep
+from leadersim._year import Year
 from leadersim.errors import SweepLost
 from protocols import registry
 from sim.errors import UserError
-from tests.leadersim.fuzzing.test_fuzzing import NOT_FINISHED
+from tests.leadersim.fuzz.test_fuzzing import NOT_FINISHED
 from tests.support.program import leadersim
 from tests.support.years import first_round_only
 
@@ -126,7 +126,7 @@ def test_an_interrupted_year_shows_its_figures_so_far(
     arguments = ("year", "frozen-vms", "--set", faults, "--jobs", "1")
     with first_round_only():
         first_round = leadersim(*arguments, folder=tmp_path)
-    monkeypatch.setattr("leadersim._annual.results.needed", raising(KeyboardInterrupt()))
+    monkeypatch.setattr("leadersim._year.results.needed", raising(KeyboardInterrupt()))
     done = leadersim(*arguments, folder=tmp_path)
 
     assert (done.returncode, done.stdout.split("\n\n")[:2]) == (130, first_round.stdout.split("\n\n")[:2])

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from analysis.answers.lanes.text import STATES, Scale, lanes, plain_picture, violations
 from analysis.measures.state_history import STATES as NAMES
+from analysis.render.lanes.text import STATES, Scale, lanes, plain_picture, violations
 from sim.trace.records import (
     Campaigned,
     Crashed,

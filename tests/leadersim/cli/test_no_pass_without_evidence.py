@@ -13,9 +13,9 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._fuzzing.result import CASES_MIN
+from leadersim._fuzz.result import CASES_MIN
 from tests.e2e.test_pytest_plugin import pytest_in
-from tests.leadersim.checking.test_project import write
+from tests.leadersim.check.test_project import write
 from tests.support.paths import ROOT
 from tests.support.program import leadersim as command
 
@@ -226,7 +226,7 @@ def test_a_search_needs_a_hundred_cases_and_all_the_files_that_it_was_given(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     assert CASES_MIN == 100
-    monkeypatch.setattr("leadersim._fuzzing.result.CASES_MIN", 5)
+    monkeypatch.setattr("leadersim._fuzz.result.CASES_MIN", 5)
     statuses = [leadersim.fuzz("lock-server", cases=cases).status for cases in (4, 5)]
     assert statuses == ["inconclusive", "pass"]
 

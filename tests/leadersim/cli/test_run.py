@@ -11,10 +11,10 @@ import pytest
 
 from analysis.measures.metrics import METRICS
 from leadersim import Result, find, load
-from leadersim import _replay_command as replay_command
 from leadersim._cli import status
 from leadersim._cli.commands.run import TRACE_LEVELS
 from leadersim._cli.output.console import json_of
+from leadersim._run import replay_command
 from sim.engine.recorder import LEVELS
 from tests.support.cli_fakes import FakeScenario, failing, inconclusive, install, passing, toys, words
 from tests.support.screens import command
@@ -190,7 +190,7 @@ def test_divergence_is_a_bug_and_names_the_record(monkeypatch: pytest.MonkeyPatc
     """The run itself passed; still it is 70, since the same seed must give the same trace."""
     install(monkeypatch, passing)
     found = FakeDivergence(first={"kind": "led", "at_ns": 5})
-    monkeypatch.setattr("leadersim._runner.single.verify_determinism", lambda scenario, seed: found)
+    monkeypatch.setattr("leadersim._run.single.verify_determinism", lambda scenario, seed: found)
 
     assert status(words("run toy --quiet --verify-determinism")) == 70
     assert capsys.readouterr().err.splitlines() == [
@@ -204,7 +204,7 @@ def test_divergence_is_a_bug_and_names_the_record(monkeypatch: pytest.MonkeyPatc
 def test_equal_traces_are_said_to_be_equal(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
     """The message goes to stderr, so that stdout stays valid JSON."""
     install(monkeypatch, passing)
-    monkeypatch.setattr("leadersim._runner.single.verify_determinism", lambda scenario, seed: None)
+    monkeypatch.setattr("leadersim._run.single.verify_determinism", lambda scenario, seed: None)
 
     assert status(words("run toy --json --verify-determinism")) == 0
     assert capsys.readouterr().err == "deterministic: two runs of toy, seed 7 left the same trace\n"

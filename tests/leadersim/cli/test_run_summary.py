@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from analysis.answers.terminal import Look, render
+from analysis.render.terminal import Look, render
 from leadersim import Result
 from leadersim._cli.output.screens import of_only_run
 from sim.trace.expectation import Condition

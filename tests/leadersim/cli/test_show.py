@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 from pydantic import Field
 
-from analysis.answers.catalogue import catalogue
-from analysis.answers.terminal import Look
 from analysis.measures.metrics import METRICS
+from analysis.render.catalogue import catalogue
+from analysis.render.terminal import Look
 from leadersim._cli import status
 from leadersim._cli.commands.show import TOPICS
 from protocols import registry
@@ -19,7 +19,7 @@ from protocols.api import MS, Preset, ProtocolSpec, Setting, parameter
 from sim.errors import Problem, ScenarioError
 from sim.faults import FAULTS, Fault
 from sim.invariants import PROPERTIES
-from sim.schema.selectors import Targets
+from sim.syntax.selectors import Targets
 from tests.support.cli_fakes import FakeScenario, install, passing, words
 
 Capture = pytest.CaptureFixture[str]
@@ -255,8 +255,8 @@ def test_dry_run_names_good_and_bad_files(monkeypatch: pytest.MonkeyPatch, capsy
             raise ScenarioError([Problem(path.name, 2, 3, "faults.0", "is wrong")])
         return FakeScenario()
 
-    monkeypatch.setattr("leadersim._loading.load", load)
-    monkeypatch.setattr("leadersim._loading.notices_of", lambda scenario: ())
+    monkeypatch.setattr("leadersim._run.loading.load", load)
+    monkeypatch.setattr("leadersim._run.loading.notices_of", lambda scenario: ())
     monkeypatch.setattr("sim.run.topology_of", lambda scenario: scenario)
     monkeypatch.setattr("sim.run.build", lambda layout, seed: None)
 

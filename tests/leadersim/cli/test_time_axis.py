@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from analysis.answers.lanes.text import Scale, fault_keys, fault_rows, sides, time_axis
 from analysis.measures.state_history import fault_spans
+from analysis.render.lanes.text import Scale, fault_keys, fault_rows, sides, time_axis
 from sim.trace.records import FaultEnded, FaultStarted, Record
 from tests.support.cli_fakes import S
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from analysis.answers import (
+from analysis.render import (
     Answer,
     Code,
     Column,
@@ -23,11 +23,11 @@ from analysis.answers import (
     Table,
     markdown,
 )
-from analysis.answers.terminal import Look, render
+from analysis.render.terminal import Look, render
 from leadersim import run
 from leadersim._cli import status
 from leadersim._cli.output.console import json_of
-from leadersim._loading import from_dict, loads
+from leadersim._run.loading import from_dict, loads
 from sim.errors import ScenarioError, UserError
 from tests.support.paths import ROOT
 

@@ -9,10 +9,10 @@ import pytest
 
 import leadersim
 from leadersim._cli import status
-from leadersim._sweeps import baseline
+from leadersim._sweep import baseline
 from leadersim.errors import ScenarioError
-from sim.file_kinds import FileKind, kind_of
 from sim.scenario.loading import library
+from sim.untrusted.file_kinds import FileKind, kind_of
 
 DATA = Path(__file__).parents[2] / "data"
 RIGHT = {

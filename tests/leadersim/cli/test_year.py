@@ -11,10 +11,10 @@ import pytest
 import yaml
 
 import leadersim
-from leadersim._annual import runner
-from leadersim._annual.strata import Incidents, measure
 from leadersim._cli import status
-from tests.leadersim.annual.test_annual import FREEZE
+from leadersim._year import runner
+from leadersim._year.strata import Incidents, measure
+from tests.leadersim.year.test_year import FREEZE
 from tests.support.years import first_round_only
 
 Run = Callable[..., tuple[int, str, str]]
@@ -125,7 +125,7 @@ def test_an_interrupted_year_is_resumed_without_repeating_an_incident(
         return measure(incidents, number)
 
     _, whole, _ = run(*arguments)
-    monkeypatch.setattr("leadersim._sweeps.dispatch.TARGET_S", 0.0)
+    monkeypatch.setattr("leadersim._sweep.dispatch.TARGET_S", 0.0)
     monkeypatch.setattr(runner, "measure", interrupted_once)
     code, _, errors = run(*saving)
 

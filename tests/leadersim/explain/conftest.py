@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 
-from leadersim._diagnosis import ablation, explanation
+from leadersim._explain import ablation, explanation
 
 
 @pytest.fixture

@@ -11,10 +11,10 @@ import pytest
 
 from analysis.measures.facts import Facts
 from leadersim import run
-from leadersim._diagnosis.chain import MAX_STEPS, causal_chain
-from leadersim._diagnosis.step import ChainStep
-from leadersim._diagnosis.subjects import subject_of
-from leadersim._loading import load, loads
+from leadersim._explain.chain import MAX_STEPS, causal_chain
+from leadersim._explain.step import ChainStep
+from leadersim._explain.subjects import subject_of
+from leadersim._run.loading import load, loads
 from leadersim.examples import lease
 from protocols.api import MS, SECOND
 from protocols.etcd import election

@@ -12,11 +12,11 @@ import yaml
 
 from leadersim import explain, run
 from leadersim._cli import status
-from leadersim._diagnosis.ablation import diagnose
-from leadersim._diagnosis.failure import FailureSignature
-from leadersim._diagnosis.injected import InjectedFault, injected_faults
-from leadersim._diagnosis.mitigations import Mitigation, fence
-from leadersim._loading import loads
+from leadersim._explain.ablation import diagnose
+from leadersim._explain.failure import FailureSignature
+from leadersim._explain.injected import InjectedFault, injected_faults
+from leadersim._explain.mitigations import Mitigation, fence
+from leadersim._run.loading import loads
 from leadersim.faults import Fault
 from protocols import registry
 from protocols.api import ProtocolSpec
@@ -118,7 +118,7 @@ def test_a_fault_that_only_moves_a_rare_failure_to_other_seeds_is_irrelevant(
 def test_too_few_failures_prove_nothing(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("leadersim._diagnosis.ablation.FAILURES_WANTED", 2)
+    monkeypatch.setattr("leadersim._explain.ablation.FAILURES_WANTED", 2)
     output = explained(SPLIT_VOTE, capsys)
 
     assert not output["significant"]
@@ -271,7 +271,7 @@ def test_a_setting_that_ends_in_an_exception_is_no_mitigation(
     monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=Raises))
     offered = [Mitigation(("protocol.name=slip",), "none")]
     monkeypatch.setattr(  # these are tried whatever the budget
-        "leadersim._diagnosis.explanation.likely_mitigations", lambda _, case: [*offered, *fence(case)]
+        "leadersim._explain.explanation.likely_mitigations", lambda _, case: [*offered, *fence(case)]
     )
 
     assert status(["explain", incident, "--json"]) == 0

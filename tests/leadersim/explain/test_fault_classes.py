@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from leadersim._diagnosis.fault_classes import FAULT_CLASSES, FaultClass
-from leadersim._loading import from_dict
+from leadersim._explain.fault_classes import FAULT_CLASSES, FaultClass
+from leadersim._run.loading import from_dict
 from protocols.api import MS
 from sim.run import simulate
 from sim.trace.records import ClockChanged, Crashed, Message, Paused, Saved, Synced

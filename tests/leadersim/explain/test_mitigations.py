@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from leadersim._diagnosis.mitigations import Mitigation, mitigations, priced
-from leadersim._loading import from_dict
+from leadersim._explain.mitigations import Mitigation, mitigations, priced
+from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import SECOND, parameter
 from protocols.lease.lock_server import SPEC as LOCK_SERVER
@@ -120,7 +120,7 @@ def test_what_breaks_a_rule_is_put_right_first() -> None:
 
 
 def test_times_of_a_protocol_of_ones_own_are_halved_and_doubled() -> None:
-    found = mitigations(scenario(name="tests.leadersim.diagnosis.test_mitigations:OWN"))
+    found = mitigations(scenario(name="tests.leadersim.explain.test_mitigations:OWN"))
     assert Mitigation(("protocol.patience=500ms",), "not known") in found
     assert Mitigation(("protocol.patience=2s",), "not known") in found
 

@@ -16,8 +16,8 @@ import pytest
 import yaml
 
 import leadersim
-from leadersim._diagnosis.ablation import diagnose
-from leadersim._diagnosis.failure import FailureSignature
+from leadersim._explain.ablation import diagnose
+from leadersim._explain.failure import FailureSignature
 from leadersim.protocol import MS, ProtocolSpec, Role, message, parameter
 from protocols import registry
 from tests.support.chains import chain_of
@@ -79,7 +79,7 @@ class Toy:
 def case(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Case:
     """Return a function that registers a process as the protocol "toy" and writes a case to toy.yaml."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("leadersim._diagnosis.explanation.diagnose", partial(diagnose, budget_s=0.3))
+    monkeypatch.setattr("leadersim._explain.explanation.diagnose", partial(diagnose, budget_s=0.3))
 
     def make(process: Any, **blocks: Any) -> dict[str, Any]:
         role = Role("contender", "n", lambda settings: settings.nodes, process, NoDisk)
@@ -204,8 +204,8 @@ def test_faults_that_substitute_for_each_other_are_not_irrelevant(
     irrelevant: list[int],
     answer: str,
 ) -> None:
-    monkeypatch.setattr("leadersim._diagnosis.explanation.diagnose", diagnose)  # with its whole budget
-    monkeypatch.setattr("leadersim._diagnosis.ablation.FAILURES_WANTED", 5)
+    monkeypatch.setattr("leadersim._explain.explanation.diagnose", diagnose)  # with its whole budget
+    monkeypatch.setattr("leadersim._explain.ablation.FAILURES_WANTED", 5)
     explanation = leadersim.explain(case(failing_if_unheard(condition), faults=CRASHES, protocol=FIVE))
     screen, document = str(explanation), explanation.as_dict()
 
@@ -238,7 +238,7 @@ def test_the_liveness_check_injects_faults_too(case: Case, key: str, noun: str) 
 def test_the_output_says_why_it_names_no_fault_class(
     case: Case, monkeypatch: pytest.MonkeyPatch, failures: int, remark: str
 ) -> None:
-    monkeypatch.setattr("leadersim._diagnosis.ablation.FAILURES_WANTED", failures)
+    monkeypatch.setattr("leadersim._explain.ablation.FAILURES_WANTED", failures)
     case(failing_if_unheard(lambda down: True), network={"duplicate": "1%"})
 
     assert f"{remark}: duplicates." in command("explain", "toy.yaml", "--jobs", 1).text

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._diagnosis.failure import FailureSignature
-from leadersim._diagnosis.story import story_of
+from leadersim._explain.failure import FailureSignature
+from leadersim._explain.story import story_of
 from sim.trace.expectation import Condition
 from tests.support.paths import ROOT
 from tests.support.screens import command, visible

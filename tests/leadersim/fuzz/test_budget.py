@@ -11,16 +11,16 @@ import pytest
 import leadersim
 from leadersim._cases.oracle import CaseFinding
 from leadersim._cli.program import status
-from leadersim._fuzzing import fuzzer, search
+from leadersim._fuzz import fuzzer, search
 from sim.engine.run_limits import OutOfTime, time_limit
 from sim.errors import BusyLoop, NotSimulated
-from tests.leadersim.fuzzing import looping
+from tests.leadersim.fuzz import looping
 from tests.support.loops import impatient  # noqa: F401
 
 
 def _loop(name: str) -> str:
     line = [each.endswith(f"# {name}") for each in inspect.getsource(looping).splitlines()].index(True) + 1
-    return f"tests/leadersim/fuzzing/looping.py:{line} in "
+    return f"tests/leadersim/fuzz/looping.py:{line} in "
 
 
 @pytest.mark.usefixtures("impatient")

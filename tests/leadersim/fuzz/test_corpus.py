@@ -12,17 +12,17 @@ import pytest
 import leadersim
 from leadersim._cases.oracle import Trial, judge, run_trial, with_extended_deadline
 from leadersim._cli import status
-from leadersim._fuzzing import search
-from leadersim._fuzzing.corpus import Corpus
-from leadersim._fuzzing.generate import CaseGenerator
+from leadersim._fuzz import search
+from leadersim._fuzz.corpus import Corpus
+from leadersim._fuzz.scenarios.generate import CaseGenerator
 from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.scenario.loading import library
-from sim.schema.yaml_document import to_yaml
+from sim.syntax.yaml_document import to_yaml
 from sim.trace.records import Crashed
 from tests.support.faults import scenario
 from tests.support.scenarios import all_scenarios
-from tools.corpus.alarms import PROTOCOLS
+from validation.corpus.alarms import PROTOCOLS
 
 SOURCE = """\
 from dataclasses import replace
@@ -181,7 +181,7 @@ def test_no_scenario_is_a_counterexample_of_a_correct_protocol(
     protocol: str, files: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A search runs the shipped scenarios. Those in tests/data stand for the files of users."""
-    monkeypatch.setattr("leadersim._fuzzing.corpus.library", files)
+    monkeypatch.setattr("leadersim._fuzz.corpus.library", files)
     alarms = {}
     for trial in Corpus(protocol).shipped(Seed(1).stream("test")):
         alarms[trial.case["name"]] = judge(trial.case, steps=trial.steps)
@@ -198,7 +198,7 @@ def test_files_that_the_limit_leaves_out_are_named(tmp_path: Path) -> None:
 
 
 def test_a_scenario_that_is_cut_short_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("leadersim._fuzzing.corpus.DEADLINE_FACTOR", 2)
+    monkeypatch.setattr("leadersim._fuzz.corpus.DEADLINE_FACTOR", 2)
     (tmp_path / "long.yaml").write_text("{duration: 10h, protocol: bully}")
     (line,) = leadersim.fuzz("bully", start_with=tmp_path / "long.yaml", cases=1, jobs=1).skipped
 

@@ -26,11 +26,11 @@ from leadersim._cases.oracle import (
 )
 from leadersim._cases.shrink import shrink
 from leadersim._cli import status
-from leadersim._fuzzing import fuzzer, search
-from leadersim._fuzzing.generate import GROUP_SIZE, CaseGenerator
-from leadersim._fuzzing.probe import probe
-from leadersim._fuzzing.random_parameters import timeouts_of
-from leadersim._loading import from_dict
+from leadersim._fuzz import fuzzer, search
+from leadersim._fuzz.random_parameters import timeouts_of
+from leadersim._fuzz.scenarios.generate import GROUP_SIZE, CaseGenerator
+from leadersim._fuzz.scenarios.probe import probe
+from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.lease import lock_server
 from protocols.lease.base import contender_role
@@ -38,14 +38,14 @@ from protocols.raft import make_spec
 from protocols.raft.server import Raft
 from sim.errors import UserError
 from sim.rng.streams import Seed
-from sim.schema.quantities import duration
+from sim.syntax.quantities import duration
 from sim.trace.records import Crashed
 from tests.mutants.coincidences import COINCIDENCES
 from tests.support.faults import scenario
 from tests.support.paths import ROOT
-from tools.corpus import alarms
-from tools.corpus.alarms import FIRST, fuzz_further
-from tools.corpus.mutants import corpus
+from validation.corpus import alarms
+from validation.corpus.alarms import FIRST, fuzz_further
+from validation.corpus.mutants import corpus
 
 
 class HoldsOn(lock_server.LockContender):
@@ -65,7 +65,7 @@ def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Two clients hold the lock at once, although the lock server is correct."""
-    monkeypatch.setattr("leadersim._fuzzing.search.groups_per_scenario_group", lambda spec: 0)
+    monkeypatch.setattr("leadersim._fuzz.search.groups_per_scenario_group", lambda spec: 0)
     found = leadersim.fuzz("lock-mutant", cases=200, out=tmp_path / "mutant.yaml")
 
     assert found

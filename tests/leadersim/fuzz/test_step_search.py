@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from leadersim._fuzzing import fuzzer, search
-from leadersim._fuzzing.generate import GROUP_SIZE
-from leadersim._fuzzing.step_cases import StepCases, explore
+from leadersim._fuzz import fuzzer, search
+from leadersim._fuzz.scenarios.generate import GROUP_SIZE
+from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._steps.replay import Replayer, load_steps
 from protocols import registry
 from protocols.raft import make_spec
@@ -19,7 +19,7 @@ from sim.errors import UserError
 from sim.steps.file import takes_steps
 from tests.mutants.subtle import SUBTLE
 from tests.support import program
-from tools.corpus.alarms import PROTOCOLS
+from validation.corpus.alarms import PROTOCOLS
 
 
 @pytest.mark.parametrize("protocol", [name for name in PROTOCOLS if takes_steps(registry.get(name))])

@@ -3,7 +3,7 @@
 import time
 
 from leadersim import leading, service
-from tests.sim.hosted.programs import PROGRAMS
+from tests.leadersim.hosted.programs import PROGRAMS
 
 
 def main(program: str = "") -> None:

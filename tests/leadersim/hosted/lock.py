@@ -66,7 +66,7 @@ def paying() -> None:
         time.sleep(0.5)
 
 
-PAYING = service(paying, {"redis": servers.redis}, writes=["tests.sim.hosted.lock:pay"])
+PAYING = service(paying, {"redis": servers.redis}, writes=["tests.leadersim.hosted.lock:pay"])
 LEAKING = service(leaking, {"redis": servers.redis})
 COROUTINE = service(coroutine, {"redis": servers.redis})
 THREAD = service(thread, {"redis": servers.redis})

@@ -1,14 +1,14 @@
-"""The service that runs the scripts of `tools/sockets`."""
+"""The service that runs the scripts of `validation/sockets`."""
 
 import json
 import threading
 import time
 
 from leadersim import node, service
+from leadersim._hosted.stdlib.patches import WALL_OFFSET_NS
 from protocols.api import SECOND
 from sim.engine.clock import WALL_EPOCH_NS
-from sim.hosted.stdlib_patches import WALL_OFFSET_NS
-from tools.sockets.program import CONNECT_AT_S, Program
+from validation.sockets.program import CONNECT_AT_S, Program
 
 
 class Observation(Exception):

@@ -14,12 +14,12 @@ import pytest
 
 import sim.run
 from leadersim import leading, service
-from leadersim._loading import from_dict
+from leadersim._hosted import fork_server
+from leadersim._run.loading import from_dict
 from sim.errors import NotSimulated
-from sim.hosted import fork_server
 from sim.run import simulate, simulate_branches
 from sim.scenario import Scenario
-from tests.sim.hosted.patroni import support
+from tests.leadersim.hosted.patroni import support
 
 
 def main(mode: str = "") -> None:

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 import leadersim
-from sim.hosted import fork_server
+from leadersim._hosted import fork_server
 from sim.trace.records import Exited, Led, ProcessRaised
-from tests.sim.hosted.test_locks import scenario
+from tests.leadersim.hosted.test_locks import scenario
 from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.slow
@@ -21,7 +21,7 @@ CRASH = {"at": "20s", "crash": "leader", "restart_after": "30s"}
 
 def run(case: str, *faults: dict[str, Any]) -> leadersim.Result:
     """Run a service of `cases` for a minute."""
-    protocol = {"protocol": {"name": f"tests.sim.hosted.cases.together:{case}"}}
+    protocol = {"protocol": {"name": f"tests.leadersim.hosted.cases.together:{case}"}}
     return leadersim.run(scenario("", list(faults)) | protocol)
 
 
@@ -33,9 +33,9 @@ def of(kind: type, result: leadersim.Result) -> list[Any]:
 def test_the_documented_example_holds_under_a_pause() -> None:
     """The leadership ends at its deadline. On resuming, Redis tells the service that it has lost the lock."""
     result = run("careful", {"at": "20s", "pause": "leader", "for": "30s"})
-    source = (ROOT / "tests/sim/hosted/cases/careful.py").read_text()
+    source = (ROOT / "tests" / "leadersim" / "hosted" / "cases" / "careful.py").read_text()
 
-    assert source[source.index("def main") :] in (ROOT / "docs/service.md").read_text()
+    assert source[source.index("def main") :] in (ROOT / "docs" / "guides" / "service.md").read_text()
     assert result.verdict.status == "pass"
     assert [each.exception for each in of(ProcessRaised, result)] == ["redis.exceptions.LockNotOwnedError"]
 
@@ -102,13 +102,13 @@ def test_another_node_takes_over_after_a_crash(case: str) -> None:
 
 def test_monkey_patching_is_refused_in_one_line() -> None:
     """The command runs in another process, because gevent would patch this one."""
-    protocol = "tests.sim.hosted.cases.with_gevent:SPEC"
+    protocol = "tests.leadersim.hosted.cases.with_gevent:SPEC"
     command = [sys.executable, "-m", "leadersim", "run", "killed-and-cut-off", "--protocol", protocol]
     done = subprocess.run(command, capture_output=True, text=True, cwd=ROOT, check=False)
 
     assert done.returncode == 2
     assert done.stderr.count("\n") == 1
-    assert "gevent is not simulated (called at tests/sim/hosted/cases/with_gevent.py:1)" in done.stderr
+    assert "gevent is not simulated (called at tests/leadersim/hosted/cases/with_gevent.py:1)" in done.stderr
 
 
 @pytest.mark.soak

@@ -6,10 +6,10 @@ import struct
 
 import pytest
 
-from leadersim._diagnosis.failure import FailureSignature
-from sim.hosted.describe import describe
+from leadersim._explain.failure import FailureSignature
+from leadersim._hosted.describe import describe
 from tests.support.chains import chain_of
-from tools.gallery.__main__ import ROWS, scenario
+from validation.gallery.__main__ import ROWS, scenario
 
 
 def postgres(**bodies: bytes) -> bytes:

@@ -9,15 +9,15 @@ import pytest
 
 import leadersim
 from sim.trace.records import Violated
-from tools.gallery.__main__ import FAULTS, PAGE, ROWS, Row, cell, scenario
+from validation.gallery.__main__ import FAULTS, PAGE, ROWS, Row, cell, scenario
 
 FAULT = {"at": "15s..20s", "isolate": "leader", "for": "20s"}
 SHORT = {"duration": "45s"}
 DIGESTS = """
 import sys, leadersim
 from sim.trace.records import Violated
-from tools.gallery.__main__ import ROWS, scenario
-from tests.sim.hosted.test_gallery import FAULT, SHORT
+from validation.gallery.__main__ import ROWS, scenario
+from tests.leadersim.hosted.test_gallery import FAULT, SHORT
 row, seeds = ROWS[int(sys.argv[1])], map(int, sys.argv[2:])
 print(*(leadersim.run(scenario(row, FAULT) | SHORT, seed=seed).digest for seed in seeds))
 """
@@ -56,7 +56,7 @@ def test_a_library_survives_a_crash_a_stop_a_partition_and_a_pause(row: Row) -> 
 def test_each_service_has_30_lines_at_most() -> None:
     """Less than that would make nobody write one."""
     for row in ROWS:
-        file = PAGE.parents[1] / f"tools/gallery/{row.module.replace('.', '/')}.py"
+        file = PAGE.parents[2] / f"validation/gallery/{row.module.replace('.', '/')}.py"
         assert len(file.read_text("utf-8").splitlines()) <= 30, file
 
 

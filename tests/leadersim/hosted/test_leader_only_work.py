@@ -9,10 +9,10 @@ import pytest
 import leadersim
 from leadersim.errors import UserError
 from sim.trace.records import AnomalyDetected, Led
-from tests.sim.hosted.cases import jobs
+from tests.leadersim.hosted.cases import jobs
 
 pytestmark = pytest.mark.slow
-CASES = "tests.sim.hosted.cases"
+CASES = "tests.leadersim.hosted.cases"
 OVERLAPS = "detail.anomalies.two_in_critical_section"
 LASTING = ["plain", "native", "coroutine", "generator", "future", "recursion", "threads"]
 CUT = {"at": "6.9s", "isolate": "n1", "for": "3s"}

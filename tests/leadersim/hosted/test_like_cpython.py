@@ -14,9 +14,9 @@ from typing import IO, Any
 import pytest
 
 import leadersim
-from sim.hosted import fork_server
+from leadersim._hosted import fork_server
 from sim.trace.records import Crashed, Followed, Resumed
-from tests.sim.hosted import programs
+from tests.leadersim.hosted import programs
 
 pytestmark = pytest.mark.slow
 Outcome = tuple[list[str], int]
@@ -55,7 +55,7 @@ def scenario(name: str, faults: list[dict[str, Any]]) -> dict[str, Any]:
         "name": "program",
         "description": "One program runs to its end.",
         "duration": "20s",
-        "protocol": {"name": "tests.sim.hosted.hosting:SPEC", "nodes": 1, "program": name},
+        "protocol": {"name": "tests.leadersim.hosted.hosting:SPEC", "nodes": 1, "program": name},
         "nodes": {"restart": "never"},
         "faults": faults,
     }
@@ -73,7 +73,7 @@ def output(tmp_path_factory: pytest.TempPathFactory) -> Iterator[IO[str]]:
             os.dup2(stderr, 2)
             os.close(stderr)
         yield reader
-    fork_server._servers[os.getpid(), "tests.sim.hosted.hosting"].close()
+    fork_server._servers[os.getpid(), "tests.leadersim.hosted.hosting"].close()
 
 
 @pytest.mark.parametrize("name", programs.PROGRAMS)

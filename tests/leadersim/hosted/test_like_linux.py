@@ -12,10 +12,12 @@ import leadersim
 from protocols.api import SECOND
 from sim.trace.records import ProcessRaised
 from tests.support.paths import ROOT
-from tools.sockets.program import ADDRESSES, CONNECT_AT_S, DURATION_S
+from validation.sockets.program import ADDRESSES, CONNECT_AT_S, DURATION_S
 
-TIMELINES = yaml.safe_load((ROOT / "tools/sockets/timelines.yaml").read_text("utf-8"))
-RECORDINGS = yaml.safe_load((ROOT / "tools/sockets/recorded.yaml").read_text("utf-8"))["recordings"]
+TIMELINES = yaml.safe_load((ROOT / "validation" / "sockets" / "timelines.yaml").read_text("utf-8"))
+RECORDINGS = yaml.safe_load((ROOT / "validation" / "sockets" / "recorded.yaml").read_text("utf-8"))[
+    "recordings"
+]
 SCHEDULING_S = 0.1
 """The allowance for waking or killing a real process: half of the shortest retransmission timeout."""
 TIMER_WHEEL = 1 / 8
@@ -35,7 +37,11 @@ def interruptible(fault: dict[str, Any]) -> dict[str, Any]:
 
 def simulate(timeline: dict[str, Any]) -> dict[str, list[Any]]:
     """Return the observations of each node, as pairs of seconds and outcome."""
-    protocol = {"name": "tests.sim.hosted.socket_scripts:SPEC", "nodes": 2, "timeline": json.dumps(timeline)}
+    protocol = {
+        "name": "tests.leadersim.hosted.socket_scripts:SPEC",
+        "nodes": 2,
+        "timeline": json.dumps(timeline),
+    }
     scenario = {
         "schema": 2,
         "name": "sockets",

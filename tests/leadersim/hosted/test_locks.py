@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from sim.hosted import fork_server
+from leadersim._hosted import fork_server
 from sim.scenario import Scenario
 from sim.trace.records import Followed, Led
 
@@ -24,7 +24,7 @@ def scenario(lock: str, faults: list[dict[str, Any]], **settings: Any) -> dict[s
         "name": "lock",
         "description": "Three copies of a service want a lock.",
         "duration": "60s",
-        "protocol": {"name": f"tests.sim.hosted.lock:{lock}", **settings},
+        "protocol": {"name": f"tests.leadersim.hosted.lock:{lock}", **settings},
         "network": {"latency": {"uniform": ["1ms", "5ms"]}},
         "workload": STORE,
         "faults": faults,
@@ -113,7 +113,7 @@ def test_a_leak_is_named_with_the_line_that_made_the_first_difference() -> None:
     assert divergence is not None
     assert divergence.first is not None
     assert "redis/connection.py" in divergence.first["fields"]["line"]
-    assert "for tests/sim/hosted/lock.py" in divergence.first["fields"]["line"]
+    assert "for tests/leadersim/hosted/lock.py" in divergence.first["fields"]["line"]
 
 
 def is_hosted(scenario: Scenario, seed: int) -> tuple[bool, bool]:

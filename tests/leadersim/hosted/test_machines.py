@@ -19,7 +19,7 @@ def run(
 ) -> leadersim.Result:
     """Run a function of `machines.py` on two nodes, which only a fault restarts."""
     protocol = {
-        "name": "tests.sim.hosted.machines:SPEC",
+        "name": "tests.leadersim.hosted.machines:SPEC",
         "nodes": 2,
         "program": program,
         "argument": argument,
@@ -148,7 +148,11 @@ def test_other_event_loops_are_refused(module: str) -> None:
 
 def test_redis_forgets_the_blocking_command_of_a_killed_client() -> None:
     """The element stays in the list. CLIENT LIST shows the addresses, which RQ needs."""
-    protocol = {"name": "tests.sim.hosted.machines:WITH_REDIS", "nodes": 2, "program": "blocked_in_redis"}
+    protocol = {
+        "name": "tests.leadersim.hosted.machines:WITH_REDIS",
+        "nodes": 2,
+        "program": "blocked_in_redis",
+    }
     scenario = {
         "schema": 2,
         "name": "redis",
@@ -166,16 +170,22 @@ def test_redis_forgets_the_blocking_command_of_a_killed_client() -> None:
 def test_writes_are_counted_however_the_function_was_imported() -> None:
     """`from colorsys import ...` runs after the function has been wrapped. A wrong name is refused."""
     scenario = {"schema": 2, "name": "writes", "description": "One node.", "duration": "5s"}
-    protocol = {"name": "tests.sim.hosted.machines:WRITING", "nodes": 1, "program": "writing"}
+    protocol = {"name": "tests.leadersim.hosted.machines:WRITING", "nodes": 1, "program": "writing"}
 
     assert leadersim.run(scenario | {"protocol": protocol}).writes_accepted == 3
     with pytest.raises(NotSimulated, match="writes: colorsys:nothing does not exist"):
-        leadersim.run(scenario | {"protocol": protocol | {"name": "tests.sim.hosted.machines:MISSPELT"}})
+        leadersim.run(
+            scenario | {"protocol": protocol | {"name": "tests.leadersim.hosted.machines:MISSPELT"}}
+        )
 
 
 def test_redis_serves_the_client_that_has_been_blocked_longest() -> None:
     """The documentation of BLPOP promises this order. Any other would depend on memory addresses."""
-    protocol = {"name": "tests.sim.hosted.machines:WITH_REDIS", "nodes": 1, "program": "queueing_in_redis"}
+    protocol = {
+        "name": "tests.leadersim.hosted.machines:WITH_REDIS",
+        "nodes": 1,
+        "program": "queueing_in_redis",
+    }
     scenario = {"schema": 2, "name": "redis", "description": "One node.", "duration": "5s"}
     result = leadersim.run(scenario | {"protocol": protocol, "nodes": {"restart": "never"}})
 

@@ -9,18 +9,18 @@ import pytest
 
 import leadersim
 from leadersim import servers, service
-from leadersim._loading import from_dict
+from leadersim._hosted.requests import PendingRequests
+from leadersim._run.loading import from_dict
 from sim.errors import UserError
-from sim.hosted.requests import PendingRequests
 from sim.trace.records import Led, LinksCut, LinksHealed
-from tests.sim.hosted import planted
+from tests.leadersim.hosted import planted
 
 SECOND_COUNT = {"event": "request_sent", "request": "INCR c*t", "nth": 2}
 
 
 def scenario(name: str, *faults: dict[str, Any], nodes: int = 2, **keys: Any) -> dict[str, Any]:
     """Return a short scenario for the service of that name in `planted.py`."""
-    protocol = {"name": f"tests.sim.hosted.planted:{name}", "nodes": nodes}
+    protocol = {"name": f"tests.leadersim.hosted.planted:{name}", "nodes": nodes}
     return {"duration": "10s", "protocol": protocol, "faults": [*faults], "expect": "safety", **keys}
 
 

@@ -13,7 +13,7 @@ import leadersim
 from leadersim import leading, servers, service
 from sim.errors import UserError
 from sim.trace.records import Led
-from tests.sim.hosted.test_locks import scenario
+from tests.leadersim.hosted.test_locks import scenario
 
 
 def ask_zookeeper() -> None:
@@ -51,7 +51,9 @@ def test_library_whose_sockets_are_in_c_is_refused_by_name(
     (tmp_path / "MySQLdb").mkdir()
     (tmp_path / "MySQLdb" / "__init__.py").write_text("import MySQLdb._mysql\n")
     (tmp_path / "MySQLdb" / "_mysql.py").touch()
-    (tmp_path / "with_a_database.py").write_text("import MySQLdb\nfrom tests.sim.hosted.lock import THREAD\n")
+    (tmp_path / "with_a_database.py").write_text(
+        "import MySQLdb\nfrom tests.leadersim.hosted.lock import THREAD\n"
+    )
 
     with pytest.raises(UserError, match=r"MySQLdb._mysql is not simulated \(called at .* in C, so use a"):
         leadersim.run(scenario("", []) | {"protocol": {"name": "with_a_database:THREAD"}})

@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from leadersim._loading import from_dict
+from leadersim._hosted import fork_server
+from leadersim._run.loading import from_dict
 from sim.errors import UserError
-from sim.hosted import fork_server
 from sim.run import excerpt, simulate
 from sim.trace.records import AnomalyDetected, Exited
-from tests.sim.hosted.lock import paying
-from tests.sim.hosted.test_locks import CUT, scenario
+from tests.leadersim.hosted.lock import paying
+from tests.leadersim.hosted.test_locks import CUT, scenario
 
 
 def test_stale_writes_of_a_service_are_counted_with_their_line() -> None:
@@ -26,7 +26,8 @@ def test_stale_writes_of_a_service_are_counted_with_their_line() -> None:
     assert stale
     assert len(stale) == result.metrics["stale_writes"]
     assert all(
-        "tests/sim/hosted/lock.py:" in record.made_at and " in paying" in record.made_at for record in stale
+        "tests/leadersim/hosted/lock.py:" in record.made_at and " in paying" in record.made_at
+        for record in stale
     )
 
 
@@ -72,7 +73,7 @@ def test_a_function_within_a_function_is_refused() -> None:
 
 def test_without_greenlet_it_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
     """A plain install has no greenlet, and needs none for anything else."""
-    monkeypatch.setattr("sim.hosted.fork_server.find_spec", lambda name: name != "greenlet" or None)
+    monkeypatch.setattr("leadersim._hosted.fork_server.find_spec", lambda name: name != "greenlet" or None)
     assert importlib.util.find_spec("greenlet")
 
     with pytest.raises(UserError, match=r'pip install "PATH_OF_THE_CHECKOUT\[services\]"'):

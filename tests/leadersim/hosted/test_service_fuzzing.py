@@ -12,17 +12,17 @@ import leadersim
 from leadersim._cases.oracle import check_case
 from leadersim._cases.shrink import shrink
 from leadersim._cli.output.console import find_modules_here
-from leadersim._diagnosis.ablation import diagnose
-from leadersim._diagnosis.failure import FailureSignature
-from leadersim._fuzzing.fuzzer import fuzz_target
-from leadersim._fuzzing.service_cases import ServiceCases
+from leadersim._explain.ablation import diagnose
+from leadersim._explain.failure import FailureSignature
+from leadersim._fuzz.fuzzer import fuzz_target
+from leadersim._fuzz.services.cases import ServiceCases
+from leadersim._hosted.requests import RecordedRequest
 from protocols.api import SECOND
 from sim.engine.run_limits import RunLimits, work_s
 from sim.errors import UserError
-from sim.hosted.requests import RecordedRequest
-from sim.schema.yaml_document import to_yaml
-from tests.sim.hosted import test_requests
-from tests.sim.hosted.test_locks import CUT, scenario
+from sim.syntax.yaml_document import to_yaml
+from tests.leadersim.hosted import test_requests
+from tests.leadersim.hosted.test_locks import CUT, scenario
 
 TWO = FailureSignature("exclusive_leadership", beyond_assumptions=True)
 
@@ -55,7 +55,7 @@ def test_shrinking_a_service_ends_with_its_budget() -> None:
 
 def search(name: str, **options: Any) -> leadersim.FuzzResult:
     """Search a service of `planted.py`. Two test cases precede the faults at its requests."""
-    return leadersim.fuzz(f"tests.sim.hosted.planted:{name}", **options)
+    return leadersim.fuzz(f"tests.leadersim.hosted.planted:{name}", **options)
 
 
 @pytest.mark.slow
@@ -111,7 +111,7 @@ def test_a_pause_at_a_request_shows_a_lease_that_is_counted_from_the_reply() -> 
 def test_scripts_are_distinct_requests_but_no_trigger_has_their_hash() -> None:
     texts = "EVALSHA 758ee2fc 1 lock", "GET lock", "EVALSHA c55a7a2b 1 lock"
     recorded = [RecordedRequest("n1", text, 0, None, "holder", "", (), ()) for text in texts]
-    target = fuzz_target("tests.sim.hosted.planted:CORRECT", (), ())
+    target = fuzz_target("tests.leadersim.hosted.planted:CORRECT", (), ())
     _, cases = ServiceCases(target, 0, SECOND).at_requests(recorded)
 
     triggers = [case["faults"][0]["when"] for case in cases]
@@ -182,7 +182,7 @@ def test_refused_run_is_counted_in_real_time() -> None:
 @pytest.mark.slow
 def test_a_service_is_found_from_other_folders(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """`explain` works in the folder of the scenario, and the service is in that of the user."""
-    (tmp_path / "in_this_folder.py").write_text("from tests.sim.hosted.lock import COROUTINE as SPEC\n")
+    (tmp_path / "in_this_folder.py").write_text("from tests.leadersim.hosted.lock import COROUTINE as SPEC\n")
     monkeypatch.setattr(sys, "path", [*sys.path])
     monkeypatch.chdir(tmp_path)
     find_modules_here()

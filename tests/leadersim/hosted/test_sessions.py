@@ -12,7 +12,7 @@ import pytest
 
 import leadersim
 from sim.trace.records import Followed, Led
-from tests.sim.hosted.test_locks import CUT, scenario
+from tests.leadersim.hosted.test_locks import CUT, scenario
 
 SESSION, PING, TICK = 10, 10 / 3, 2
 SLACK = 0.1
@@ -21,7 +21,7 @@ SLACK = 0.1
 
 def run(fault: dict[str, Any]) -> leadersim.Result:
     """Run a minute in which the leader suffers that fault at 20 s."""
-    kazoo = {"protocol": {"name": "tools.gallery.hardened.kazoo_election:SPEC"}}
+    kazoo = {"protocol": {"name": "validation.gallery.hardened.kazoo_election:SPEC"}}
     return leadersim.run(scenario("", [{"at": "20s", **fault}]) | kazoo)
 
 

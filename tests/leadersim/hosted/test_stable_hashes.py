@@ -8,7 +8,7 @@ from logging import Filter as Mixin  # any plain class that exists before the pr
 import pytest
 
 from leadersim import leading, service
-from tests.sim.hosted.servers.support import run
+from tests.leadersim.hosted.servers.support import run
 
 
 class Name(Mixin, str):

@@ -9,9 +9,10 @@ from typing import Any
 import pytest
 
 import leadersim
+from leadersim._hosted import fork_server
+from leadersim._hosted.stdlib import patches
 from sim.errors import NotSimulated
-from sim.hosted import fork_server, stdlib_patches
-from tests.sim.hosted.asking import ANSWERED, REFUSED
+from tests.leadersim.hosted.asking import ANSWERED, REFUSED
 
 
 def asking(**settings: str) -> dict[str, Any]:
@@ -21,7 +22,7 @@ def asking(**settings: str) -> dict[str, Any]:
         "name": "questions",
         "description": "One run depends on many answers.",
         "duration": "30s",
-        "protocol": {"name": "tests.sim.hosted.asking:SPEC", "nodes": 2, **settings},
+        "protocol": {"name": "tests.leadersim.hosted.asking:SPEC", "nodes": 2, **settings},
     }
 
 
@@ -74,18 +75,20 @@ def test_refusal_names_call_file_and_line_and_a_way_out(question: str) -> None:
         leadersim.run(asking(refused=question))
 
     assert "n1: " in str(refused.value)
-    assert "tests/sim/hosted/asking.py:" in str(refused.value)
+    assert "tests/leadersim/hosted/asking.py:" in str(refused.value)
     assert "\n" not in str(refused.value)
     assert "; " in str(refused.value)
 
 
 def test_refusal_does_not_name_an_installed_leadersim(monkeypatch: pytest.MonkeyPatch) -> None:
     """An installed leadersim is in site-packages, like the libraries that a service uses."""
-    monkeypatch.setattr(stdlib_patches, "_PACKAGES", (str(Path(stdlib_patches.__file__).parents[2]),))
-    monkeypatch.setattr(stdlib_patches, "refusals", [])
+    monkeypatch.setattr(patches, "_PACKAGES", (str(Path(patches.__file__).parents[3]),))
+    monkeypatch.setattr(patches, "refusals", [])
 
-    with pytest.raises(NotSimulated, match=r"called at tests/sim/hosted/test_stdlib_patches.py:\d+ in test"):
-        stdlib_patches.refuse("a question", "do not ask")
+    with pytest.raises(
+        NotSimulated, match=r"called at tests/leadersim/hosted/test_stdlib_patches.py:\d+ in test"
+    ):
+        patches.refuse("a question", "do not ask")
 
 
 HASHING = """

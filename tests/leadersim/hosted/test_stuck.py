@@ -17,10 +17,10 @@ from redis import Redis
 
 import leadersim
 from leadersim import leading, servers, service
-from leadersim._diagnosis.failure import FailureSignature, full_trace
-from sim.hosted import fork_server, waiting
+from leadersim._explain.failure import FailureSignature, full_trace
+from leadersim._hosted import fork_server, waiting
 from sim.trace.records import ProcessWaiting
-from tests.sim.hosted.test_locks import scenario
+from tests.leadersim.hosted.test_locks import scenario
 from tests.support.answers import finding_of
 
 

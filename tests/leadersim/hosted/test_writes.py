@@ -6,7 +6,7 @@ import pytest
 
 import leadersim
 from leadersim.errors import NotSimulated
-from tests.sim.hosted.cases import billing
+from tests.leadersim.hosted.cases import billing
 
 
 def run(name: str, expected: str = "") -> leadersim.Result:

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from analysis.answers.finding import Finding
-from analysis.answers.lanes import drawing
+from analysis.render.finding import Finding
+from analysis.render.lanes import drawing
 from leadersim import run
 from leadersim._cli import status
 from leadersim._play.course import lessons, menu
@@ -376,7 +376,7 @@ def test_a_node_that_leads_to_the_end_was_not_replaced() -> None:
 
 
 def test_the_seed_that_the_guide_names_has_a_split_vote() -> None:
-    """See docs/play.md."""
+    """See docs/tutorial/play.md."""
     facts = run("03-raft", seed=58).metrics.facts
 
     assert [each.term for each in facts.of(Campaigned) if each.term > 1] == [2, 2, 3]

@@ -15,9 +15,9 @@ from tests.support.paths import ROOT
 PAGE = ROOT / "page"
 BUNDLES = {
     # The most bytes of each.
-    "analysis/answers/lanes/lanes.js": 65_000,
+    "analysis/render/lanes/lanes.js": 65_000,
     "leadersim/_play/play.js": 95_000,
-    "analysis/answers/lanes/lanes.css": 11_000,
+    "analysis/render/lanes/lanes.css": 11_000,
     "leadersim/_play/play.css": 20_000,
 }
 

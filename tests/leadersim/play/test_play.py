@@ -16,9 +16,9 @@ import pytest
 
 from leadersim import run
 from leadersim._cli import status
-from leadersim._loading import from_dict, load, loads
 from leadersim._play.playground import Playground, example
 from leadersim._play.server import PlayServer
+from leadersim._run.loading import from_dict, load, loads
 from protocols.api import MS
 from sim.errors import UserError
 from sim.run import excerpt, simulate

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from leadersim._runner import notebook_progress
+from leadersim._run import notebook_progress
 
 
 class Handle:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from leadersim import run, verify_determinism
-from leadersim._loading import from_dict, load
+from leadersim._run.loading import from_dict, load
 from protocols.api import SECOND
 from sim.errors import ScenarioError
 from sim.trace.records import RunEnded, RunStarted
@@ -95,7 +95,7 @@ def test_first_divergence_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     seeds = iter((1, 2))
     honest = run
     monkeypatch.setattr(
-        "leadersim._runner.single.run",
+        "leadersim._run.single.run",
         lambda scenario, seed, trace: honest(scenario, seed=next(seeds), trace=trace),
     )
     found = verify_determinism(CRASH)

@@ -13,9 +13,9 @@ from analysis.measures.columns import Row
 from analysis.measures.metrics import METRICS
 from analysis.summary.rows import rows_of
 from analysis.summary.summary import Summary
-from leadersim._loading import from_dict
-from leadersim._sweeps.baseline import VERSION, BaselineCheck, Recorded, change, read, write
-from leadersim._sweeps.grid import Configuration
+from leadersim._run.loading import from_dict
+from leadersim._sweep.baseline import VERSION, BaselineCheck, Recorded, change, read, write
+from leadersim._sweep.grid import Configuration
 from sim.errors import UserError
 from sim.trace.expectation import Condition
 from tests.support.cli_fakes import injected_crash, result

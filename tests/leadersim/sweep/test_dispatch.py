@@ -14,10 +14,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from analysis.sweep_files import Span
-from leadersim._sweeps.dispatch import Chunker, Dispatch, Finished
-from leadersim._sweeps.pools import Pool
-from leadersim._sweeps.store import CRASHED
-from leadersim._sweeps.worker import ChunkResult, Work, rows_of_seed
+from leadersim._sweep.dispatch import Chunker, Dispatch, Finished
+from leadersim._sweep.pools import Pool
+from leadersim._sweep.store import CRASHED
+from leadersim._sweep.worker import ChunkResult, Work, rows_of_seed
 from leadersim.errors import SweepLost
 from sim.errors import UserError
 
@@ -266,6 +266,6 @@ def test_a_pool_without_workers_ends_the_sweep(monkeypatch: pytest.MonkeyPatch) 
             if not next(answers):
                 raise SweepLost("all workers are dead")
 
-    monkeypatch.setattr("leadersim._sweeps.dispatch.PATIENCE_S", 0.01)
+    monkeypatch.setattr("leadersim._sweep.dispatch.PATIENCE_S", 0.01)
     with pytest.raises(SweepLost, match="all workers are dead"):
         dispatch(Deserted(2), WHOLE)

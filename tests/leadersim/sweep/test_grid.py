@@ -6,10 +6,10 @@ from collections.abc import Mapping, Sequence
 
 import pytest
 
-from analysis.answers import Finding
+from analysis.render import Finding
 from leadersim._arguments import choices
-from leadersim._sweeps import plan
-from leadersim._sweeps.grid import configurations, split_vary
+from leadersim._sweep import plan
+from leadersim._sweep.grid import configurations, split_vary
 from sim.errors import ScenarioError, UserError
 
 TOY = {

@@ -11,7 +11,7 @@ import pandas as pd
 import pytest
 
 import leadersim
-from leadersim._sweeps import plan
+from leadersim._sweep import plan
 from leadersim.config import LockServer, Raft
 from leadersim.errors import TraceError, UserError
 from protocols import registry

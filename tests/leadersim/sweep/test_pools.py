@@ -19,9 +19,9 @@ import pytest
 import yaml
 
 import leadersim
-from leadersim._sweeps import pools
-from leadersim._sweeps.pools import LocalPool, Pool, pool_for
-from leadersim._sweeps.user_code import UserCode
+from leadersim._sweep import pools
+from leadersim._sweep.pools import LocalPool, Pool, pool_for
+from leadersim._sweep.user_code import UserCode
 from leadersim.errors import UserError
 from protocols import registry
 from sim.engine import run_limits

@@ -19,10 +19,10 @@ from analysis.summary.runs import TABLES as SUMMARY_TABLES
 from analysis.sweep import STORED
 from analysis.sweep_files import Span, columns
 from leadersim import run
-from leadersim._loading import from_dict
-from leadersim._sweeps import plan, run_sweep, sweep
-from leadersim._sweeps.store import SweepStore, gaps
-from leadersim._sweeps.worker import Work, fingerprint, rows_of_seed, run_chunk, run_one
+from leadersim._run.loading import from_dict
+from leadersim._sweep import plan, run_sweep, sweep
+from leadersim._sweep.store import SweepStore, gaps
+from leadersim._sweep.worker import Work, fingerprint, rows_of_seed, run_chunk, run_one
 from sim.errors import TraceError, UserError
 
 TOY: dict[str, Any] = {
@@ -40,7 +40,7 @@ TOY: dict[str, Any] = {
 @pytest.fixture(autouse=True)
 def _patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Leave the first runs in one part, however slow the machine is."""
-    monkeypatch.setattr("leadersim._sweeps.planning.PROBE_S", 60.0)
+    monkeypatch.setattr("leadersim._sweep.planning.PROBE_S", 60.0)
 
 
 def same(one: Any, other: Any) -> bool:

@@ -11,14 +11,14 @@ from typing import Any
 import pytest
 
 import leadersim
-from analysis.answers import Finding
-from leadersim._annual import Year
-from leadersim._annual.estimator import StratumSample
-from leadersim._annual.findings import of_incidents
-from leadersim._annual.strata import Incidents, Kind, measure
+from analysis.render import Finding
+from leadersim._year import Year
+from leadersim._year.estimator import StratumSample
+from leadersim._year.findings import of_incidents
+from leadersim._year.strata import Incidents, Kind, measure
 from leadersim.errors import UserError
 from protocols import registry
-from tests.leadersim.fuzzing.test_fuzzing import MUTANT
+from tests.leadersim.fuzz.test_fuzzing import MUTANT
 from tests.support.years import first_round_only
 
 STORE = {"name": "external-store", "rate": "1/s"}

@@ -15,18 +15,18 @@ import pytest
 
 import leadersim
 from analysis.formatting import format_estimate, format_frequency
-from leadersim._annual import Year
-from leadersim._annual.arrivals import QUIET, YEAR_S, Arrivals, Cause, causes_of
-from leadersim._annual.estimator import StratumSample, prediction_interval, unseen, yearly
-from leadersim._annual.strata import Incidents, Kind
-from leadersim._loading import from_dict, load
+from leadersim._run.loading import from_dict, load
+from leadersim._year import Year
+from leadersim._year.arrivals import QUIET, YEAR_S, Arrivals, Cause, causes_of
+from leadersim._year.estimator import StratumSample, prediction_interval, unseen, yearly
+from leadersim._year.strata import Incidents, Kind
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential, Lognormal, Uniform
 from sim.rng.streams import Seed
 from sim.run import simulate
 from sim.scenario import Scenario
-from sim.schema.quantities import written_duration
-from sim.schema.yaml_document import to_yaml
+from sim.syntax.quantities import written_duration
+from sim.syntax.yaml_document import to_yaml
 from sim.trace.records import Led
 from tests.support.years import first_round_only
 

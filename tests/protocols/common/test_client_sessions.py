@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from protocols.api import Request
-from protocols.client_sessions import NEW, PRUNE_THRESHOLD, STALE, KeyValue
+from protocols.common.client_sessions import NEW, PRUNE_THRESHOLD, STALE, KeyValue
 
 
 def run(machine: KeyValue, *commands: tuple[Any, ...]) -> list[Any]:

@@ -6,7 +6,7 @@ from itertools import combinations, product
 
 import pytest
 
-from protocols.quorum import committed_index, has_majority, majority
+from protocols.common.quorum import committed_index, has_majority, majority
 
 
 @pytest.mark.parametrize("voters", range(1, 10))

@@ -9,7 +9,7 @@ from math import factorial
 import pytest
 from scipy import stats
 
-from protocols.randomness import Random
+from protocols.common.randomness import Random
 from sim.rng.streams import Stream
 
 DRAWS = 2000

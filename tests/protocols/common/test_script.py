@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from protocols.api import MS
-from protocols.script import Call, Gather, Script, ScriptRunner, Sleep
+from protocols.common.script import Call, Gather, Script, ScriptRunner, Sleep
 from protocols.testing import RecordingHost, Sent, TimerCancelled, TimerSet
 from tests.support.world import Ping, Pong, World
 

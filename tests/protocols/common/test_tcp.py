@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from protocols.api import SECOND, Handler, Host, ProtocolSpec, Role
-from protocols.tcp import (
+from protocols.common.tcp import (
     FIRST_RTO,
     MINIMUM_RTO,
     TICK,

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from protocols.api import MS
+from protocols.common.tcp import Segment
 from protocols.etcd.messages import KeepAlive, KeepAliveReply
-from protocols.tcp import Segment
 from protocols.testing import Sent
 from tests.support.etcd import EtcdBench, S
 

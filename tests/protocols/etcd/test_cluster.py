@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import MS, Entry
 from protocols.raft.messages import PreVoteReply, RequestVote, RequestVoteReply
 from sim.scenario import Scenario, ScenarioError

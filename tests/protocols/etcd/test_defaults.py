@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import SECOND
 from protocols.etcd.cluster import ClusterParameters
 from protocols.etcd.parameters import EtcdParameters

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from leadersim.errors import ScenarioError
 from protocols.lease.consul import SPEC, Done, Key, Session, Store, Write
 from sim.run import simulate

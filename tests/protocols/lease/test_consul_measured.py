@@ -1,4 +1,4 @@
-"""`consul-lock` against real Consul 1.7.3, as tools/calibration/measure_consul_lock.py measured it.
+"""`consul-lock` against real Consul 1.7.3, as validation/calibration/measure_consul_lock.py measured it.
 
 No constant of the model was fitted to the trials with a TTL of 10 s or 25 s.
 """
@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from sim.run import simulate
 from sim.scenario import Scenario
 from sim.trace.records import FaultStarted, Followed, Led
@@ -40,7 +40,7 @@ class Experiment(NamedTuple):
 
 
 EXPERIMENTS: dict[Experiment, list[dict[str, str]]] = {}
-with (ROOT / "tools/calibration/consul_lock.csv").open(encoding="utf-8") as file:
+with (ROOT / "validation" / "calibration" / "consul_lock.csv").open(encoding="utf-8") as file:
     for row in csv.DictReader(file):
         EXPERIMENTS.setdefault(Experiment(*(row[key] for key in Experiment._fields)), []).append(row)
 

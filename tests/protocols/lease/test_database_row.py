@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from protocols.api import SECOND
-from protocols.image import Image
+from protocols.common.image import Image
 from protocols.lease.database_row import (
     SPEC,
     Claim,

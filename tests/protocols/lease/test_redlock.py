@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from protocols.api import MS, SECOND
-from protocols.image import Image
+from protocols.common.image import Image
 from protocols.lease.redlock import SPEC, DeleteIfEqual, Done, ExtendIfEqual, Key, SetIfAbsent
 from tests.support.lease_solo import Solo
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from leadersim.errors import ScenarioError
 from sim.run import simulate
 from sim.trace.records import Led

@@ -1,6 +1,7 @@
 """The servers of Consul and Nomad lose and regain their votes as the real ones do.
 
-tools/calibration/measure_consul_autopilot.py measured the real ones. The other tests follow from the source.
+validation/calibration/measure_consul_autopilot.py measured the real ones. The other tests follow from the
+source.
 """
 
 from __future__ import annotations
@@ -14,8 +15,8 @@ import yaml
 
 import leadersim
 from analysis.summary.events import events
-from leadersim._diagnosis.mitigations import likely_mitigations
-from leadersim._loading import from_dict
+from leadersim._explain.mitigations import likely_mitigations
+from leadersim._run.loading import from_dict
 from sim.run import simulate
 from sim.trace.records import Crashed, Led, MembersChanged, Record
 from tests.support.paths import ROOT
@@ -53,7 +54,7 @@ class Experiment(NamedTuple):
 
 
 MEASURED: dict[Experiment, dict[str, list[float | None]]] = {}
-with (ROOT / "tools/calibration/consul_autopilot.csv").open(encoding="utf-8") as file:
+with (ROOT / "validation" / "calibration" / "consul_autopilot.csv").open(encoding="utf-8") as file:
     for row in csv.DictReader(file):
         by_event = MEASURED.setdefault(Experiment(row["experiment"], int(row["servers"]), row["setting"]), {})
         by_event.setdefault(row["event"], []).append(float(row["seconds"]) if row["seconds"] else None)

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import MS, SECOND
 from protocols.raft.messages import AsyncHeartbeatReply, PreVote, RequestVote
 from sim.cluster.topology import Topology

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from protocols.api import MS, Entry
-from protocols.client_sessions import KeyValueState
+from protocols.common.client_sessions import KeyValueState
 from protocols.raft import SPEC
 from protocols.raft.messages import (
     HEADER_BYTES,

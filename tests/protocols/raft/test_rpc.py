@@ -9,7 +9,7 @@ import pytest
 
 from leadersim import run
 from protocols.api import MS, SECOND, ChangeMembers, Group
-from protocols.client_sessions import NOOP
+from protocols.common.client_sessions import NOOP
 from protocols.raft import rpc
 from protocols.raft.hashicorp import LibraryParameters
 from protocols.raft.log import RaftStorage

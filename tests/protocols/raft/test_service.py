@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from protocols.api import Entry, ProtocolSpec, Request
-from protocols.client_sessions import NOOP, STALE
+from protocols.common.client_sessions import NOOP, STALE
 from protocols.raft import make_spec, server_role
 from protocols.raft.parameters import RaftParameters, check
 from protocols.raft.service import Member, Proposal, Propose, Service

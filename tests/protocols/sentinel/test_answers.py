@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import SECOND
 from protocols.lease import shedlock
 from tests.support.answers import codes, figures_of, finding_of

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 import leadersim
-from analysis.answers.lanes import NOBODY, parts
-from leadersim._loading import from_dict
+from analysis.render.lanes import NOBODY, parts
+from leadersim._run.loading import from_dict
 from leadersim.errors import UserError
 from protocols.api import SECOND
 from protocols.sentinel.messages import Changes, Synchronised

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from protocols.api import MS, SECOND
-from protocols.replication import FindPrimary, PrimaryIs
+from protocols.common.replication import FindPrimary, PrimaryIs
 from protocols.sentinel.messages import Hello, Info, InfoReply, IsMasterDown, Ping, ReplicaOf
 from protocols.sentinel.parameters import SentinelParameters
 from protocols.sentinel.sentinel import TICKS

@@ -6,7 +6,7 @@ from typing import Any
 
 from leadersim import run
 from protocols.api import Entry, NodeId, Request
-from protocols.tcp import Open, Segment
+from protocols.common.tcp import Open, Segment
 from protocols.testing import LedNow
 from protocols.zookeeper import ENSEMBLE
 from protocols.zookeeper.history import AcceptedEpoch, CurrentEpoch, Logged, ZooKeeperStorage

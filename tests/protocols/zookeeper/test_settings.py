@@ -15,7 +15,7 @@ import pytest
 import leadersim
 from leadersim import run
 from leadersim._cli import status
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from leadersim.errors import ScenarioError
 from protocols.api import MS
 from sim.trace.records import Crashed, Followed, Led

@@ -9,9 +9,9 @@ import pytest
 import yaml
 
 import leadersim
+from analysis.compare.comparison import Comparison
 from analysis.result import Result
-from analysis.summary.comparison import Comparison
-from sim.hosted.patroni import SPEC as PATRONI
+from leadersim._hosted.patroni import SPEC as PATRONI
 
 
 def run(protocol: str, keys: str) -> Result:

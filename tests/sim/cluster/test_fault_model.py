@@ -14,7 +14,7 @@ import pytest
 import sim.cluster.fault_model
 from analysis.result import Result
 from leadersim import run
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import MS, SECOND, Assumptions, ProtocolSpec
 from sim.cluster.cluster import Cluster

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.raft.log import RaftStorage
 from sim.errors import ScenarioError
 from sim.trace.records import Led

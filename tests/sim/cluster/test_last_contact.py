@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 import leadersim
-from protocols import tcp
 from protocols.api import MS, Refused
+from protocols.common import tcp
 from protocols.etcd.messages import KeepAliveBroken, UnaryReply
 from protocols.lease.consul_rpc import Failed
 from protocols.quorum_rules import IndependentServers, QuorumRules

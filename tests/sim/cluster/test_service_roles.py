@@ -10,7 +10,7 @@ import pytest
 
 from analysis.measures.leaderships import leaderships
 from leadersim import run
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import MS, EmptyStorage, Group, Handler, Host, ProtocolSpec, Role
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology

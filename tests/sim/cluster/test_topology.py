@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import MS
 from sim.cluster.topology import Topology
 from sim.engine.network.spec import LinkSpec, Loss

@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 
 from leadersim import run, year
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from sim.engine import run_limits
 from sim.errors import ScenarioError, UserError
 from sim.faults import Fault
-from sim.schema import distributions
+from sim.syntax import distributions
 from sim.trace.records import FaultStarted
 from tests.support.faults import at, of, scenario, world
 from tests.support.program import leadersim

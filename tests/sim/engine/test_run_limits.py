@@ -9,9 +9,9 @@ import pytest
 
 from leadersim import run
 from leadersim._cases.oracle import CaseFinding, check_case
-from leadersim._fuzzing.fuzzer import minimize
-from leadersim._fuzzing.search import Counterexample
-from leadersim._loading import from_dict
+from leadersim._fuzz.fuzzer import minimize
+from leadersim._fuzz.search import Counterexample
+from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.raft import make_spec
 from protocols.raft.server import Raft

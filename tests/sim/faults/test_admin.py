@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from leadersim._loading import from_dict, loads
+from leadersim._run.loading import from_dict, loads
 from sim.errors import ScenarioError
 from sim.trace.records import Crashed, FaultStarted, Led
 from tests.support.faults import at, of, times_ms, world

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from leadersim._loading import loads
+from leadersim._run.loading import loads
 from sim.faults import FAULTS
 
 
@@ -13,7 +13,7 @@ def test_the_example_of_a_fault_is_a_valid_entry_of_that_fault(name: str) -> Non
     """The example can be pasted into a scenario. The crash before it gives `restart` a node to start."""
     protocol = "{name: raft, nodes: 5, leadership_transfer: true, membership: joint}"
     protocol = "zookeeper-election" if name == "reset_connections" else protocol  # it needs TCP
-    protocol = "'tests.sim.hosted.hosting:SPEC'" if name == "lose" else protocol  # it needs a program
+    protocol = "'tests.leadersim.hosted.hosting:SPEC'" if name == "lose" else protocol  # it needs a program
     faults = f"[{{at: 1s, crash: n1}}, {FAULTS[name].example}]"
     scenario = loads(f"duration: 20s\nprotocol: {protocol}\nfaults: {faults}")
 

@@ -8,7 +8,7 @@ import pytest
 
 from leadersim.errors import ScenarioError
 from protocols.api import MS
-from protocols.tcp import Connection, Connections
+from protocols.common.tcp import Connection, Connections
 from sim.cluster.cluster import Cluster
 from sim.trace.records import Crashed, FaultStarted, Paused
 from tests.support.faults import at, of, world

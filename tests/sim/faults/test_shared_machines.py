@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from leadersim.errors import ScenarioError
 from sim.cluster.cluster import Cluster
 from sim.trace.records import FaultStarted

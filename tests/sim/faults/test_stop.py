@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import SECOND
 from sim.cluster.end_of_run import longest_timer

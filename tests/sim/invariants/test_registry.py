@@ -68,7 +68,7 @@ def test_every_property_says_what_it_is_and_handles_only_kinds_that_exist(cls: t
     public = {name for name in vars(cls) if not name.startswith("_")} - {"name", "has_checked"}
 
     assert cls.name == "".join(f"_{c.lower()}" if c.isupper() else c for c in cls.__name__)[1:]
-    sources = "Raft §", "SOSP", "Kleppmann", "DSN", "USENIX", "docs/service.md"
+    sources = "Raft §", "SOSP", "Kleppmann", "DSN", "USENIX", "docs/guides/service.md"
     assert any(source in (cls.__doc__ or "") for source in sources)
     assert public == set(handled_kinds(cast(type, cls))) <= set(KINDS)
 

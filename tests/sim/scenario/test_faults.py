@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from leadersim._loading import loads
+from leadersim._run.loading import loads
 from protocols.api import MS, NOTES, Group
 from sim.engine.network.spec import Loss
 from sim.errors import ScenarioError
@@ -15,8 +15,8 @@ from sim.faults import FAULTS, Fault
 from sim.faults.base import TimeRange
 from sim.faults.triggers import EVENTS, TermCondition
 from sim.rng.distributions import Constant, Exponential, Uniform
-from sim.schema.quantities import ObservedCount, rate
-from sim.schema.selectors import EACH, WORDS, Selector
+from sim.syntax.quantities import ObservedCount, rate
+from sim.syntax.selectors import EACH, WORDS, Selector
 
 SMALL = """\
 schema: 2

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from leadersim._loading import load
+from leadersim._run.loading import load
 from sim.errors import ScenarioError
 from tests.sim.scenario.test_loading import SMALL, problems, wrong
 

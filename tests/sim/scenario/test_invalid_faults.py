@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from leadersim._loading import loads
+from leadersim._run.loading import loads
 from sim.errors import ScenarioError
 from tests.sim.scenario.test_faults import SMALL, faults, wrong
 

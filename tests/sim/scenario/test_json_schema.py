@@ -15,9 +15,9 @@ from typing import Any
 
 import pytest
 
-from leadersim._loading import json_schema, loads
+from leadersim._run.loading import json_schema, loads
 from sim.scenario.loading import folder
-from sim.schema.yaml_document import parse
+from sim.syntax.yaml_document import parse
 from tests.support.scenarios import all_scenarios
 
 SCHEMA = json_schema()

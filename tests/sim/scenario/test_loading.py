@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from leadersim._loading import from_dict, load, loads
+from leadersim._run.loading import from_dict, load, loads
 from protocols.api import MS
 from sim.engine.network.spec import LinkSpec, Loss
 from sim.errors import ScenarioError

@@ -10,12 +10,12 @@ import pytest
 
 import leadersim
 from leadersim._cases.shrink import shrink
+from leadersim._hosted import patroni
 from leadersim._play.close_up import close_up
 from leadersim.faults import Crash
 from protocols.api import MS
 from sim.cluster.topology import Topology
 from sim.errors import ScenarioError
-from sim.hosted import patroni
 from sim.trace.node_names import NodeNames
 from sim.trace.records import FaultStarted, as_dict
 

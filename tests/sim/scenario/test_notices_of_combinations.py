@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from sim.scenario import ScenarioError
 
 FENCED = {"name": "database-primary", "fenced": True}

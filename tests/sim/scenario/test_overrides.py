@@ -7,13 +7,13 @@ from dataclasses import dataclass, replace
 
 import pytest
 
-from leadersim._loading import from_dict, loads
+from leadersim._run.loading import from_dict, loads
 from protocols import registry
 from protocols.api import MS, ProtocolSpec, parameter
 from sim.errors import ScenarioError
 from sim.rng.distributions import Constant, Uniform
 from sim.scenario import Scenario
-from sim.schema.selectors import Selector
+from sim.syntax.selectors import Selector
 from sim.trace.expectation import Condition
 
 SMALL = """\

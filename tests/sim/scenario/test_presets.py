@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import MS, Preset, ProtocolSpec, Role, Setting, parameter
 from sim.errors import ScenarioError

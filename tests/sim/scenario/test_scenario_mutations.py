@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from leadersim._loading import from_dict, loads
+from leadersim._run.loading import from_dict, loads
 from sim.errors import ScenarioError
 from sim.scenario import Scenario
-from sim.schema.quantities import DURATIONS, duration, written_duration
+from sim.syntax.quantities import DURATIONS, duration, written_duration
 
 VALID = """\
 schema: 2

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from sim.errors import ScenarioError
 
 TICKS = {"name": "raft", "tick": "100ms"}

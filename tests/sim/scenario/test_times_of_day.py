@@ -10,7 +10,7 @@ import pytest
 
 import leadersim
 from leadersim._cases.oracle import liveness_end_ns
-from leadersim._diagnosis.injected import liveness_faults
+from leadersim._explain.injected import liveness_faults
 from leadersim.config import Liveness
 from leadersim.faults import Crash
 from protocols.api import MS, SECOND

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from leadersim._loading import load
+from leadersim._run.loading import load
 from protocols.api import MS
 from sim.errors import ScenarioError
 from sim.rng.distributions import Constant, Empirical
 from sim.scenario import Scenario
-from sim.schema.links import Regions
+from sim.syntax.links import Regions
 
 LONG = "from,to,rtt_ms\neu,us,80.5\nus,eu,82\neu,eu,1\nus,us,0.5\nasia,eu,nonsense\n"
 SQUARE = ",eu,us,asia\neu,1,80.5,\nus,82,0.5,nan\nasia,,7,1\n"

@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
-from leadersim._loading import from_dict, load
+from leadersim._run.loading import from_dict, load
 from protocols.api import MS, SECOND
 from sim.errors import ScenarioError
 from sim.rng.distributions import Histogram
 from sim.rng.sampling import quantiles
 from sim.scenario import Scenario
-from sim.schema import histograms
+from sim.syntax import histograms
 
 FSYNC = histograms.ETCD_FSYNC
 METRICS = f"""\

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from sim.schema import quantities
+from sim.syntax import quantities
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pytest
 
 from protocols.api import Group
 from sim.rng.streams import Seed
-from sim.schema.selectors import (
+from sim.syntax.selectors import (
     WORDS,
     Selector,
     SelectorContext,

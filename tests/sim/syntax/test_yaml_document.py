@@ -8,8 +8,8 @@ import pytest
 import yaml
 
 from sim.errors import ScenarioError
-from sim.schema import yaml_document
-from sim.schema.yaml_document import Document, parse
+from sim.syntax import yaml_document
+from sim.syntax.yaml_document import Document, parse
 
 
 def read(text: str) -> Document:

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
+from leadersim._hosted.patroni.parameters import PatroniRules
 from protocols.quorum_rules import IndependentServers, NoQuorum
 from protocols.sentinel.quorum_rules import SentinelRules
-from sim.hosted.patroni.parameters import PatroniRules
 from sim.trace.cluster_state import State
 from sim.trace.records import FaultEnded, Led, LinksCut, Paused, Record, Resumed, Served, Started
 from tests.support.handmade_runs import TO_ELECT, crash, elected, fault, isolation, recorded

@@ -9,7 +9,7 @@ from typing import BinaryIO
 import pytest
 
 from sim.errors import UserError
-from sim.files import delete, read_file, walk, write_atomically, write_text
+from sim.untrusted.files import delete, read_file, walk, write_atomically, write_text
 
 
 @pytest.mark.parametrize(

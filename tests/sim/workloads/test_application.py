@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import MS
 from protocols.testing import RecordingHost, TimerSet
 from sim.cluster.cluster import Cluster

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from leadersim._loading import from_dict
+from leadersim._run.loading import from_dict
 from protocols.api import MS
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology

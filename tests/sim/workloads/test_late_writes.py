@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from leadersim import Result, load, run
-from leadersim._diagnosis.chain import causal_chain
+from leadersim._explain.chain import causal_chain
 from protocols.api import SECOND
 from sim.workloads.connection_pool import MAX_IDLE
 from tests.support.faults import scenario

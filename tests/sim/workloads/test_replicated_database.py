@@ -6,7 +6,7 @@ import pytest
 
 import leadersim
 from analysis.formatting import format_seconds
-from protocols.replication import Branch, Position
+from protocols.common.replication import Branch, Position
 from tests.support.answers import codes, figures_of, finding_of, serious_codes
 
 CUT_FROM_REPLICA = {"at": "10s", "partition": [["n1"], ["others"]]}

@@ -1,4 +1,4 @@
-"""Repeats the bugs that leadersim found in Python libraries. See docs/upstream-bugs.md."""
+"""Repeats the bugs that leadersim found in Python libraries. See docs/reference/upstream-bugs.md."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from tests.support.paths import ROOT
-from tools.bugs.found.catalogue import FINDS, Find
+from validation.bugs.found.catalogue import FINDS, Find
 
 
 def installed(find: Find) -> Path:
@@ -31,7 +31,7 @@ def shows(find: Find, how: str) -> bool:
     """Check a find in a process of its own, so that the libraries of different finds do not meet."""
     click.echo(f"{find.name} ({find.release})")
     path = filter(None, [os.environ.get("PYTHONPATH"), str(installed(find))])
-    command = [sys.executable, "-m", "tools.bugs.found.check", find.name, how]
+    command = [sys.executable, "-m", "validation.bugs.found.check", find.name, how]
     return not subprocess.run(command, env=os.environ | {"PYTHONPATH": os.pathsep.join(path)}).returncode
 
 

@@ -5,7 +5,8 @@ To add one:
 1. Write a service that uses the library in `services/`, and copy the scenario that `fuzz` writes for it to
    `scenarios/NAME.yaml`.
 2. Write `shows_bug(port)` in `real/NAME.py`, with underscores. It uses a real server, and no simulation.
-3. Add an entry below, and run `python -m tools.bugs.found NAME --real` and `python -m tools.bugs.page`.
+3. Add an entry below, and run `python -m validation.bugs.found NAME --real` and
+   `python -m validation.bugs.page`.
 """
 
 from __future__ import annotations
@@ -69,7 +70,7 @@ class Find:
     @property
     def script(self) -> str:
         """The module that shows it on a real server."""
-        return f"tools.bugs.found.real.{self.name.replace('-', '_')}"
+        return f"validation.bugs.found.real.{self.name.replace('-', '_')}"
 
 
 FINDS = (

@@ -7,9 +7,9 @@ import logging
 import sys
 
 import leadersim
-from leadersim._fuzzing.service_search import Cause
-from tools.bugs.found.catalogue import FINDS, Find
-from tools.bugs.found.real.servers import started
+from leadersim._fuzz.services.search import Cause
+from validation.bugs.found.catalogue import FINDS, Find
+from validation.bugs.found.real.servers import started
 
 
 def ends_like(cause: Cause, find: Find) -> bool:

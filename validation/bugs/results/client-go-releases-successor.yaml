@@ -1,4 +1,4 @@
-checksum: 2346532455
+checksum: 1980616730
 releases:
   v0.33.13:
     failed: []

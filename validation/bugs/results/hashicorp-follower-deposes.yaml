@@ -1,4 +1,4 @@
-checksum: 1047043553
+checksum: 483304247
 releases:
   v1.3.9:
     failed: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]

@@ -1,4 +1,4 @@
-checksum: 2727514934
+checksum: 3798106483
 releases:
   v1.3.2:
     failed: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]

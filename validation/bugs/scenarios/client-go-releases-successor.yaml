@@ -1,7 +1,7 @@
 schema: 2
 duration: 45s
 protocol:
-  name: tools.conformance.libraries:clientgo
+  name: validation.conformance.libraries:clientgo
   version: v0.37.4
   release_on_cancel: true
 network: {latency: {uniform: [1ms, 3ms]}}

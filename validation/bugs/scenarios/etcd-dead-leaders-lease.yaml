@@ -1,7 +1,7 @@
 schema: 2
 duration: 18s
 protocol:
-  name: tools.conformance.libraries:etcdraft
+  name: validation.conformance.libraries:etcdraft
   version: v3.3.13
   write_interval: 233ms
 network: {latency: {uniform: [1ms, 3ms]}}

@@ -1,7 +1,7 @@
 schema: 2
 duration: 30s
 protocol:
-  name: tools.conformance.libraries:etcdraft
+  name: validation.conformance.libraries:etcdraft
   version: v3.2.32
 network: {latency: {uniform: [1ms, 3ms]}}
 clocks: {offset: {uniform: [-5ms, 5ms]}}  # old releases seed from the clock

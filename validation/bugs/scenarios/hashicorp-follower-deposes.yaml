@@ -1,7 +1,7 @@
 schema: 2
 duration: 28s
 protocol:
-  name: tools.conformance.libraries:hashicorp
+  name: validation.conformance.libraries:hashicorp
   version: v1.3.9
   pre_vote: false
 network: {latency: {uniform: [1ms, 3ms]}}

@@ -1,7 +1,7 @@
 schema: 2
 duration: 14s
 protocol:
-  name: tools.conformance.libraries:hashicorp
+  name: validation.conformance.libraries:hashicorp
   version: v1.1.2
   pre_vote: false
   nodes: 4

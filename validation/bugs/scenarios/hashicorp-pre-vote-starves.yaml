@@ -1,7 +1,7 @@
 schema: 2
 duration: 30s
 protocol:
-  name: tools.conformance.libraries:hashicorp
+  name: validation.conformance.libraries:hashicorp
   version: v1.7.0
   nodes: 5
 network: {latency: {uniform: [1ms, 3ms]}}

@@ -2,9 +2,9 @@
 
 `backend` speaks the wire protocol, `session` runs the statements, `select` compiles queries, and `locks`
 grants locks. `changes` translates writes for SQLite, and `storage` keeps their results on the disk.
-`tools/servers` compares the answers with those of PostgreSQL 15.
+`validation/servers` compares the answers with those of PostgreSQL 15.
 """
 
-from sim.hosted.servers.postgres_port.backend import serve
+from leadersim._hosted.servers.postgres_port.backend import serve
 
 __all__ = ["serve"]

@@ -13,11 +13,11 @@ from dataclasses import dataclass
 from io import BytesIO
 from typing import Any
 
-from sim.hosted.origins import origins_of
-from sim.hosted.scheduler import program
-from sim.hosted.servers.postgres_port.errors import Fatal, SqlError, UnsupportedSql
-from sim.hosted.servers.postgres_port.select import Value
-from sim.hosted.servers.postgres_port.session import (
+from leadersim._hosted.origins import origins_of
+from leadersim._hosted.scheduler import program
+from leadersim._hosted.servers.postgres_port.errors import Fatal, SqlError, UnsupportedSql
+from leadersim._hosted.servers.postgres_port.select import Value
+from leadersim._hosted.servers.postgres_port.session import (
     IN_TRANSACTION,
     REPORTED,
     CompiledStatement,
@@ -25,8 +25,8 @@ from sim.hosted.servers.postgres_port.session import (
     SqlSession,
     split,
 )
-from sim.hosted.servers.postgres_port.values import BINARY, decoded, encoded
-from sim.hosted.servers.refusal import refuse
+from leadersim._hosted.servers.postgres_port.values import BINARY, decoded, encoded
+from leadersim._hosted.servers.refusal import refuse
 
 PROTOCOL, CANCEL_REQUEST, SSL_REQUEST, GSS_REQUEST = 3 << 16, 80877102, 80877103, 80877104
 _TAGS = {

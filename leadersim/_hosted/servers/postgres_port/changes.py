@@ -11,12 +11,12 @@ from typing import Any
 
 from sqlglot import exp
 
-from sim.hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
-from sim.hosted.servers.postgres_port.schema import SqlColumn, SqlTable
-from sim.hosted.servers.postgres_port.select import Compiler, StatementContext, Value
-from sim.hosted.servers.postgres_port.storage import executed, row_of
-from sim.hosted.servers.postgres_port.syntax import EXCLUDED, alias_of, only
-from sim.hosted.servers.postgres_port.values import Type
+from leadersim._hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
+from leadersim._hosted.servers.postgres_port.schema import SqlColumn, SqlTable
+from leadersim._hosted.servers.postgres_port.select import Compiler, StatementContext, Value
+from leadersim._hosted.servers.postgres_port.storage import executed, row_of
+from leadersim._hosted.servers.postgres_port.syntax import EXCLUDED, alias_of, only
+from leadersim._hosted.servers.postgres_port.values import Type
 
 _RACY_QUERY = (
     "under READ COMMITTED it can miss a concurrent change, and SQLite would hide that race, "

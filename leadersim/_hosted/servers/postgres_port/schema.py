@@ -7,9 +7,9 @@ from typing import Any
 
 from sqlglot import exp
 
-from sim.hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
-from sim.hosted.servers.postgres_port.syntax import name_of, only, tree, type_of
-from sim.hosted.servers.postgres_port.values import Type
+from leadersim._hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
+from leadersim._hosted.servers.postgres_port.syntax import name_of, only, tree, type_of
+from leadersim._hosted.servers.postgres_port.values import Type
 
 CREATE_IT = "the database starts empty and has no catalog of tables, so run CREATE TABLE IF NOT EXISTS first"
 _SERIALS = {"SERIAL": Type.INTEGER, "BIGSERIAL": Type.BIGINT}

@@ -13,11 +13,18 @@ from typing import Any, NamedTuple, Protocol
 
 from sqlglot import exp
 
-from sim.hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
-from sim.hosted.servers.postgres_port.schema import SqlColumn, SqlTable, find_table
-from sim.hosted.servers.postgres_port.syntax import EXCLUDED, alias_of, name_of, only, type_of, user_tables
-from sim.hosted.servers.postgres_port.times import SECOND_US, UNITS_US, UNIX_EPOCH_US
-from sim.hosted.servers.postgres_port.values import (
+from leadersim._hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
+from leadersim._hosted.servers.postgres_port.schema import SqlColumn, SqlTable, find_table
+from leadersim._hosted.servers.postgres_port.syntax import (
+    EXCLUDED,
+    alias_of,
+    name_of,
+    only,
+    type_of,
+    user_tables,
+)
+from leadersim._hosted.servers.postgres_port.times import SECOND_US, UNITS_US, UNIX_EPOCH_US
+from leadersim._hosted.servers.postgres_port.values import (
     NUMBERS,
     TEXTS,
     TIMESTAMPS,

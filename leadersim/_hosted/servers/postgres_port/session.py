@@ -15,17 +15,17 @@ from typing import Any, NamedTuple
 
 from sqlglot import exp
 
-from sim.hosted.process import HostedProcess
-from sim.hosted.scheduler import program
-from sim.hosted.servers.postgres_port.changes import CompiledChange
-from sim.hosted.servers.postgres_port.errors import Fatal, SqlError, UnsupportedSql
-from sim.hosted.servers.postgres_port.locks import LockRequest, Locks
-from sim.hosted.servers.postgres_port.schema import SqlTable, find_table
-from sim.hosted.servers.postgres_port.select import VERSION, Compiler, Value
-from sim.hosted.servers.postgres_port.storage import TableStorage
-from sim.hosted.servers.postgres_port.syntax import tree, user_tables
-from sim.hosted.servers.postgres_port.times import UNIX_EPOCH_US
-from sim.hosted.servers.postgres_port.values import Row, Type
+from leadersim._hosted.process import HostedProcess
+from leadersim._hosted.scheduler import program
+from leadersim._hosted.servers.postgres_port.changes import CompiledChange
+from leadersim._hosted.servers.postgres_port.errors import Fatal, SqlError, UnsupportedSql
+from leadersim._hosted.servers.postgres_port.locks import LockRequest, Locks
+from leadersim._hosted.servers.postgres_port.schema import SqlTable, find_table
+from leadersim._hosted.servers.postgres_port.select import VERSION, Compiler, Value
+from leadersim._hosted.servers.postgres_port.storage import TableStorage
+from leadersim._hosted.servers.postgres_port.syntax import tree, user_tables
+from leadersim._hosted.servers.postgres_port.times import UNIX_EPOCH_US
+from leadersim._hosted.servers.postgres_port.values import Row, Type
 
 REPORTED = {
     "server_version": VERSION,

@@ -13,9 +13,9 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from sim.hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
-from sim.hosted.servers.postgres_port.schema import SqlTable
-from sim.hosted.servers.postgres_port.values import Row, Type
+from leadersim._hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
+from leadersim._hosted.servers.postgres_port.schema import SqlTable
+from leadersim._hosted.servers.postgres_port.values import Row, Type
 
 _FILE = Path("/leadersim-postgres.json")
 _VIOLATIONS = {

@@ -9,8 +9,8 @@ from typing import Any
 import sqlglot
 from sqlglot import exp
 
-from sim.hosted.servers.postgres_port.errors import UnsupportedSql
-from sim.hosted.servers.postgres_port.values import Type
+from leadersim._hosted.servers.postgres_port.errors import UnsupportedSql
+from leadersim._hosted.servers.postgres_port.values import Type
 
 sqlglot.parse_one("select 1", read="postgres")  # load the dialect now, once for all runs
 EXCLUDED = "excluded"

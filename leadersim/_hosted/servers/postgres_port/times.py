@@ -10,7 +10,7 @@ import re
 from datetime import UTC, datetime, timedelta
 from fractions import Fraction
 
-from sim.hosted.servers.postgres_port.errors import UnsupportedSql
+from leadersim._hosted.servers.postgres_port.errors import UnsupportedSql
 
 SECOND_US = 1_000_000
 MINUTE_US, HOUR_US, DAY_US = 60 * SECOND_US, 3600 * SECOND_US, 86_400 * SECOND_US

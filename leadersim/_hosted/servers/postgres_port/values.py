@@ -9,8 +9,8 @@ from enum import IntEnum
 from typing import Any
 from uuid import UUID  # noqa: TID251  only to parse and format
 
-from sim.hosted.servers.postgres_port import times
-from sim.hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
+from leadersim._hosted.servers.postgres_port import times
+from leadersim._hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
 
 Row = dict[str, Any]
 

@@ -6,7 +6,7 @@ duration: 40s
 protocol: {name: etcd-cluster, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
-# The service time per message is fitted to two thirds of the measured handovers (tools/calibration). It is
+# The service time per message is fitted to two thirds of the measured handovers (validation/calibration). It is
 # negligible compared with an election timeout.
 nodes: {service_time: {lognormal: {median: 300us, p99: 1ms}}}
 faults:

@@ -22,4 +22,4 @@ for _name in [
     "with_fastapi",
     "with_httpx",
 ]:
-    globals()[_name] = import_module(f"tests.sim.hosted.cases.{_name}").SPEC
+    globals()[_name] = import_module(f"tests.leadersim.hosted.cases.{_name}").SPEC

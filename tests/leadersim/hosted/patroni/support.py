@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from leadersim import Result
-from leadersim._loading import from_dict
-from sim.hosted import patroni
+from leadersim._hosted import patroni
+from leadersim._run.loading import from_dict
 from sim.scenario import Scenario
 from sim.trace.records import Led, Logged
 

@@ -1,6 +1,6 @@
 """The hosted Patroni agrees with real Patroni, PostgreSQL and etcd.
 
-tools/calibration/measure_patroni.py defines the trials and the columns. `patroni_loopback.csv` has
+validation/calibration/measure_patroni.py defines the trials and the columns. `patroni_loopback.csv` has
 earlier trials of the same kind with all processes on one loopback interface, where `freeze-both` is SIGSTOP
 for Patroni and PostgreSQL. Each trial is repeated in the simulator, in the same phase of Patroni's loop and
 with a seed of its own, because chance decides whether a write arrives during the leader race.
@@ -17,14 +17,14 @@ import pytest
 
 from leadersim import run
 from sim.trace.records import Followed, Message
-from tests.sim.hosted.patroni.support import needs_patroni, primaries, scenario
+from tests.leadersim.hosted.patroni.support import needs_patroni, primaries, scenario
 from tests.support.paths import ROOT
 
 pytestmark = needs_patroni
 Trial = dict[str, str]
 TRIALS: dict[str, list[Trial]] = {}
 for file in ("patroni.csv", "patroni_loopback.csv"):
-    for row in csv.DictReader((ROOT / "tools/calibration" / file).read_text("utf-8").splitlines()):
+    for row in csv.DictReader((ROOT / "validation" / "calibration" / file).read_text("utf-8").splitlines()):
         TRIALS.setdefault(row["experiment"], []).append(row)
 
 FAULTS: dict[str, dict[str, Any]] = {

@@ -12,14 +12,14 @@ from typing import Any
 import pytest
 
 from leadersim import find, load, run
-from leadersim._diagnosis.mitigations import mitigations
-from leadersim._loading import from_dict, loads
+from leadersim._explain.mitigations import mitigations
+from leadersim._hosted.patroni.config import read_config
+from leadersim._hosted.patroni.parameters import TIMERS, PatroniParameters, quorum_rules
+from leadersim._run.loading import from_dict, loads
 from leadersim.errors import ScenarioError, UserError
 from protocols.api import SECOND
-from sim.hosted.patroni.config import read_config
-from sim.hosted.patroni.parameters import TIMERS, PatroniParameters, quorum_rules
 from sim.scenario import Scenario
-from tests.sim.hosted.patroni.support import needs_patroni, scenario
+from tests.leadersim.hosted.patroni.support import needs_patroni, scenario
 from tests.support.paths import ROOT
 
 FILE = """
@@ -224,7 +224,7 @@ def test_the_process_of_a_fault_is_validated(protocol: str, fault: dict[str, str
 
 
 def test_without_patroni_one_line_says_how_to_install_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("sim.hosted.patroni.spec.find_spec", lambda name: None)
+    monkeypatch.setattr("leadersim._hosted.patroni.spec.find_spec", lambda name: None)
 
     with pytest.raises(UserError, match=r"^[^\n]*pip install \S*\[patroni\]\S*$"):
         run(scenario())

@@ -11,13 +11,13 @@ from typing import Any
 import pytest
 
 from leadersim import run
+from leadersim._hosted import fork_server
+from leadersim._hosted.patroni.spec import PROGRAM
 from leadersim.errors import NotSimulated
-from sim.hosted import fork_server
-from sim.hosted.patroni.spec import PROGRAM
 from sim.run import simulate
 from sim.scenario import Scenario
 from sim.trace.records import Crashed, FaultStarted, Followed, LeaderKnown, Led, Started
-from tests.sim.hosted.patroni.support import SHORT, logged, needs_patroni, primaries, scenario
+from tests.leadersim.hosted.patroni.support import SHORT, logged, needs_patroni, primaries, scenario
 from tests.support.answers import finding_of
 from tests.support.paths import ROOT
 
@@ -54,7 +54,8 @@ def test_a_recovery_longer_than_primary_start_timeout_causes_a_failover() -> Non
 def test_patroni_does_not_need_six() -> None:
     """The development tools install it, but the extra `patroni` does not."""
     pytest.importorskip("dateutil", "4")  # older releases import it
-    code = "import sys; sys.modules['six'] = None; from sim.hosted.patroni import daemon; daemon.prepare()"
+    code = "import sys; sys.modules['six'] = None; "
+    code += "from leadersim._hosted.patroni import daemon; daemon.prepare()"
 
     subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=True)
 
@@ -160,7 +161,7 @@ def test_a_run_is_the_same_in_another_process_whatever_its_environment() -> None
 
 def simulate_with_gap(case: Scenario, seed: int, gap: str) -> Any:
     """Remove a part of the simulation, in the process of the run."""
-    from sim.hosted.patroni import programs, sql
+    from leadersim._hosted.patroni import programs, sql
 
     match gap:
         case "expression":

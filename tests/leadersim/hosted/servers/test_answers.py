@@ -9,8 +9,8 @@ import pytest
 
 from leadersim import leading, servers, service
 from sim.trace.records import Led, ProcessRaised
-from tests.sim.hosted.servers.support import run
-from tools.servers.dialogues import differences
+from tests.leadersim.hosted.servers.support import run
+from validation.servers.dialogues import differences
 
 PORTS = {"etcd": 2379, "kubernetes": 8080, "postgres": 5432, "redis": 6379}
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from tests.sim.hosted.servers.support import run
+from tests.leadersim.hosted.servers.support import run
 
-LOCK = "tools.gallery.hardened.etcd3gw_lock:SPEC"
+LOCK = "validation.gallery.hardened.etcd3gw_lock:SPEC"
 
 
 @pytest.mark.slow

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from leadersim import leading, node, servers, service
-from tests.sim.hosted.servers.support import run
+from tests.leadersim.hosted.servers.support import run
 
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 

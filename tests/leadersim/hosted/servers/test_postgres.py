@@ -12,7 +12,7 @@ import pytest
 
 from leadersim import leading, servers, service
 from sim.errors import NotSimulated
-from tests.sim.hosted.servers.support import run
+from tests.leadersim.hosted.servers.support import run
 
 
 def main(options: str = "", sql: str = "select pg_advisory_lock(1)") -> None:

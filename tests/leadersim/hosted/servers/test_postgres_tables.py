@@ -11,10 +11,10 @@ import pytest
 
 from leadersim import leading, servers, service
 from sim.errors import NotSimulated
-from tests.sim.hosted.servers.support import run
+from tests.leadersim.hosted.servers.support import run
 
 pytestmark = pytest.mark.slow
-LEASE_ROW = "tests.sim.hosted.cases.lease_row:SPEC"
+LEASE_ROW = "tests.leadersim.hosted.cases.lease_row:SPEC"
 CREATE = "create table if not exists lease (id int primary key, taken bool)"
 
 

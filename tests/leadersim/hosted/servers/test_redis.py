@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.sim.hosted.servers.support import run
+from tests.leadersim.hosted.servers.support import run
 
 SERVICE = """
 import socket, time

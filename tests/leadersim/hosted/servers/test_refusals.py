@@ -11,7 +11,7 @@ from redis import Redis, Sentinel
 
 from leadersim import servers, service
 from sim.errors import UserError
-from tests.sim.hosted.servers.support import run
+from tests.leadersim.hosted.servers.support import run
 
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 

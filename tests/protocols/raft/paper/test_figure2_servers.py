@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from protocols.api import MS
-from protocols.client_sessions import NOOP
+from protocols.common.client_sessions import NOOP
 from protocols.raft.log import Appended, HardState
 from protocols.raft.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply
 from protocols.testing import LedNow, Saved, Sent, TimerCancelled, TimerSet, barriers

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from protocols.api import ChangeMembers, Entry
-from protocols.client_sessions import NOOP
+from protocols.common.client_sessions import NOOP
 from protocols.raft import make_spec
 from protocols.raft.membership import Configuration, one_step
 from protocols.raft.messages import RequestVoteReply

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from protocols.api import SECOND, ChangeMembers, Entry, TransferLeadership
-from protocols.client_sessions import NOOP, KeyValue
+from protocols.common.client_sessions import NOOP, KeyValue
 from protocols.raft.membership import Configuration, ConfiguredState, changed
 from protocols.raft.messages import InstallSnapshot, RequestVoteReply, TimeoutNow
 from protocols.testing import FollowedNow

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from protocols.api import MS
-from protocols.client_sessions import KeyValueState
+from protocols.common.client_sessions import KeyValueState
 from protocols.raft.log import SnapshotTaken
 from protocols.raft.messages import (
     AppendEntries,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from protocols.api import Reply
-from protocols.client_sessions import KeyValue
+from protocols.common.client_sessions import KeyValue
 from protocols.raft.log import HardState
 from protocols.testing import FollowedNow, Sent
 from tests.support.raft import (

@@ -2,8 +2,8 @@
 
 import asyncio
 
-from tools.bugs.found.real.aiozk_queue import is_stuck
-from tools.bugs.found.real.proxy import Proxy
+from validation.bugs.found.real.aiozk_queue import is_stuck
+from validation.bugs.found.real.proxy import Proxy
 
 
 def shows_bug(port: int) -> bool:

@@ -3,8 +3,8 @@
 import asyncio
 import struct
 
-from tools.bugs.found.real.aiozk_queue import is_stuck
-from tools.bugs.found.real.proxy import Proxy
+from validation.bugs.found.real.aiozk_queue import is_stuck
+from validation.bugs.found.real.proxy import Proxy
 
 PING = struct.pack(">iii", 8, -2, 11)  # the length, the xid and the opcode
 

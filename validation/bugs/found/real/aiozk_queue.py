@@ -5,7 +5,7 @@ from uuid import uuid4
 
 from aiozk import ZKClient
 
-from tools.bugs.found.real.proxy import HOST, Proxy
+from validation.bugs.found.real.proxy import HOST, Proxy
 
 PATIENCE_S = 25  # more than two session timeouts
 

@@ -4,7 +4,7 @@ from threading import Event, Thread
 
 from etcd3gw import Etcd3Client
 
-from tools.bugs.found.real.proxy import HOST
+from validation.bugs.found.real.proxy import HOST
 
 
 def shows_bug(port: int) -> bool:

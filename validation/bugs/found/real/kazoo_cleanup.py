@@ -7,7 +7,7 @@ from uuid import uuid4
 from kazoo.client import KazooClient
 from kazoo.exceptions import LockTimeout
 
-from tools.bugs.found.real.proxy import HOST, Proxy
+from validation.bugs.found.real.proxy import HOST, Proxy
 
 DELETE = struct.pack(">i", 2)  # the opcode, which follows the length and the xid
 PATIENCE_S = 25  # more than two session timeouts

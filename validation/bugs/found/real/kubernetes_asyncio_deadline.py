@@ -7,7 +7,7 @@ from kubernetes_asyncio.leaderelection.electionconfig import Config
 from kubernetes_asyncio.leaderelection.leaderelection import LeaderElection
 from kubernetes_asyncio.leaderelection.resourcelock.leaselock import LeaseLock
 
-from tools.bugs.found.real.proxy import HOST, Proxy
+from validation.bugs.found.real.proxy import HOST, Proxy
 
 
 async def contend(name: str, port: int, leaders: set[str]) -> None:

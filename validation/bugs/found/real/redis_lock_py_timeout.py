@@ -5,7 +5,7 @@ from threading import Timer
 from redis import Redis
 from redis_lock import RedisLock
 
-from tools.bugs.found.real.proxy import HOST
+from validation.bugs.found.real.proxy import HOST
 
 
 def shows_bug(port: int) -> bool:

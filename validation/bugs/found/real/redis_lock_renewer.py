@@ -6,7 +6,7 @@ from contextlib import suppress
 from redis import Redis
 from redis_lock import AlreadyStarted, Lock, NotAcquired
 
-from tools.bugs.found.real.proxy import HOST
+from validation.bugs.found.real.proxy import HOST
 
 
 def shows_bug(port: int) -> bool:

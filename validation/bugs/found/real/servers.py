@@ -1,4 +1,4 @@
-"""Starts real servers on loopback. `tools.servers` names the programs that must be on PATH."""
+"""Starts real servers on loopback. `validation.servers` names the programs that must be on PATH."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tools.servers.__main__ import HOST, etcd, free_port, kubernetes, postgres, redis, running
+from validation.servers.__main__ import HOST, etcd, free_port, kubernetes, postgres, redis, running
 
 DEBIAN_JAR = "/usr/share/java/zookeeper.jar"
 

@@ -8,7 +8,7 @@ from kubernetes.client import ApiClient, Configuration, CoordinationV1Api
 from sherlock import KubernetesLock
 from urllib3 import disable_warnings
 
-from tools.bugs.found.real.proxy import HOST
+from validation.bugs.found.real.proxy import HOST
 
 
 def shows_bug(port: int) -> bool:

@@ -5,7 +5,7 @@ from threading import Thread
 
 from tooz import ToozError, coordination
 
-from tools.bugs.found.real.proxy import HOST, Proxy
+from validation.bugs.found.real.proxy import HOST, Proxy
 
 
 def shows_bug(port: int) -> bool:

@@ -2,7 +2,7 @@ schema: 2
 name: fuzz-tools-bugs-found-services-aiozk-lock
 seed: 0
 duration: 84s
-protocol: {name: 'tools.bugs.found.services.aiozk_lock:SPEC', nodes: 2}
+protocol: {name: 'validation.bugs.found.services.aiozk_lock:SPEC', nodes: 2}
 network: {latency: 2ms}
 nodes: {restart: 5s}
 faults:

@@ -2,7 +2,7 @@ schema: 2
 name: fuzz-tools-bugs-found-services-etcd3gw-with
 seed: 0
 duration: 391s
-protocol: {name: 'tools.bugs.found.services.etcd3gw_with:SPEC', nodes: 2}
+protocol: {name: 'validation.bugs.found.services.etcd3gw_with:SPEC', nodes: 2}
 network: {latency: 2ms}
 nodes: {restart: 5s}
 faults: []

@@ -2,7 +2,7 @@ schema: 2
 name: fuzz-tools-bugs-found-services-kubernetes-asyncio-election
 seed: 0
 duration: 88s
-protocol: {name: 'tools.bugs.found.services.kubernetes_asyncio_election:SPEC', nodes: 2}
+protocol: {name: 'validation.bugs.found.services.kubernetes_asyncio_election:SPEC', nodes: 2}
 network: {latency: 2ms}
 nodes: {restart: 5s}
 faults:

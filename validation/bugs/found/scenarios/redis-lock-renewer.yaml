@@ -2,7 +2,7 @@ schema: 2
 name: fuzz-tools-bugs-found-services-redis-lock-reused
 seed: 0
 duration: 80s
-protocol: {name: 'tools.bugs.found.services.redis_lock_reused:SPEC', nodes: 2}
+protocol: {name: 'validation.bugs.found.services.redis_lock_reused:SPEC', nodes: 2}
 network: {latency: 2ms}
 nodes: {restart: 5s}
 faults:

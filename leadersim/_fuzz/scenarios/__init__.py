@@ -1,0 +1,1 @@
+"""Test cases that are scenarios, with random and targeted faults."""

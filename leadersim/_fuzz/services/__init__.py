@@ -1,0 +1,1 @@
+"""The search of a user's hosted service, which puts a fault at each request."""

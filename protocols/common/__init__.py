@@ -1,0 +1,1 @@
+"""Building blocks that several protocols share, such as TCP, quorums and client sessions."""

@@ -1,0 +1,1 @@
+"""The boundary to files that somebody else may have written."""
