@@ -80,5 +80,6 @@ def test_run_without_a_fence_speaks_of_none() -> None:
     unfenced = leadersim("run", str(scenario_file("redlock-paused-unfenced")), "-v")
     log = leadersim("run", "scenarios/basics/leader-crash.yaml", "--set", "workload.fenced=true", "-v")
 
-    assert (unfenced.returncode, log.returncode) == (0, 0)
+    assert unfenced.returncode == 0
+    assert log.returncode == 0
     assert "fencing by" not in unfenced.stdout + log.stdout

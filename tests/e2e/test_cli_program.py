@@ -97,7 +97,9 @@ def test_run_prints_answer_verdict_and_with_v_the_rest(toy: Path) -> None:
     """One run of a real engine, piped: no colour, no message on stderr, 80 columns."""
     done, more = leadersim("run", toy), started("run", toy, "-v")
 
-    assert (done.returncode, more.returncode, more.stderr) == (0, 0, "")
+    assert done.returncode == 0
+    assert more.returncode == 0
+    assert more.stderr == ""
     assert done.stdout.startswith("toy\nThe leader is killed.\n")
     assert done.stdout.splitlines()[-2].startswith("PASSED ")
     lanes = [line[8:] for line in more.stdout.splitlines() if line[:2] in ("n1", "n2", "n3")]
@@ -169,7 +171,9 @@ def test_missing_file_empty_directory_and_unknown_protocol(toy: Path, tmp_path: 
     ]
     for arguments, message in cases:
         done = leadersim(*arguments)
-        assert (done.returncode, done.stdout, done.stderr.count("\n")) == (2, "", 1)
+        assert done.returncode == 2
+        assert done.stdout == ""
+        assert done.stderr.count("\n") == 1
         assert message in done.stderr
 
 

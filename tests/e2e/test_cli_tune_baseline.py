@@ -82,7 +82,8 @@ def test_tune_minimises_a_percentile_with_enough_seeds(folder: Path) -> None:
     assert found["goal"] == "failover_time.p99"
     assert [each["vary"]["protocol.election_timeout"] for each in found["best"]] == ["[100ms,200ms]"]
     assert "failover_time.p99" in found["text"]["figures"][0]["columns"]
-    assert (few.returncode, json.loads(few.stdout)["best"]) == (3, [])
+    assert few.returncode == 3
+    assert json.loads(few.stdout)["best"] == []
 
 
 @pytest.mark.slow
@@ -92,7 +93,9 @@ def test_tune_does_not_advise_after_few_runs(folder: Path) -> None:
     hopeless = tune(folder, "--seeds", "5", "--set", "expect.leader_changes=9")
 
     found = json.loads(few.stdout)
-    assert (few.returncode, found["best"], found["goal"]) == (3, [], "downtime")
+    assert few.returncode == 3
+    assert found["best"] == []
+    assert found["goal"] == "downtime"
     refused = [each["fields"]["vary"] for each in found["findings"] if each["code"] == "setting-refused"]
     assert refused == [{"protocol.election_timeout": "[5ms,10ms]"}]
     assert hopeless.returncode == 1
@@ -125,7 +128,8 @@ def test_bad_input_is_one_line(arguments: str, message: str, folder: Path) -> No
     """Exit code 2, no traceback, nothing written."""
     done = leadersim(folder, *arguments.split())
 
-    assert (done.returncode, message in done.stderr) == (2, True), done.stderr
+    assert done.returncode == 2, done.stderr
+    assert message in done.stderr, done.stderr
     assert "Traceback" not in done.stderr
     assert len(done.stderr.strip().splitlines()) == 1
     assert [path.name for path in folder.iterdir()] == ["toy.yaml"]
@@ -142,10 +146,14 @@ def test_baseline_passes_the_same_runs_and_fails_slower_ones(folder: Path) -> No
     stricter = leadersim(folder, "run", "--baseline", "b.json", "--json")
 
     assert saved.returncode == 0, saved.stderr
-    assert (same.returncode, "seeds 0..49" in same.stdout, "\nPASSED " in same.stdout) == (0, True, True)
-    assert (slower.returncode, "[regression]" in slower.stdout) == (1, True), slower.stdout
+    assert same.returncode == 0
+    assert "seeds 0..49" in same.stdout
+    assert "\nPASSED " in same.stdout
+    assert slower.returncode == 1, slower.stdout
+    assert "[regression]" in slower.stdout, slower.stdout
     assert "has changed since the baseline was saved" in " ".join(slower.stdout.split())
-    assert (stricter.returncode, json.loads(stricter.stdout)[0]["status"]) == (1, "fail")
+    assert stricter.returncode == 1
+    assert json.loads(stricter.stdout)[0]["status"] == "fail"
 
 
 def test_baseline_fails_runs_that_do_not_pass_any_more(folder: Path) -> None:
@@ -155,7 +163,8 @@ def test_baseline_fails_runs_that_do_not_pass_any_more(folder: Path) -> None:
     (folder / "toy.yaml").write_text(changed)
     done = leadersim(folder, "run", "--baseline", "b.json", "-o", "check.md")
 
-    assert (done.returncode, "[expectation-failed]" in done.stdout) == (1, True)
+    assert done.returncode == 1
+    assert "[expectation-failed]" in done.stdout
     assert "replay: leadersim run toy.yaml --seed 0 --protocol raft" in done.stdout
     assert "**FAILED**" in (folder / "check.md").read_text("utf-8")
 
@@ -175,9 +184,11 @@ def test_a_baseline_that_cannot_decide_is_inconclusive(folder: Path) -> None:
     (folder / "toy.yaml").write_text(TOY.replace("[150ms, 300ms]", "[180ms, 330ms]"))
     done, as_json = (leadersim(folder, "run", "--baseline", "b.json", flag) for flag in ("--quiet", "--json"))
 
-    assert (done.returncode, done.stdout.split()[0]) == (3, "INCONCLUSIVE")
+    assert done.returncode == 3
+    assert done.stdout.split()[0] == "INCONCLUSIVE"
     assert "[regression-undecided]" in done.stdout
-    assert (as_json.returncode, json.loads(as_json.stdout)[0]["status"]) == (3, "inconclusive")
+    assert as_json.returncode == 3
+    assert json.loads(as_json.stdout)[0]["status"] == "inconclusive"
 
 
 @pytest.mark.parametrize("condition", ["same_term=1", "failover_time.p50=< 10ms"])
@@ -188,7 +199,8 @@ def test_a_baseline_of_runs_that_fail_fails(condition: str, folder: Path) -> Non
     checked = leadersim(folder, "run", "--baseline", "b.json")
 
     for done in (saved, checked):
-        assert (done.returncode, "[expectation-failed]" in done.stdout) == (1, True)
+        assert done.returncode == 1
+        assert "[expectation-failed]" in done.stdout
 
 
 @pytest.mark.parametrize(
@@ -207,4 +219,5 @@ def test_an_edited_baseline_is_refused(change: dict[str, object], message: str, 
     (folder / "b.json").write_text(json.dumps(saved))
     done = leadersim(folder, "run", "--baseline", "b.json")
 
-    assert (done.returncode, message in done.stderr) == (2, True), done.stderr
+    assert done.returncode == 2, done.stderr
+    assert message in done.stderr, done.stderr

@@ -307,4 +307,5 @@ def test_the_action_installs_without_the_checkout_and_then_stays_inside_it(host:
     process = host.trace(*bash, check["run"], PATHS="deploy", REQUIRE="", **variables)
     output = finish(process)
     assert list(host.offences("bash", "leadersim")) == []
-    assert (process.returncode, "Found 1 election" in output) == (0, True), output
+    assert process.returncode == 0, output
+    assert "Found 1 election" in output, output

@@ -59,7 +59,8 @@ def test_a_sweep_has_the_same_results(without_posix: Python, tmp_path: Path) -> 
     done = without_posix(COMMAND, *arguments, "--jobs", "2", "--out", "out")
     here = leadersim(*arguments, "--jobs", "1", folder=tmp_path)
 
-    assert (done.returncode, "Traceback" in done.stderr) == (0, False), done.stderr
+    assert done.returncode == 0, done.stderr
+    assert "Traceback" not in done.stderr, done.stderr
     assert json.loads(done.stdout)["configurations"] == json.loads(here.stdout)["configurations"]
 
 
@@ -82,7 +83,8 @@ def test_the_other_commands_run(without_posix: Python) -> None:
     )
     done = without_posix(code)
 
-    assert (done.returncode, "Traceback" in done.stderr) == (0, False), done.stderr
+    assert done.returncode == 0, done.stderr
+    assert "Traceback" not in done.stderr, done.stderr
 
 
 @pytest.mark.slow
@@ -91,7 +93,8 @@ def test_a_hosted_service_says_what_it_needs(without_posix: Python, tmp_path: Pa
     (tmp_path / "mine.py").write_text("import leadersim\ndef main(): pass\nSPEC = leadersim.service(main)\n")
     done = without_posix(COMMAND, "run", "toy.yaml", "--protocol", "mine:SPEC")
 
-    assert (done.returncode, len(done.stderr.splitlines())) == (2, 1), done.stderr
+    assert done.returncode == 2, done.stderr
+    assert len(done.stderr.splitlines()) == 1, done.stderr
     assert "hosted services need Linux" in done.stderr
 
 
@@ -105,7 +108,8 @@ def test_a_reader_that_has_gone_is_no_error(topic: str, tmp_path: Path) -> None:
         assert process.stderr
         process.stdout.close()
 
-        assert (process.stderr.read(), process.wait()) == (b"", 0)
+        assert process.stderr.read() == b""
+        assert process.wait() == 0
 
 
 def test_commands_are_quoted_for_the_shell_of_the_system(monkeypatch: pytest.MonkeyPatch) -> None:

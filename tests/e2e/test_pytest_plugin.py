@@ -80,7 +80,8 @@ def test_scenarios_become_an_item_per_seed(folder: Path) -> None:
 
     assert listed[:3] == ["toy.yaml::seed4", "toy.yaml::seed5", "toy.yaml::seed6"]
     assert own[0] == "toy.yaml::seed4"
-    assert (picked.returncode, "1 passed" in picked.stdout) == (0, True)
+    assert picked.returncode == 0
+    assert "1 passed" in picked.stdout
 
 
 def test_ini_gives_seeds_and_the_option_wins(folder: Path) -> None:
@@ -98,7 +99,8 @@ def test_failure_shows_evidence_lanes_and_replay_once(folder: Path) -> None:
     done = pytest_in(folder, "--seeds", "7..9", "-rN")
     lines = done.stdout.splitlines()
 
-    assert (done.returncode, "3 failed" in lines[-1]) == (1, True)
+    assert done.returncode == 1
+    assert "3 failed" in lines[-1]
     assert "[expectation-failed]" in done.stdout
     assert len([line for line in lines if line.startswith("n1 ")]) == 1
     assert "replay: leadersim run slow.yaml --seed 7" in lines
@@ -121,7 +123,8 @@ def test_harm_that_the_scenario_expects_passes(folder: Path) -> None:
     (folder / "test_it.py").write_text("def test_it(simulate):\n    simulate('one.yaml')\n")
     done = pytest_in(folder, "--seeds", "2", "-rP")
 
-    assert (done.returncode, "4 passed" in done.stdout) == (0, True), done.stdout
+    assert done.returncode == 0, done.stdout
+    assert "4 passed" in done.stdout, done.stdout
     assert done.stdout.count("UNSAFE, as expected") == 3
 
 
@@ -130,7 +133,8 @@ def test_run_that_compared_nothing_is_not_green(folder: Path) -> None:
     (folder / "unreached.yaml").write_text(UNREACHED)
     done = pytest_in(folder)
 
-    assert (done.returncode, "[precondition-failed]" in done.stdout) == (1, True)
+    assert done.returncode == 1
+    assert "[precondition-failed]" in done.stdout
 
 
 def test_mistake_in_a_file_has_its_place(folder: Path) -> None:
@@ -173,7 +177,8 @@ def test_other_yaml_files_are_left_alone(folder: Path) -> None:
     )
     done = pytest_process(folder)
 
-    assert (done.returncode, "1 passed in" in done.stdout) == (0, True), done.stdout
+    assert done.returncode == 0, done.stdout
+    assert "1 passed in" in done.stdout, done.stdout
     assert "foreign" not in done.stdout
 
 
@@ -190,7 +195,8 @@ def test_scenarios_without_a_version_are_collected(folder: Path) -> None:
         (folder / f"{name}.yaml").write_text(text)
     done = pytest_in(folder, "-W", "error")
 
-    assert (done.returncode, "3 passed in" in done.stdout) == (0, True), done.stdout
+    assert done.returncode == 0, done.stdout
+    assert "3 passed in" in done.stdout, done.stdout
     assert "leadersim: near-miss.yaml: not recognised as a scenario" in done.stdout
 
 
@@ -238,7 +244,8 @@ def test_a_pattern_that_matches_nothing_is_a_usage_error(folder: Path) -> None:
     """A typo must not leave the suite green without any of its scenarios."""
     done = pytest_in(folder, "-o", "leadersim_scenarios=scenaros/*.yaml")
 
-    assert (done.returncode, "'scenaros/*.yaml' matches no YAML file" in done.stderr) == (4, True)
+    assert done.returncode == 4
+    assert "'scenaros/*.yaml' matches no YAML file" in done.stderr
 
 
 def test_simulate_fails_the_test_unless_the_run_passes(folder: Path) -> None:
@@ -268,7 +275,8 @@ def test_junit_has_the_metrics(folder: Path) -> None:
     cases = {case.get("name"): case for case in ET.parse(folder / "out.xml").iter("testcase")}
     found = {each.get("name"): each.get("value") for each in cases["seed2"].iter("property")}
 
-    assert (done.returncode, sorted(map(str, cases))) == (0, ["seed0", "seed1", "seed2", "seed3"])
+    assert done.returncode == 0
+    assert sorted(map(str, cases)) == ["seed0", "seed1", "seed2", "seed3"]
     assert (found["verdict"], found["seed"], found["leader_changes"]) == ("pass", "2", "1")
     assert float(str(found["election_time"])) > 0
 
@@ -302,7 +310,8 @@ def test_wrong_seeds_are_a_usage_error(folder: Path, seeds: str) -> None:
     """pytest's exit code 4, before anything runs."""
     done = pytest_in(folder, "--seeds", seeds)
 
-    assert (done.returncode, repr(seeds) in done.stderr) == (4, True)
+    assert done.returncode == 4
+    assert repr(seeds) in done.stderr
 
 
 @pytest.mark.parametrize("place", ["other.py", "conftest.py"])
@@ -313,7 +322,8 @@ def test_option_of_another_plugin_is_not_fought_over(folder: Path, place: str) -
     other = ["-p", "other"] if place == "other.py" else []
     done = pytest_in(folder, *other, "--seeds", "x", "--leadersim-seeds", "2")
 
-    assert (done.returncode, "2 passed" in done.stdout) == (0, True), done.stderr
+    assert done.returncode == 0, done.stderr
+    assert "2 passed" in done.stdout, done.stderr
 
 
 def test_seeds_is_not_an_option_unless_it_is_used(folder: Path) -> None:
@@ -327,7 +337,8 @@ def test_seeds_is_not_an_option_unless_it_is_used(folder: Path) -> None:
     )
     done = pytest_in(folder)
 
-    assert (done.returncode, "1 passed" in done.stdout) == (0, True), done.stdout
+    assert done.returncode == 0, done.stdout
+    assert "1 passed" in done.stdout, done.stdout
 
 
 def test_percentiles_are_checked_over_all_seeds(folder: Path) -> None:

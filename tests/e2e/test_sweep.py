@@ -170,7 +170,8 @@ def test_killed_workers_cost_no_run_and_double_none(toy: Path, tmp_path: Path) -
     stdout, stderr = client.communicate(timeout=300)
     assert sweep(*arguments, "--jobs", "1", "--out", tmp_path / "serial").returncode == 0
 
-    assert (client.returncode, killed >= 5) == (0, True), (killed, stdout, stderr)
+    assert client.returncode == 0, (killed, stdout, stderr)
+    assert killed >= 5, (killed, stdout, stderr)
     assert content(tmp_path / "killed") == content(tmp_path / "serial")
 
 
@@ -190,7 +191,8 @@ def test_killed_client_is_resumed(toy: Path, tmp_path: Path) -> None:
     resumed = leadersim("run", *arguments, "--jobs", "1", "--out", folder, "--resume", "--json")
     assert leadersim("run", *arguments, "--jobs", "1", "--out", tmp_path / "serial").returncode == 0
 
-    assert (refused.returncode, "--resume" in refused.stderr) == (2, True)
+    assert refused.returncode == 2
+    assert "--resume" in refused.stderr
     assert resumed.returncode == 0, resumed.stderr
     assert json.loads(resumed.stdout)["runs"] == 120
     assert 2 <= len(finished) < parts(folder)
@@ -257,15 +259,12 @@ def test_directory_of_another_sweep_is_not_resumed(toy: Path, tmp_path: Path) ->
     (out / "sweep.json").write_text(json.dumps(told | {"leadersim": "0.0.1+old"}))
     other_code = leadersim("run", toy, "--seeds", "3", "--out", out, "--resume")
 
-    assert (other_seeds.returncode, "seeds = 0..2, but now has seeds = 0..3" in other_seeds.stderr) == (
-        2,
-        True,
-    )
-    assert (other_text.returncode, "the text of the scenario toy has changed" in other_text.stderr) == (
-        2,
-        True,
-    )
-    assert (other_code.returncode, "leadersim = 0.0.1+old" in other_code.stderr) == (2, True)
+    assert other_seeds.returncode == 2
+    assert "seeds = 0..2, but now has seeds = 0..3" in other_seeds.stderr
+    assert other_text.returncode == 2
+    assert "the text of the scenario toy has changed" in other_text.stderr
+    assert other_code.returncode == 2
+    assert "leadersim = 0.0.1+old" in other_code.stderr
 
 
 def test_exit_code_is_the_worst_verdict(toy: Path) -> None:
@@ -274,7 +273,8 @@ def test_exit_code_is_the_worst_verdict(toy: Path) -> None:
     unreached = leadersim("run", toy, "--seeds", "2", "--set", "preconditions=[leader_changes >= 9]")
 
     assert leadersim("run", toy, "--seeds", "2").returncode == 0
-    assert (late.returncode, unreached.returncode) == (1, 3)
+    assert late.returncode == 1
+    assert unreached.returncode == 3
     assert f"replay: leadersim run {toy} --seed 0 --set 'expect=" in late.stdout
     assert late.stderr == ""
 

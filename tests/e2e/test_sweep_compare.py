@@ -30,7 +30,8 @@ def test_compare_pairs_the_runs_of_two_protocols(toy: Path, monkeypatch: pytest.
     assert done.returncode == 0, done.stderr
     (found,) = json.loads(done.stdout)["differences"]
 
-    assert (found["protocol"], found["to"]["protocol"]) == ("other", "raft")
+    assert found["protocol"] == "other"
+    assert found["to"]["protocol"] == "raft"
     assert found["means"]["downtime"] == {"value": 0.0, "interval": [None, None]}
     assert [each["protocol"] for each in json.loads(done.stdout)["best"]] == ["raft", "other"]
     assert shown.stdout.count("  tie\n") == 2
@@ -39,7 +40,8 @@ def test_compare_pairs_the_runs_of_two_protocols(toy: Path, monkeypatch: pytest.
 def test_compare_needs_two_protocols(toy: Path) -> None:
     done = leadersim("compare", toy, "--protocol", "raft")
 
-    assert (done.returncode, "two or more names" in done.stderr) == (2, True)
+    assert done.returncode == 2
+    assert "two or more names" in done.stderr
 
 
 def test_compare_names_the_settings_left_out(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

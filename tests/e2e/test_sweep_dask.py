@@ -206,7 +206,8 @@ def test_a_sweep_that_loses_its_cluster_ends_and_can_be_resumed(
     arguments = ("run", toy, "--seeds", "40", "--out", tmp_path / "out")
     done = leadersim(*arguments, "--scheduler", cluster.file)
 
-    assert (done.returncode, "add --resume" in done.stderr) == (4, True), done.stderr
+    assert done.returncode == 4, done.stderr
+    assert "add --resume" in done.stderr, done.stderr
     assert ("all workers are dead" in done.stderr) == (lost == "workers")
     assert leadersim(*arguments, "--jobs", "1", "--resume").returncode == 0
     assert [row["seed"] for row in content(tmp_path / "out")["runs"]] == list(range(40))

@@ -71,7 +71,8 @@ def test_commands_with_workers(theirs: Path, tmp_path: Path, arguments: str) -> 
     done = python("-E", script(tmp_path / "bin", COMMAND), *arguments.split(), folder=theirs)
     code = 3 if arguments.startswith("fuzz") else 0  # too few test cases to pass
 
-    assert (executed(theirs), done.returncode) == ([], code), done.stderr
+    assert executed(theirs) == [], done.stderr
+    assert done.returncode == code, done.stderr
 
 
 @pytest.mark.parametrize(
@@ -92,7 +93,8 @@ def test_calls_from_a_script_elsewhere(theirs: Path, tmp_path: Path, code: str) 
     """The script does not import from the working directory, so its child processes must not either."""
     done = python(script(tmp_path / "bin", code), folder=theirs)
 
-    assert (executed(theirs), done.returncode) == ([], 0), done.stderr
+    assert executed(theirs) == [], done.stderr
+    assert done.returncode == 0, done.stderr
 
 
 def test_a_named_module_is_found_by_the_workers(theirs: Path, tmp_path: Path) -> None:
@@ -104,7 +106,8 @@ def test_a_named_module_is_found_by_the_workers(theirs: Path, tmp_path: Path) ->
         (theirs / f"{optional}.py").unlink()
     done = python(script(tmp_path / "bin", COMMAND), *arguments.split(), folder=theirs)
 
-    assert (executed(theirs), done.returncode) == ([], 0), done.stderr
+    assert executed(theirs) == [], done.stderr
+    assert done.returncode == 0, done.stderr
     assert "PASSED  Nothing unsafe happened in 8 runs." in done.stdout
 
 
@@ -117,7 +120,8 @@ def test_python_m_does_not_import_libraries_from_the_folder(
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     done = python("-m", "leadersim", "run", "s.yaml", folder=theirs)
 
-    assert (executed(theirs), done.returncode) == ([], 0), done.stderr
+    assert executed(theirs) == [], done.stderr
+    assert done.returncode == 0, done.stderr
 
 
 @pytest.mark.parametrize("flags", ["--trust", "--protocol mine:SPEC", "--trust --baseline b.json"])
@@ -128,4 +132,6 @@ def test_a_dry_run_never_makes_the_folder_importable(theirs: Path, tmp_path: Pat
     program = script(tmp_path / "bin", "from leadersim._cli import main\nmain()")
     done = python(program, "run", "s.yaml", "--dry-run", *flags.split(), folder=theirs)
 
-    assert (executed(theirs), done.returncode, "--dry-run" in done.stderr) == ([], 2, True), done.stderr
+    assert executed(theirs) == [], done.stderr
+    assert done.returncode == 2, done.stderr
+    assert "--dry-run" in done.stderr, done.stderr

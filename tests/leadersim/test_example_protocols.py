@@ -167,7 +167,8 @@ def test_leaderships_without_a_term_are_numbered() -> None:
     result = leadersim.run("04-lease", protocol=f"{__name__}:WITHOUT_TERMS")
     first, second = (record for record in result.records if type(record) is Led)
 
-    assert (first.term, second.term) == (1, 2)
+    assert first.term == 1
+    assert second.term == 2
     assert first.at_ns < 3500 * MS < second.at_ns  # the scenario's crash
 
 
@@ -240,7 +241,8 @@ def test_a_step_file_finds_these_mistakes_too(tmp_path: Path) -> None:
     path.write_text(f"protocol: {__name__}:WITHOUT_SOURCE\nsteps: [{{node: n1, timer: request}}]", "utf-8")
     replayed = leadersim.replay(path)
 
-    assert (replayed.status, "on_granted" in str(replayed)) == ("fail", True)
+    assert replayed.status == "fail"
+    assert "on_granted" in str(replayed)
 
 
 class TupleAsTerm(lease.Contender):

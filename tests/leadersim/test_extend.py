@@ -44,7 +44,8 @@ def test_the_page_does_what_it_says(scenario: str) -> None:
     assert result.verdict.status == "pass"
     assert crashes == [(5, "n1", "update"), (10, "n2", "update"), (15, "n3", "update")]
     assert starts == [(6, "n1"), (11, "n2"), (16, "n3")]
-    assert (begun, ended) == ([(5, "rolling_restart")], [(20, "rolling_restart")])
+    assert begun == [(5, "rolling_restart")]
+    assert ended == [(20, "rolling_restart")]
     assert (result.metrics["detail.operations.ok"] or 0) > 1000
     assert run(scenario).digest == result.digest
 
@@ -105,7 +106,8 @@ def test_a_fault_may_be_over_at_once(scenario: str) -> None:
 
     (start,) = (r for r in result.records if isinstance(r, FaultStarted | FaultEnded))
     assert isinstance(start, FaultStarted)
-    assert (start.at_ns, start.at_once) == (5 * S, True)
+    assert start.at_ns == 5 * S
+    assert start.at_once is True
 
 
 @pytest.mark.parametrize(
@@ -173,7 +175,8 @@ def test_a_later_step_of_a_custom_fault_is_the_cause_of_its_outage(scenario: str
     (event,) = (each for each in events(facts) if each.at_ns == 3 * S)
     chain = causal_chain(facts.run, facts.outages[0])
 
-    assert ("paused" in event.what, len(event.effects)) == (True, 1)
+    assert "paused" in event.what
+    assert len(event.effects) == 1
     assert [each.at_ns for each in chain if each.key == "chain-paused"] == [3 * S]
 
 

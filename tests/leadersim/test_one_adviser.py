@@ -150,7 +150,8 @@ def test_the_command_that_tune_prints_leads_to_a_recommendation(
     assert isinstance(first, Comparison)
     (command,) = (each.fields["command"] for each in first.findings if each.code == "fault-to-add")
 
-    assert (first.best, [*map(first.is_ranked, first.summaries)]) == ([], [False, True, True])
+    assert first.best == []
+    assert [*map(first.is_ranked, first.summaries)] == [False, True, True]
     assert leadersim.read(tmp_path / "out").summary.status == "inconclusive"
     assert status([*shlex.split(command)[1:], "--jobs", "1", "--json"]) == 0
     best = json.loads(capsys.readouterr().out)["best"]
@@ -219,7 +220,8 @@ def test_a_wait_for_a_reply_must_outlast_the_round_trip(protocol: dict[str, str]
     (rule,) = broken(scenario)
     mended = load(scenario, rule.fields["set"])
 
-    assert (rule.code, rule.fields["parameters"]) == ("timeout-below-round-trip", [name])
+    assert rule.code == "timeout-below-round-trip"
+    assert rule.fields["parameters"] == [name]
     assert broken(mended) == []
     assert [bool(leadersim.run(each).leaderships.size) for each in (scenario, mended)] == [False, True]
 

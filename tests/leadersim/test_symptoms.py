@@ -110,7 +110,8 @@ def test_a_file_without_known_messages_is_an_error(
         (tmp_path / name).write_bytes(content)
     result = leadersim("show", name, folder=tmp_path)
 
-    assert (result.returncode, hint in " ".join(result.stderr.split())) == (2, True)
+    assert result.returncode == 2
+    assert hint in " ".join(result.stderr.split())
     assert "hunter2" not in result.stderr
 
 

@@ -195,7 +195,8 @@ def test_the_catalogue_decides_nothing(line: str, monkeypatch: pytest.MonkeyPatc
     after = executed(f"{line} --json")
 
     assert after.out != before.out
-    assert (after.code, differences(before, after, PROSE)) == (before.code, [])
+    assert after.code == before.code
+    assert differences(before, after, PROSE) == []
 
 
 @pytest.mark.parametrize(
@@ -214,7 +215,8 @@ def test_the_rules_of_a_protocol_decide_by_being_broken(line: str, monkeypatch: 
     reword_the_protocols(monkeypatch)
     after = executed(f"{line} --json")
 
-    assert (after.code, differences(before, after, (*PROSE, *QUOTING))) == (before.code, [])
+    assert after.code == before.code
+    assert differences(before, after, (*PROSE, *QUOTING)) == []
     assert after.out != before.out or not line.startswith(("run", "tune"))  # these two quote the rule
 
 

@@ -121,8 +121,10 @@ def test_only_the_primary_of_two_databases_grants_a_lease() -> None:
     cut_off = view("x", "ab", cut=apart("x", "a"), primaries="a")
 
     assert reason(rules, view("x", "ab", down="a", primaries="b")) is None
-    assert (reason(rules, not_promoted), rules.is_partitioned(not_promoted, "x")) == ("no server", False)
-    assert (reason(rules, cut_off), rules.is_partitioned(cut_off, "x")) == ("no server", True)
+    assert reason(rules, not_promoted) == "no server"
+    assert rules.is_partitioned(not_promoted, "x") is False
+    assert reason(rules, cut_off) == "no server"
+    assert rules.is_partitioned(cut_off, "x") is True
 
 
 def test_a_primary_with_a_standby_promises_to_recover_only_if_both_run() -> None:

@@ -80,7 +80,8 @@ def test_time_and_draws_are_the_tests_to_choose() -> None:
     host.now_ns, host.wall_ns = 7, 8
     host.script.fractions.extend([0.5, 0.999])
 
-    assert (host.now(), host.wall()) == (7, 8)
+    assert host.now() == 7
+    assert host.wall() == 8
     assert [host.random.randrange(10, 20) for _ in range(3)] == [15, 19, 10]
     host.script.fractions.extend([0.5, 0.25])
     assert host.random.choice("abcd") == "c"
@@ -187,9 +188,11 @@ def test_a_stalled_disk_holds_back_what_was_sent_after_the_save() -> None:
     bench.tell("c1", "n1", "ab")
 
     assert [e.message for e in bench.network] == ["b"]
-    assert (bench.mail, teller(bench, "n1").durable) == ([], [])
+    assert bench.mail == []
+    assert teller(bench, "n1").durable == []
     bench.resume_disk("n1")
-    assert ([e.message for e in bench.mail], teller(bench, "n1").durable) == (["ab"], [2])
+    assert [e.message for e in bench.mail] == ["ab"]
+    assert teller(bench, "n1").durable == [2]
 
 
 def test_a_crash_loses_what_is_not_durable_and_a_restart_finds_the_rest() -> None:

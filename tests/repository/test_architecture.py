@@ -123,7 +123,8 @@ def test_whole_engine_loads_without_expensive_libraries() -> None:
     )  # fmt: skip
 
     # json is there to see that the list of what was loaded is not empty by mistake.
-    assert (done.stdout.split(), done.stderr) == (["json"], "")
+    assert done.stdout.split() == ["json"]
+    assert done.stderr == ""
 
 
 def undeclared(checked: Iterable[Source], declared: set[str]) -> set[str]:
@@ -148,7 +149,8 @@ def test_analysis_loads_without_the_engine() -> None:
     code = "import sys, analysis.result; print(*sorted({'sim.engine', 'sim.trace'} & set(sys.modules)))"
     done = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=False)
 
-    assert (done.stdout.split(), done.stderr) == (["sim.trace"], "")
+    assert done.stdout.split() == ["sim.trace"]
+    assert done.stderr == ""
 
 
 CONTRACTS = PYPROJECT["tool"]["importlinter"]["contracts"]

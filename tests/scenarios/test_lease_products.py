@@ -178,7 +178,8 @@ def test_a_lost_request_is_retransmitted(protocol: str) -> None:
     settings, lost = {"nodes": 1, "request_timeout": "40s"}, cut("11s", at="4s")
     found = outcome(world_of(protocol, settings=settings, network=NETWORK, faults=[lost], duration="40s"))
 
-    assert (found.gap_s, found.leader_at_end) == (0, True)
+    assert found.gap_s == 0
+    assert found.leader_at_end is True
 
 
 @pytest.mark.parametrize(
@@ -199,7 +200,8 @@ def test_stock_redis_forgets_a_lock_when_it_crashes(
     world: dict[str, Any] = {"network": NETWORK, "disk": {"fsync": "1ms"}, "duration": "4s"}
     found = outcome(world_of("redlock", settings=settings, faults=faults, **world))
 
-    assert (found.overlap_s > 0, found.violated) == (split, frozenset())
+    assert (found.overlap_s > 0) == split
+    assert found.violated == frozenset()
     assert ("forgets its locks" in notices("redlock", **settings)) == (fault == "stop" or split)
 
 

@@ -151,4 +151,5 @@ def test_unfenced_and_fenced_store_suffer_the_same_faults() -> None:
     assert unfenced.network == fenced.network
     assert unfenced.workload is not None
     assert fenced.workload is not None
-    assert (unfenced.workload.parameters.fenced, fenced.workload.parameters.fenced) == (False, True)
+    assert unfenced.workload.parameters.fenced is False
+    assert fenced.workload.parameters.fenced is True

@@ -55,7 +55,8 @@ def test_a_limit_on_downtime_is_undecided_if_nothing_could_have_shown_any(more: 
     result = run("kubernetes", "20s", expect={"downtime": "< 1s"}, **more)
 
     assert result.summary.deciding is not None
-    assert (result.summary.status, result.summary.deciding.code) == ("inconclusive", "needs-workload")
+    assert result.summary.status == "inconclusive"
+    assert result.summary.deciding.code == "needs-workload"
 
 
 def test_a_leader_whose_peers_are_down_has_not_lost_contact() -> None:
@@ -77,7 +78,8 @@ def test_a_leader_that_resumes_its_term_is_not_credited_with_the_answer_of_its_s
     resumed, _ = run(protocol, "50s", *faults, workload=CLIENTS).metrics.facts.leader_changes
 
     assert resumed.new is not None
-    assert (resumed.new.term, resumed.phases.answered_ns) == (resumed.old.term, None)
+    assert resumed.new.term == resumed.old.term
+    assert resumed.phases.answered_ns is None
 
 
 def test_a_percentile_that_one_fault_exceeds_fails_although_another_is_too_rare() -> None:

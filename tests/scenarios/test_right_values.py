@@ -114,7 +114,8 @@ def test_stop_that_takes_the_successors_quorum_away_is_a_failure() -> None:
     result = leadersim.run(scenario({"duration": "20s", "protocol": "etcd-cluster", "faults": faults}))
     handover, failure = result.metrics.facts.leader_changes
 
-    assert (handover.planned, failure.planned) == (True, False)
+    assert handover.planned is True
+    assert failure.planned is False
     assert handover.fault == failure.fault
     assert failure.old == handover.new
     assert failure.blocked_ns == pytest.approx(3 * SECOND, abs=20 * MS)

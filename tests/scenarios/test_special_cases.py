@@ -142,7 +142,8 @@ def test_a_lost_unlock_costs_only_the_runs_that_it_blocks(lock_at_most_for: str,
     metrics = run(protocol, "300s", cut).metrics
 
     assert metrics["detail.anomalies.jobs_missed"] == missed
-    assert (metrics["leader_changes"], bool(metrics["downtime"])) == ((1, True) if missed else (0, False))
+    assert metrics["leader_changes"] == (1 if missed else 0)
+    assert bool(metrics["downtime"]) == bool(missed)
 
 
 @pytest.mark.parametrize(("removed", "planned"), [("leader", True), ("a follower", False)])
@@ -152,7 +153,8 @@ def test_a_membership_change_is_a_handover_only_if_it_removes_the_leader(removed
 
     changes = run(protocol, "3s", {"at": "1s", "members": {"remove": removed}}).leader_changes
 
-    assert (changes.cause[0], changes.planned[0]) == ("members", planned)
+    assert changes.cause[0] == "members"
+    assert changes.planned[0] == planned
 
 
 @pytest.mark.parametrize("protocol", ["etcd-election", "consul-lock"])

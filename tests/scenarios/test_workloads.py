@@ -94,7 +94,8 @@ def test_paused_leader_causes_anomalies_unless_it_is_fenced(protocol: str, workl
         return metrics[anomaly_metric(SPLIT_BRAIN_ANOMALY[workload])], metrics["detail.writes.accepted"]
 
     (anomalies, accepted), (fenced_anomalies, fenced_accepted) = done(False), done(True)
-    assert (anomalies >= 1, fenced_anomalies) == (True, 0)
+    assert anomalies >= 1
+    assert fenced_anomalies == 0
     assert fenced_accepted > 0.8 * accepted
 
 

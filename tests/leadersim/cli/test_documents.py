@@ -31,7 +31,8 @@ def test_markdown_has_the_verdict(command: str, label: str, folder: Path) -> Non
     """The file has the Markdown that the saved result gives in Python."""
     done = leadersim(*command.split(), "--jobs=1", "-o", "new/x.md", folder=folder)
 
-    assert (label in done.stdout, done.stderr) == (True, "wrote new/x.md\n")
+    assert label in done.stdout
+    assert done.stderr == "wrote new/x.md\n"
     assert f"**{label}**" in (folder / "new" / "x.md").read_text("utf-8")
 
 
@@ -43,7 +44,9 @@ def test_a_page_has_the_verdict_and_shows_a_run(command: str, label: str, folder
     page = (folder / "x.html").read_text("utf-8")
     text = visible(page)
 
-    assert (label.lower() in text, "it dies." in text, "<leader-lanes" in page) == (True, True, True)
+    assert label.lower() in text
+    assert "it dies." in text
+    assert "<leader-lanes" in page
 
 
 @pytest.mark.parametrize("command", COMMANDS)
@@ -52,7 +55,9 @@ def test_the_name_of_another_file_is_refused(command: str, out: str, folder: Pat
     """Nothing runs, and nothing is created."""
     done = leadersim(*command.split(), "-o", out, folder=folder)
 
-    assert (done.returncode, done.stdout, "expected a directory" in done.stderr) == (2, "", True)
+    assert done.returncode == 2
+    assert done.stdout == ""
+    assert "expected a directory" in done.stderr
     assert [path.name for path in folder.iterdir()] == ["toy.yaml"]
 
 

@@ -175,7 +175,8 @@ def test_bad_flag_is_refused_in_one_line(
 
     assert status(words(arguments)) == 2
     out, err = capsys.readouterr()
-    assert (out, err.count("\n")) == ("", 1)
+    assert out == ""
+    assert err.count("\n") == 1
     assert message in err
     assert "--help)" in err
 

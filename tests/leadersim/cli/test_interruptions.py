@@ -68,7 +68,8 @@ def test_an_interruption_while_shrinking_keeps_the_counterexample(
         done = leadersim("fuzz", NOT_FINISHED.name, "--jobs", "1", "-o", "found.yaml", folder=tmp_path)
     again = shlex.split(done.stdout.partition("shrink: leadersim")[2])
 
-    assert (done.returncode, "while shrinking" in done.stderr) == (130, True)
+    assert done.returncode == 130
+    assert "while shrinking" in done.stderr
     assert "not written yet" in leadersim("run", "found.yaml", folder=tmp_path).stderr
     assert leadersim(*again, "--jobs", "1", folder=tmp_path).returncode == 1
 
@@ -79,7 +80,8 @@ def test_a_counterexample_that_cannot_be_written_is_printed_whole(out: str, tmp_
     done = leadersim("fuzz", NOT_FINISHED.name, "--jobs", "1", "-o", out, folder=tmp_path)
     (tmp_path / "copied.yaml").write_text(done.stdout.split("\n\n")[1].partition("\n")[2])
 
-    assert (done.returncode, f"cannot write {Path(out)}" in done.stderr) == (1, True)
+    assert done.returncode == 1
+    assert f"cannot write {Path(out)}" in done.stderr
     assert "not written yet" in leadersim("run", "copied.yaml", folder=tmp_path).stderr
 
 
@@ -90,7 +92,8 @@ def test_a_run_shows_its_answer_although_the_disk_is_full(
     monkeypatch.setattr(Result, "write", raising(UserError("cannot write out: No space left on device")))
     done = leadersim("run", "toy.yaml", "-o", "out", folder=tmp_path)
 
-    assert (done.returncode, "PASSED" in done.stdout) == (2, True)
+    assert done.returncode == 2
+    assert "PASSED" in done.stdout
     assert done.stderr == "leadersim: cannot write out: No space left on device\n"
 
 
@@ -114,7 +117,8 @@ def test_a_useless_output_path_is_refused_before_the_work(
     monkeypatch.setattr("leadersim._cli.sweep_runner.SweepRunner.run", too_late)
     done = leadersim(*command.split(), folder=tmp_path)
 
-    assert (done.returncode, len(done.stderr.splitlines())) == (2, 1), done.stderr
+    assert done.returncode == 2, done.stderr
+    assert len(done.stderr.splitlines()) == 1, done.stderr
 
 
 @pytest.mark.slow
@@ -129,7 +133,8 @@ def test_an_interrupted_year_shows_its_figures_so_far(
     monkeypatch.setattr("leadersim._year.results.needed", raising(KeyboardInterrupt()))
     done = leadersim(*arguments, folder=tmp_path)
 
-    assert (done.returncode, done.stdout.split("\n\n")[:2]) == (130, first_round.stdout.split("\n\n")[:2])
+    assert done.returncode == 130
+    assert done.stdout.split("\n\n")[:2] == first_round.stdout.split("\n\n")[:2]
     assert "[year-interrupted]" in done.stdout
     assert "incidents so far" in done.stderr
 

@@ -312,7 +312,8 @@ def test_every_fault_that_may_have_prevented_the_recovery_is_named(tmp_path: Pat
     faults = "[{at: 2s, pause: leader, for: 100ms}, {at: 2050ms, crash: contenders}]"
     screen = command("run", scenario(tmp_path, f"duration: 3s\nprotocol: raft\nfaults: {faults}"))
 
-    assert ("paused" in screen.text, "crashed" in screen.text) == (True, True)
+    assert "paused" in screen.text
+    assert "crashed" in screen.text
 
 
 def test_a_failed_expectation_is_the_verdict(tmp_path: Path) -> None:

@@ -86,7 +86,8 @@ def test_no_stale_write_among_no_writes_proves_nothing() -> None:
 def test_what_a_scenario_asks_for_must_take_place(more: dict[str, Any], reason: str) -> None:
     summary = leadersim.run(RAFT | more).summary
 
-    assert (summary.status, summary.deciding and summary.deciding.code) == ("inconclusive", reason)
+    assert summary.status == "inconclusive"
+    assert (summary.deciding and summary.deciding.code) == reason
 
 
 @pytest.mark.parametrize("metric", ["detail.gaps.effective.longest", "detail.gaps.no_majority"])
@@ -128,7 +129,8 @@ def test_a_scenario_that_a_protocol_cannot_run_is_inconclusive(options: str) -> 
     write({"a.yaml": json.dumps(RAFT), "b.yaml": json.dumps(lease)})
     done = command("run", ".", "--protocol", "raft", "--jobs", "1", *options.split(), folder=Path.cwd())
 
-    assert (done.returncode, "b.yaml" in done.stdout + done.stderr) == (3, True)
+    assert done.returncode == 3
+    assert "b.yaml" in done.stdout + done.stderr
     assert exit_code(f"run b.yaml --protocol raft {options}") == 2
 
 
@@ -138,7 +140,8 @@ def test_a_skipped_scenario_is_in_the_report_and_prevents_a_baseline() -> None:
 
     assert exit_code("run . --protocol raft -o report.md") == 3
     assert "**INCONCLUSIVE** b.yaml" in Path("report.md").read_text()
-    assert (exit_code("run . --protocol raft --save-baseline b.json"), Path("b.json").exists()) == (2, False)
+    assert exit_code("run . --protocol raft --save-baseline b.json") == 2
+    assert not Path("b.json").exists()
 
 
 def test_a_failing_scenario_cannot_be_hidden_in_its_folder() -> None:
@@ -241,7 +244,8 @@ def test_a_search_needs_a_hundred_cases_and_all_the_files_that_it_was_given(
     }
     write(unusable)
     result = leadersim.fuzz("lock-server", cases=5, start_with="mine", corpus="corpus")
-    assert (result.status, result.stats.missed) == ("inconclusive", list(map(Path, unusable)))
+    assert result.status == "inconclusive"
+    assert result.stats.missed == list(map(Path, unusable))
 
 
 # check --------------------------------------------------------------------------------------------
@@ -268,7 +272,8 @@ def test_a_requirement_needs_its_election(paths: str, require: Any, project: str
     write({"deploy/etcd.yml": ETCD, "empty/a.yml": "a: b", ".leadersim.yaml": project})
     result = leadersim.check(paths.split(), require=require, detail="findings", jobs=1)
 
-    assert (result.status, [finding.code for finding in result.findings]) == ("inconclusive", [code])
+    assert result.status == "inconclusive"
+    assert [finding.code for finding in result.findings] == [code]
 
 
 # The end of the process ---------------------------------------------------------------------------

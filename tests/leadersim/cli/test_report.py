@@ -74,7 +74,9 @@ def test_what_cannot_be_saved_is_refused_in_a_line(
     assert status(["report", str(folder), *arguments]) == 2
 
     printed = capsys.readouterr()
-    assert (expected in printed.err, printed.err.count("\n"), printed.out) == (True, 1, "")
+    assert expected in printed.err
+    assert printed.err.count("\n") == 1
+    assert printed.out == ""
 
 
 def test_result_that_is_not_there_is_named(tmp_path: Path, capsys: Capture) -> None:
@@ -105,4 +107,5 @@ def test_a_scenario_is_answered_with_commands_that_write_the_file(out: str, tmp_
     for command in refused.stderr.partition("use: ")[2].split(" && "):
         assert leadersim(*shlex.split(command)[1:], folder=tmp_path).returncode == 0
 
-    assert (refused.returncode, (tmp_path / out).is_file()) == (2, True)
+    assert refused.returncode == 2
+    assert (tmp_path / out).is_file()

@@ -81,7 +81,8 @@ def test_several_scenarios_have_the_three_results_under_their_verdict(
     out, err = capsys.readouterr()
     figures = "2.0 s none 2.0 s 75%"
     assert f"INCONCLUSIVE short {figures} PASSED {long_name} {figures}" in " ".join(out.split())
-    assert (max(map(len, out.splitlines())) <= 80, err) == (True, "")
+    assert max(map(len, out.splitlines())) <= 80
+    assert err == ""
 
 
 def test_each_scenario_that_fails_has_its_finding_and_replay(
@@ -133,7 +134,9 @@ def test_quiet_is_silent_about_expected_harm_and_not_about_other_harm(seeds: str
     assert (status(arguments), *capsys.readouterr()) == (0, "", "")
     assert status([*arguments, "--set", "expect={}"]) == 1
     out, err = capsys.readouterr()
-    assert ("[invariant-violated]" in out, out.count("replay: "), err) == (True, 1, "")
+    assert "[invariant-violated]" in out
+    assert out.count("replay: ") == 1
+    assert err == ""
 
 
 @pytest.mark.parametrize("seeds", ["1", "2"])
@@ -259,7 +262,8 @@ SPEC = replace(LOCK, name="counting", roles=(replace(CLIENT, create=Counting), S
     (tmp_path / "a.yaml").write_text("{duration: 5s, protocol: 'counting_lock:SPEC'}")
     screen = command("run", tmp_path / "a.yaml", "--trust", "--verify-determinism")
 
-    assert (screen.code, "not deterministic" in screen.text) == (1, True)
+    assert screen.code == 1
+    assert "not deterministic" in screen.text
 
 
 @pytest.mark.parametrize(
@@ -277,4 +281,5 @@ def test_only_expectations_that_were_checked_are_said_to_be_met(
     (tmp_path / "a.yaml").write_text("{duration: 2s, protocol: raft, expect: {leader_changes: 0}}")
     screen = command("run", tmp_path / "a.yaml", *options.split())
 
-    assert (screen.code, "expectations are met" in screen.text) == (0, is_said)
+    assert screen.code == 0
+    assert ("expectations are met" in screen.text) == is_said

@@ -46,7 +46,8 @@ def test_results_come_first_and_lanes_only_on_a_terminal() -> None:
         "split brain none",
     ]
     assert "5.0 s n1 crashed downtime 2.0 s; n2 leads" in squeezed(lines)
-    assert (lines[-3].split()[0], "--seeds 100" in lines[-1]) == ("PASSED", True)
+    assert lines[-3].split()[0] == "PASSED"
+    assert "--seeds 100" in lines[-1]
     assert [line[:2] for line in watched if line.startswith(NODES)] == list(NODES)
     assert not [line for line in lines if line.startswith(NODES)]
 
@@ -117,7 +118,8 @@ def test_violation_is_shown_with_evidence_and_replay() -> None:
     assert next(line for line in lines if line.strip() == "!").index("!") == 8 + 56  # 8 s * 7.1
     assert any(line.endswith("! invariant violated") for line in lines)
     verdict = " ".join(squeezed(lines)).partition(" FAILED ")[2]
-    assert ("election_safety" in verdict, "both led in term 2" in verdict) == (True, True)
+    assert "election_safety" in verdict
+    assert "both led in term 2" in verdict
     assert squeezed(lines[-2:]) == [f"replay: {REPLAY}", f"why: {REPLAY.replace('run', 'explain')}"]
 
 
@@ -136,7 +138,9 @@ def test_many_violations_of_a_property_are_one_finding() -> None:
     more = [Violated(8 * S + n, BAD.property, BAD.nodes, f"case {n}", "") for n in range(13)]
     text = " ".join(squeezed(shown(result([*records[:-1], *more, records[-1]]), verbose=False)))
 
-    assert (text.count("[invariant-violated]"), "case 0" in text, "case 1" in text) == (1, True, False)
+    assert text.count("[invariant-violated]") == 1
+    assert "case 0" in text
+    assert "case 1" not in text
 
 
 def test_metrics_that_were_not_measured_are_left_out() -> None:

@@ -157,7 +157,8 @@ def test_a_topic_selects_among_things_of_the_same_name(capsys: Capture) -> None:
     assert status(["show", "ring"]) == 0
     out, err = capsys.readouterr()
 
-    assert ("Chang-Roberts" in out, "leadersim show faults ring" in err) == (True, True)
+    assert "Chang-Roberts" in out
+    assert "leadersim show faults ring" in err
     assert f"- {FAULTS['ring'].example}" in shown("fault ring", capsys)
 
 
@@ -280,4 +281,5 @@ def test_main_settings_start_with_the_lease_and_omit_what_has_no_effect(capsys: 
     main, _, others = " ".join(shown("database-row", capsys)).partition("Other settings")
 
     assert etcd.index("ttl") < etcd.index("election_timeout")
-    assert ("synchronous:" in main, "synchronous:" in others) == (False, True)
+    assert "synchronous:" not in main
+    assert "synchronous:" in others

@@ -41,7 +41,9 @@ def test_a_common_guess_gets_the_right_suggestion(guess: str, suggestion: str) -
     """The suggestion is a usage error on one line."""
     done = leadersim(*guess.split())
 
-    assert (done.returncode, done.stdout, done.stderr.count("\n")) == (2, "", 1)
+    assert done.returncode == 2
+    assert done.stdout == ""
+    assert done.stderr.count("\n") == 1
     assert suggestion in done.stderr
 
 

@@ -83,7 +83,8 @@ def test_keys_of_many_faults_are_cut() -> None:
     """Twelve lines, and how many more there are."""
     keys = legend(*(began(1, number) for number in range(15)))
 
-    assert (len(keys), keys[-1]) == (13, "and 3 more faults")
+    assert len(keys) == 13
+    assert keys[-1] == "and 3 more faults"
 
 
 @pytest.mark.parametrize(

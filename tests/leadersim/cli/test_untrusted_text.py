@@ -81,7 +81,8 @@ def test_an_error_is_one_line_also_in_python() -> None:
 def test_json_keeps_its_values_but_has_no_command() -> None:
     text = json_of(["###[error]", FORGERY])
 
-    assert (json.loads(text), "##" in text) == (["###[error]", FORGERY], False)
+    assert json.loads(text) == ["###[error]", FORGERY]
+    assert "##" not in text
 
 
 @pytest.mark.parametrize("description", ["\x1b[31mred", "\x00", "\x9b1m", "\u202eabc", "a\u2066b"])

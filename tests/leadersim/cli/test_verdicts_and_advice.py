@@ -41,11 +41,9 @@ def test_timers_that_allow_split_brain_are_not_ranked_although_no_run_has_any() 
     tuned = leadersim.tune(CRASH, {"protocol.lease_duration": ["5s", "15s"]}, seeds=2, jobs=1)
 
     short, long = (summary.as_dict() for summary in tuned.summaries)
-    assert (short["status"], short["disqualification"], long["disqualification"]) == (
-        "pass",
-        "stale-leader-after-partition",
-        None,
-    )
+    assert short["status"] == "pass"
+    assert short["disqualification"] == "stale-leader-after-partition"
+    assert long["disqualification"] is None
 
 
 def test_a_fenced_store_makes_those_timers_safe() -> None:
@@ -76,7 +74,8 @@ def test_a_harmless_pause_warns_unless_the_store_is_fenced(fenced: bool, warns: 
     }
     result = leadersim.run(scenario)
 
-    assert (result.verdict.status, "safety-not-guaranteed" in codes(result)) == ("pass", warns)
+    assert result.verdict.status == "pass"
+    assert ("safety-not-guaranteed" in codes(result)) == warns
 
 
 def test_a_run_without_invariants_says_so() -> None:
@@ -86,7 +85,8 @@ def test_a_run_without_invariants_says_so() -> None:
 def test_a_limit_on_a_percentile_does_not_allow_the_harm() -> None:
     sweep = leadersim.sweep(SPLIT | {"expect": {"split_brain_time.p50": "< 10s"}}, seeds=2, jobs=1)
 
-    assert (sweep.summary.status, sweep.summary.as_dict()["deciding"]) == ("fail", "split-brain")
+    assert sweep.summary.status == "fail"
+    assert sweep.summary.as_dict()["deciding"] == "split-brain"
 
 
 def test_more_runs_are_not_advised_for_a_time_that_no_run_has() -> None:

@@ -72,7 +72,9 @@ def test_each_command_names_the_right_one(command: str, capsys: pytest.CaptureFi
             expected = (0, "", False) if Path(file).is_dir() else (2, "", True)
             assert (code, errors, RIGHT[file] in text.splitlines()[0]) == expected, text
             continue
-        assert (code, text, errors.count("\n")) == (2, "", 1), (file, text, errors)
+        assert code == 2, (file, text, errors)
+        assert text == "", (file, text, errors)
+        assert errors.count("\n") == 1, (file, text, errors)
         assert errors.endswith(f"{RIGHT[file]}\n")
 
 

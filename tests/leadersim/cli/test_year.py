@@ -57,7 +57,8 @@ def test_a_folder_of_scenarios_is_refused(run: Run, file: str, tmp_path: Path) -
     (tmp_path / "other.yaml").write_text(Path(file).read_text("utf-8"), "utf-8")
     code, _, errors = run(str(tmp_path))
 
-    assert (code, "has 2 scenarios" in errors) == (2, True)
+    assert code == 2
+    assert "has 2 scenarios" in errors
 
 
 def test_an_incident_is_written_as_a_file_that_runs(run: Run, file: str, tmp_path: Path) -> None:
@@ -129,7 +130,8 @@ def test_an_interrupted_year_is_resumed_without_repeating_an_incident(
     monkeypatch.setattr(runner, "measure", interrupted_once)
     code, _, errors = run(*saving)
 
-    assert (code, "add --resume" in errors) == (130, True)
+    assert code == 130
+    assert "add --resume" in errors
     assert "holds a year already" in run(*saving)[2]
     assert "cannot be resumed" in run(*saving, "--resume", "--set", "protocol.nodes=2")[2]
     assert run(*saving, "--resume")[:2] == (1, whole)

@@ -255,7 +255,9 @@ def narrating(monkeypatch: pytest.MonkeyPatch, sentence: str) -> list[ChainStep]
 def test_the_step_of_several_nodes_is_told_once_with_its_values(monkeypatch: pytest.MonkeyPatch) -> None:
     step = only(narrating(monkeypatch, "waited {wait_ns} for {peers}"), "narrated")
 
-    assert (step.at_ns, step.fields["wait"], step.fields["repetitions"]) == (6 * SECOND, 1.5, 1)
+    assert step.at_ns == 6 * SECOND
+    assert step.fields["wait"] == 1.5
+    assert step.fields["repetitions"] == 1
     assert "waited 1.5 s for a and b" in step.text
 
 
@@ -356,7 +358,8 @@ def test_a_late_release_is_shown_on_the_server_that_obeys_it(monkeypatch: pytest
     chain = chain_of(LATE_RELEASE, "exclusive_leadership")
 
     release = only(chain, "raw-message", node="s1", label="release lease")
-    assert (release.is_raw, release.fields["delay"] >= 4) == (True, True)
+    assert release.is_raw is True
+    assert release.fields["delay"] >= 4
     assert any(step.at_ns == release.at_ns and "owner=None, term=2" in step.text for step in chain)
 
 
@@ -398,4 +401,5 @@ def test_a_late_vote_for_an_old_term_is_shown(monkeypatch: pytest.MonkeyPatch) -
     chain = chain_of(LATE_VOTES, "majority_vote")
 
     votes = [step for step in chain if step.is_raw and step.fields.get("label") == "vote granted"]
-    assert (votes[-1].at_ns, votes[-1].fields["delay"] >= 0.4) == (chain[-1].at_ns, True)
+    assert votes[-1].at_ns == chain[-1].at_ns
+    assert votes[-1].fields["delay"] >= 0.4

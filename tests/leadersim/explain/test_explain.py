@@ -167,7 +167,8 @@ def test_a_bug_is_reported_with_its_fault_class(
     idle = "network: {duplicate: 10%}\n"
     output = explained(head + idle + blocks, capsys)
 
-    assert (output["blame"], [each["name"] for each in output["fault_classes"]]) == ("bug", [needs])
+    assert output["blame"] == "bug"
+    assert [each["name"] for each in output["fault_classes"]] == [needs]
 
 
 def test_a_fault_has_the_users_words_and_its_timing() -> None:
@@ -192,7 +193,8 @@ def test_without_a_budget_each_fault_is_left_out_once_and_then_all() -> None:
         budget_s=0,
     )
 
-    assert (found.runs, found.significant) == (1, False)
+    assert found.runs == 1
+    assert found.significant is False
     assert [part.faults for part in found.ablations] == [(0,), (1,), (0, 1)]
     assert not any(part.irrelevant for part in found.ablations)
 

@@ -173,7 +173,8 @@ def test_a_shorter_timeout_is_priced_by_the_pause_that_deposes_a_leader() -> Non
     halved = next(each for each in mitigations(present) if each.settings == ("protocol.ttl=6s",))
     after_s, before_s = map(float, re.findall(r"([\d.]+) s", priced(halved, present).cost))
 
-    assert (4 <= after_s <= 6, 8 <= before_s <= 12) == (True, True)
+    assert 4 <= after_s <= 6
+    assert 8 <= before_s <= 12
 
 
 @pytest.mark.slow
@@ -183,7 +184,8 @@ def test_the_harm_that_a_mitigation_leaves_is_observed() -> None:
     present = scenario(name="lock-server", ttl="5s", overrides=work)
     short, long = (priced(Mitigation((f"protocol.ttl={ttl}",), ""), present) for ttl in ("6s", "1min"))
 
-    assert (short.remaining, long.remaining) == (("stale writes",), ())
+    assert short.remaining == ("stale writes",)
+    assert long.remaining == ()
 
 
 @pytest.mark.parametrize(

@@ -310,7 +310,8 @@ def test_a_violation_is_not_hidden_by_the_exception_that_follows_it(case: Case) 
     found = leadersim.fuzz("toy", start_with="toy.yaml", cases=1)
 
     violation, later = found.findings
-    assert (violation.fields["property"], later.code) == ("monotone_term", "exception-after-violation")
+    assert violation.fields["property"] == "monotone_term"
+    assert later.code == "exception-after-violation"
     assert later.fields["message"].startswith("IndexError")
     assert leadersim.explain(found.scenario).as_dict()["finding"]["fields"]["property"] == "monotone_term"
 
@@ -344,8 +345,11 @@ def test_an_invalid_file_is_refused_if_it_is_named_and_skipped_in_a_folder(case:
         command("fuzz", "toy", path, "--cases", 1, may_refuse=True) for path in ("toy.yaml", ".")
     )
 
-    assert (named.code, named.out, "toy.yaml: duration: " in named.err) == (2, "", True)
-    assert (in_folder.code != 2, "toy.yaml: duration: " in in_folder.out) == (True, True)
+    assert named.code == 2
+    assert named.out == ""
+    assert "toy.yaml: duration: " in named.err
+    assert in_folder.code != 2
+    assert "toy.yaml: duration: " in in_folder.out
 
 
 class FailsAtALateAlarm(Toy):

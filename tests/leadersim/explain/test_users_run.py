@@ -109,7 +109,8 @@ def test_progress_that_the_settings_rule_out_is_no_bug(latency: str, within: str
     liveness = {"heal_at": "1s", "within": within, "crash": "leader"}
     explained = leadersim.explain(RAFT | {"network": {"latency": latency}, "liveness": liveness}).as_dict()
 
-    assert (explained["finding"]["fields"]["property"], explained["blame"]) == ("convergence", blame)
+    assert explained["finding"]["fields"]["property"] == "convergence"
+    assert explained["blame"] == blame
 
 
 @pytest.mark.slow

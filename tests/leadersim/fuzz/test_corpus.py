@@ -136,7 +136,9 @@ def test_an_unusable_file_is_reported_and_left_alone(text: str, reason: str, tmp
 
     assert reason in line
     assert f"{file}:" in str(result)
-    assert (result.stats.cases, file.read_text(), "this" in sys.modules) == (1, text, False)
+    assert result.stats.cases == 1
+    assert file.read_text() == text
+    assert "this" not in sys.modules
 
 
 def test_a_store_without_fencing_is_no_counterexample() -> None:
@@ -262,7 +264,10 @@ def test_a_counterexample_is_replayed_as_it_is_and_tests_a_fix(mine: str, tmp_pa
     again = leadersim.fuzz(f"{mine}:IDLE", start_with=file, cases=1)
     fixed = leadersim.fuzz(f"{mine}:SPEC", start_with=file, cases=1)
 
-    assert (again.scenario["duration"], again.scenario["liveness"]["within"]) == ("9s", "5s")
-    assert (bool(fixed), fixed.skipped, "this" in sys.modules) == (False, (), False)
+    assert again.scenario["duration"] == "9s"
+    assert again.scenario["liveness"]["within"] == "5s"
+    assert not fixed
+    assert fixed.skipped == ()
+    assert "this" not in sys.modules
     assert "1 test case with 2 elections" in str(fixed)
     assert str(search.FuzzStats(1, 1)) == "1 test case with 1 election"

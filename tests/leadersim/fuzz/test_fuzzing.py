@@ -108,7 +108,8 @@ def test_a_repeated_term_fails_a_counterexample_only_if_the_protocol_rules_it_ou
 def test_result_without_a_counterexample_says_what_was_searched(tmp_path: Path) -> None:
     result = leadersim.fuzz("bully", cases=2, first=40, ignore=["exception"], out=tmp_path / "none.yaml")
 
-    assert (result.findings, result.stats.cases) == ((), 2)
+    assert result.findings == ()
+    assert result.stats.cases == 2
     assert "ran only 2 test cases" in str(result)
     assert "Ignored: exception." in result._repr_html_()
     assert result.command.endswith("--from 42")
@@ -313,7 +314,8 @@ def test_linearizability_is_checked_if_a_scenario_expects_it() -> None:
     stale = leadersim.run(file, overrides=[f"expect={{{expected}: 0}}"])
     safe = leadersim.run(file, overrides=[f"expect={{{expected}: 0}}", "protocol.reads=log"])
 
-    assert (stale.verdict.status, safe.verdict.status) == ("fail", "pass")
+    assert stale.verdict.status == "fail"
+    assert safe.verdict.status == "pass"
     assert stale.verdict.unexpected == ("linearizability",)
     assert leadersim.run(file).violations == []
 
@@ -346,7 +348,8 @@ def test_shrinking_keeps_only_what_the_failure_needs() -> None:
     assert minimal["faults"] == [{"at": "10s", "pause": "leader", "for": "2s"}]
     assert minimal["protocol"] == {"name": "raft", "nodes": 1, "pre_vote": True}
     assert minimal["network"] == {"latency": "6ms"}
-    assert (minimal["duration"], "clocks" in minimal) == ("13135ms", False)
+    assert minimal["duration"] == "13135ms"
+    assert "clocks" not in minimal
 
 
 def test_many_needless_faults_are_removed_in_few_runs() -> None:
@@ -460,7 +463,8 @@ def test_a_minority_that_crashes_gets_smaller_with_the_cluster() -> None:
 
     minimal = shrink({**LARGE, "faults": [{"at": "1s", "crash": ["n1", "n2"]}]}, fails, budget_s=5)
 
-    assert (minimal["protocol"]["nodes"], minimal["faults"][0]["crash"]) == (3, ["n1"])
+    assert minimal["protocol"]["nodes"] == 3
+    assert minimal["faults"][0]["crash"] == ["n1"]
 
 
 def test_faults_keep_their_random_draws_when_another_is_removed() -> None:

@@ -79,7 +79,8 @@ def test_a_protocol_cannot_end_the_command_with_a_pass(rest: str, tmp_path: Path
     (tmp_path / "exits.yaml").write_text(f"protocol: '{__name__}:EXITS'\n{rest}\n")
     done = program.leadersim("run", "exits.yaml", "--trust", folder=tmp_path)
 
-    assert (done.returncode, "in start" in " ".join((done.stdout + done.stderr).split())) == (1, True)
+    assert done.returncode == 1
+    assert "in start" in " ".join((done.stdout + done.stderr).split())
 
 
 def test_an_earlier_counterexample_is_not_overwritten(tmp_path: Path) -> None:
@@ -90,7 +91,8 @@ def test_an_earlier_counterexample_is_not_overwritten(tmp_path: Path) -> None:
     (first,) = files()
     assert files() == [first]
     first.write_text("edited")
-    assert (len(files()), first.read_text()) == (2, "edited")
+    assert len(files()) == 2
+    assert first.read_text() == "edited"
 
 
 def test_an_outdated_step_file_is_refused_by_name_and_listed_in_a_folder(tmp_path: Path) -> None:

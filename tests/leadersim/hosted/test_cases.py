@@ -59,7 +59,9 @@ def test_one_node_leads_a_run_without_faults(case: str) -> None:
     """A write counts for its caller only, each node has its HOSTNAME, and trio is optional for httpx."""
     result = run(case)
 
-    assert (result.verdict.status, len(of(Led, result)), result.metrics["stale_writes"]) == ("pass", 1, 0)
+    assert result.verdict.status == "pass"
+    assert len(of(Led, result)) == 1
+    assert result.metrics["stale_writes"] == 0
     assert not of(ProcessRaised, result)
 
 
@@ -88,7 +90,8 @@ def test_os_exit_ends_only_that_program() -> None:
 
     assert of(Exited, result)[0].reason == "exited with status 0"
     assert of(ProcessRaised, result)[0].traceback.endswith("os._exit(0)\n")
-    assert (result.verdict.status, result.metrics["leader_changes"]) == ("pass", 1)
+    assert result.verdict.status == "pass"
+    assert result.metrics["leader_changes"] == 1
 
 
 @pytest.mark.parametrize("case", ["background_thread", "with_django", "with_fastapi", "in_cluster"])
@@ -96,7 +99,8 @@ def test_another_node_takes_over_after_a_crash(case: str) -> None:
     """No program ends by itself or raises."""
     result = run(case, CRASH)
 
-    assert (result.verdict.status, result.metrics["leader_changes"]) == ("pass", 1)
+    assert result.verdict.status == "pass"
+    assert result.metrics["leader_changes"] == 1
     assert not of(ProcessRaised, result) + of(Exited, result)
 
 

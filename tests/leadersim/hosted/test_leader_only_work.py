@@ -37,7 +37,9 @@ def test_a_call_lasts_until_its_work_is_done(form: str) -> None:
 
     assert "exclusive_work" in during.verdict.unexpected
     assert during.metrics[OVERLAPS] == (2 if form == "recursion" else 1)
-    assert (after.verdict.status, after.metrics[OVERLAPS], after.metrics["downtime"]) == ("pass", 0, 0)
+    assert after.verdict.status == "pass"
+    assert after.metrics[OVERLAPS] == 0
+    assert after.metrics["downtime"] == 0
 
 
 @pytest.mark.parametrize("form", ["exception", "abandoned", "exit"])
@@ -75,7 +77,8 @@ def test_a_copy_that_never_led_is_no_replaced_leader() -> None:
     """The write of a copy that never led violates `leader_writes`, but is not stale."""
     result = run("jobs:SPEC", {"form": "instant", "declares": "n1"})
 
-    assert (violated(result), result.metrics["stale_writes"]) == ({"leader_writes"}, 0)
+    assert violated(result) == {"leader_writes"}
+    assert result.metrics["stale_writes"] == 0
 
 
 def test_a_shared_token_does_not_show_that_no_write_was_stale() -> None:
@@ -100,7 +103,8 @@ def test_a_job_that_outlasts_its_lock_fails() -> None:
     """The lock expires after 10 s and 20 s, while the first job runs for 25 s."""
     result = run("together:long_job", {"nodes": 3}, duration="25s")
 
-    assert (result.verdict.unexpected, result.metrics[OVERLAPS]) == (("exclusive_work",), 2)
+    assert result.verdict.unexpected == ("exclusive_work",)
+    assert result.metrics[OVERLAPS] == 2
 
 
 def test_one_or_zero_is_a_truth_value() -> None:
@@ -135,7 +139,8 @@ def test_a_clock_check_does_not_stop_a_write_that_is_on_its_way() -> None:
     result = run("together:late_write", {}, duration="45s", faults=[cut])
     (stale,) = (record for record in result.records if type(record) is AnomalyDetected)
 
-    assert (result.verdict.reasons, result.metrics["split_brain_time"]) == (("stale-write",), 0)
+    assert result.verdict.reasons == ("stale-write",)
+    assert result.metrics["split_brain_time"] == 0
     assert stale.resource == "s2"
     assert stale.at_ns > 25.5e9
     assert "late_write.py" in stale.made_at
@@ -176,8 +181,10 @@ def test_a_server_whose_requests_are_seen_is_not_believed_to_be_fenced() -> None
         for kind in ("redis", "own")
     )
 
-    assert (redis.verdict.status, redis.metrics["stale_writes"]) == ("fail", 1)
-    assert (own.verdict.status, own.metrics["detail.writes.refused"]) == ("pass", 1)
+    assert redis.verdict.status == "fail"
+    assert redis.metrics["stale_writes"] == 1
+    assert own.verdict.status == "pass"
+    assert own.metrics["detail.writes.refused"] == 1
 
 
 def test_an_election_on_a_listed_server_is_refused() -> None:

@@ -95,7 +95,8 @@ def test_a_wait_on_a_half_open_connection_is_excused() -> None:
     liveness = {"heal_at": "3s", "within": "6s", "each_must_lead": True}
     run = leadersim.run(scenario("WAITING", fault, nodes=1, liveness=liveness))
 
-    assert ([each.property for each in run.violations], run.verdict.ok) == (["progress"], True)
+    assert [each.property for each in run.violations] == ["progress"]
+    assert run.verdict.ok is True
 
 
 def test_a_half_open_connection_that_only_redis_keeps_excuses_nothing() -> None:

@@ -94,9 +94,12 @@ def test_a_search_passes_once_it_has_tried_every_fault_at_every_request() -> Non
     short, whole = search("CORRECT", cases=2 + 11), search("CORRECT", cases=2 + 12)
 
     assert whole.coverage is not None
-    assert (whole.coverage.requests, whole.coverage.planned, whole.status) == (2, 12, "pass")
+    assert whole.coverage.requests == 2
+    assert whole.coverage.planned == 12
+    assert whole.status == "pass"
     (reason,) = short.as_dict()["findings"]
-    assert (short.status, reason["fields"]) == ("inconclusive", {"tried": 11, "planned": 12})
+    assert short.status == "inconclusive"
+    assert reason["fields"] == {"tried": 11, "planned": 12}
 
 
 @pytest.mark.slow
@@ -142,7 +145,9 @@ def test_what_no_lease_prevents_is_listed_apart(tmp_path: Path) -> None:
 def test_a_service_that_fails_without_faults_is_searched_no_further() -> None:
     result = search("WITHOUT_EXPIRY", cases=5)
 
-    assert (result.stats.cases, result.scenario["faults"], result.status) == (1, [], "fail")
+    assert result.stats.cases == 1
+    assert result.scenario["faults"] == []
+    assert result.status == "fail"
 
 
 def test_a_lease_that_is_longer_than_declared_is_measured() -> None:
@@ -158,7 +163,9 @@ def test_a_lease_that_is_longer_than_declared_is_measured() -> None:
 def test_a_call_that_is_not_simulated_ends_only_its_test_case() -> None:
     result = search("ALERTING", cases=5)
 
-    assert (result.stats.cases, len(result.skipped), result.status) == (5, 3, "inconclusive")
+    assert result.stats.cases == 5
+    assert len(result.skipped) == 3
+    assert result.status == "inconclusive"
 
 
 @pytest.mark.slow

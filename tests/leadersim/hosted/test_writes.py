@@ -22,7 +22,8 @@ def test_a_call_counts_however_the_function_is_reached(name: str) -> None:
     """The service asserts that the call returns what it does outside the simulation."""
     result = run(name, repr(billing.CALLS[name]()))
 
-    assert (result.writes_accepted, list(result.violations)) == (1, [])
+    assert result.writes_accepted == 1
+    assert list(result.violations) == []
 
 
 @pytest.mark.parametrize("name", ["partial", "Account"])

@@ -229,7 +229,9 @@ def test_no_timeout_cures_a_pause(student: Student) -> None:
 def test_fencing_rejects_the_write_and_leaves_the_outage(student: Student) -> None:
     before, after = (student.metrics("10-fencing", step) for step in ("before", "after"))
 
-    assert (before["stale_writes"], after["stale_writes"], after["detail.writes.refused"]) == (1, 0, 1)
+    assert before["stale_writes"] == 1
+    assert after["stale_writes"] == 0
+    assert after["detail.writes.refused"] == 1
     is_true = fate_of_the_old_write(after)
     assert not is_true.pop("accepted")
     is_true["sooner"] = after["downtime"] != pytest.approx(before["downtime"], abs=0.01)  # a round trip

@@ -99,7 +99,8 @@ def test_a_timeout_changes_only_its_own_protocol(ground: Playground) -> None:
         for key in ("raft", "check-quorum", "kubernetes")
     )
 
-    assert (raft.election_timeout, other.election_timeout) == ((500 * MS, 750 * MS), (150 * MS, 300 * MS))
+    assert raft.election_timeout == (500 * MS, 750 * MS)
+    assert other.election_timeout == (150 * MS, 300 * MS)
     assert lease.lease_duration == 20_000 * MS
 
 

@@ -104,7 +104,8 @@ def test_first_divergence_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     assert found.index == 0
     assert found.first is not None
     assert found.second is not None
-    assert (found.first["seed"], found.second["seed"]) == (1, 2)
+    assert found.first["seed"] == 1
+    assert found.second["seed"] == 2
 
 
 def test_what_was_drawn_for_the_run_is_told() -> None:

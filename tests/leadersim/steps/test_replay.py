@@ -60,7 +60,8 @@ def test_an_impossible_step_passes_only_if_it_is_prevented_and_well_named(
     protocol = {"name": "raft", "async_heartbeat_interval": "20ms"}
     result = replay({"protocol": protocol, "steps": [step, CAMPAIGN], "prevented": prevented})
 
-    assert (result.status, list(result.impossible)) == (status, [1])
+    assert result.status == status
+    assert list(result.impossible) == [1]
 
 
 @pytest.mark.parametrize(
@@ -90,7 +91,9 @@ def test_run_exits_with_the_verdict() -> None:
     vacuous = leadersim("run", file, "--set", "protocol.pre_vote=false", "--json")
 
     assert leadersim("run", FILES).returncode == 0
-    assert (failed.returncode, among_others.returncode, vacuous.returncode) == (1, 1, 3)
+    assert failed.returncode == 1
+    assert among_others.returncode == 1
+    assert vacuous.returncode == 3
     assert "in on_pre_vote_reply" in failed.stdout
     assert "--seed: used only for the scenarios" in among_others.stderr
     assert [each["step"] for each in json.loads(vacuous.stdout)["impossible"]] == [2, 3, 4, 5]
@@ -100,7 +103,8 @@ def test_run_exits_with_the_verdict() -> None:
 def test_what_needs_a_scenario_refuses_a_step_file(arguments: str) -> None:
     done = leadersim(*arguments.split(), FILES / "S01.yaml")
 
-    assert (done.returncode, "step file" in done.stderr) == (2, True)
+    assert done.returncode == 2
+    assert "step file" in done.stderr
 
 
 @pytest.mark.parametrize("name", ["report.html", "report.md"])

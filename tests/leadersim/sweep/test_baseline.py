@@ -64,7 +64,9 @@ def test_the_same_runs_are_decided_at_once() -> None:
 
     checked = check(kept(rows(values)), rows(values[:50]))
 
-    assert (checked.is_identical, checked.is_decided, checked.status) == (True, True, "pass")
+    assert checked.is_identical is True
+    assert checked.is_decided is True
+    assert checked.status == "pass"
 
 
 @pytest.mark.parametrize(
@@ -89,7 +91,8 @@ def test_what_few_runs_cannot_tell_is_open() -> None:
     checked = check(kept(rows(values)), rows([value * 1.08 for value in values], digest="e"))
 
     assert [each.decision for each in checked.changes] == ["open"]
-    assert (checked.is_decided, checked.status) == (False, "inconclusive")
+    assert checked.is_decided is False
+    assert checked.status == "inconclusive"
 
 
 @pytest.mark.parametrize("before", ["pass", "fail"])
@@ -115,7 +118,8 @@ def test_an_expected_percentile_needs_all_seeds() -> None:
     first = summary(found[:50], Condition(COST, "<", 200, "< 200/s", percentile="max"))
     checked = BaselineCheck(kept(found), first, allowed=0.1)
 
-    assert (checked.status, checked.is_decided) == ("pass", False)
+    assert checked.status == "pass"
+    assert checked.is_decided is False
 
 
 @pytest.mark.parametrize(

@@ -34,8 +34,10 @@ def labels(**options: Any) -> list[str]:
 def test_a_name_keeps_the_settings_of_the_scenario_and_a_mapping_replaces_them() -> None:
     kept, replaced = plan(TOY, seeds=1, protocols={"A": "raft", "B": Raft(nodes=4)}).configurations
 
-    assert (kept.label, kept.scenario.written["protocol"]) == ("A", TOY["protocol"])
-    assert (replaced.label, replaced.scenario.written["protocol"]) == ("B", {"name": "raft", "nodes": 4})
+    assert kept.label == "A"
+    assert kept.scenario.written["protocol"] == TOY["protocol"]
+    assert replaced.label == "B"
+    assert replaced.scenario.written["protocol"] == {"name": "raft", "nodes": 4}
 
 
 def test_replaced_settings_are_not_reported_as_left_out() -> None:
@@ -57,7 +59,8 @@ def test_a_spec_can_be_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     spec = replace(registry.get("raft"), name="mine")
     (configuration,) = plan(TOY, seeds=1, protocols={"Mine": spec}).configurations
 
-    assert (configuration.label, configuration.scenario.protocol.name) == ("Mine", "mine")
+    assert configuration.label == "Mine"
+    assert configuration.scenario.protocol.name == "mine"
 
 
 @pytest.mark.parametrize(
@@ -158,7 +161,8 @@ def test_a_baseline_keeps_the_labels_and_the_settings(folder: Path) -> None:
 def test_a_wrong_protocol_option_is_refused(argument: str, folder: Path) -> None:
     done = command("run", "toy.yaml", "--protocol", argument, folder=folder)
 
-    assert (done.returncode, "--protocol" in done.stderr) == (2, True)
+    assert done.returncode == 2
+    assert "--protocol" in done.stderr
 
 
 @pytest.mark.parametrize(

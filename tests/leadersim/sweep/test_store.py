@@ -113,7 +113,8 @@ def test_chunk_ends_when_its_budget_is_spent() -> None:
     """A worker makes at least one run, and reports how many it made."""
     done = run_chunk(Work(pickle.dumps(from_dict(TOY)), range(50), rows_of_seed, budget_s=0))
 
-    assert (done.ran, [row["seed"] for row in done.rows["runs"]]) == (1, [0])
+    assert done.ran == 1
+    assert [row["seed"] for row in done.rows["runs"]] == [0]
 
 
 def test_worker_of_other_code_refuses() -> None:
@@ -189,7 +190,8 @@ def test_left_overs_of_a_killed_client_are_removed(tmp_path: Path) -> None:
         left.write_text("left")
     made.store(tmp_path, resume=True)
 
-    assert [half.exists(), orphan.exists()] == [False, False]
+    assert not half.exists()
+    assert not orphan.exists()
     assert [path.name for path in tmp_path.glob("*/*")] == [Span(0, 0, 1).file_name] * len(STORED)
 
 

@@ -70,7 +70,8 @@ def test_fenced_split_brain_passes_and_the_words_of_the_scenario_are_shown() -> 
     fault = PAUSE | {"description": "a live migration of the virtual machine"}
     fenced = year({"name": "kubernetes", "nodes": 2}, fault, workload=STORE | {"fenced": True}, **words)
 
-    assert (fenced.status, codes(fenced)) == ("pass", ["fenced-split-brain"])
+    assert fenced.status == "pass"
+    assert codes(fenced) == ["fenced-split-brain"]
     assert max(map(len, str(fenced).splitlines())) <= 80
     for shown in (str(fenced), fenced.as_markdown(), fenced._repr_html_()):
         assert [text for text in (*words.values(), fault["description"]) if text not in shown] == []
@@ -85,7 +86,8 @@ def test_the_example_of_a_finding_is_typical_and_its_frequency_is_weighted() -> 
     rows = [{"seed": n, "findings": [Finding("same-term", seed=n)] if n < 4 else []} for n in (1, 2, 3, 4)]
     (finding,) = of_incidents(rows, samples)
 
-    assert (finding.seed, finding.fields["per_year"]) == (2, pytest.approx(0.001 + 8 / 2))
+    assert finding.seed == 2
+    assert finding.fields["per_year"] == pytest.approx(0.001 + 8 / 2)
 
 
 def test_a_shorter_renew_deadline_halves_the_stale_writes(paused: Year) -> None:
@@ -103,7 +105,8 @@ def test_stalled_store_is_downtime_without_a_failover() -> None:
 
     assert stalled.figures["leader_changes"].mean == 0
     assert stalled.figures["downtime"].mean == pytest.approx(15, rel=0.1)
-    assert (stalled.status, cells(stalled)["downtime"][0]) == ("pass", "15 s")
+    assert stalled.status == "pass"
+    assert cells(stalled)["downtime"][0] == "15 s"
 
 
 QUIET_RAFT = {"name": "raft", "nodes": 3, "election_timeout": ["2s", "4s"], "heartbeat_interval": "1s"}
@@ -151,9 +154,12 @@ def test_incident_that_does_not_recover_has_no_downtime() -> None:
     dead = year(protocol, {"rate": "0.1/year", "pause": "s1", "for": "1min"}, nodes={"restart": "never"})
     downtime = json.loads(json.dumps(dead.as_dict(), allow_nan=False))["figures"]["downtime"]
 
-    assert (dead.status, codes(dead)) == ("inconclusive", ["not-recovered"])
+    assert dead.status == "inconclusive"
+    assert codes(dead) == ["not-recovered"]
     assert dead.findings[0].fields["per_year"] == pytest.approx(0.1, rel=0.01)
-    assert (downtime["mean"], downtime["low"], downtime["censored"]) == (None, 0, True)
+    assert downtime["mean"] is None
+    assert downtime["low"] == 0
+    assert downtime["censored"] is True
     assert math.isnan(dead.table["mean"]["downtime"])
     assert dead.worst()["downtime"] is None
 
@@ -163,7 +169,8 @@ def test_violated_invariant_fails_the_year(monkeypatch: pytest.MonkeyPatch) -> N
     monkeypatch.setitem(registry._registered, MUTANT.name, MUTANT)
     broken = year(MUTANT.name, {"rate": "0.5/year", "isolate": "leader", "for": "1min"})
 
-    assert (broken.status, codes(broken)[0]) == ("fail", "invariant-violated")
+    assert broken.status == "fail"
+    assert codes(broken)[0] == "invariant-violated"
     assert broken.findings[0].fields["property"] == "exclusive_leadership"
     assert broken.figures["violations"].hits
 
@@ -195,9 +202,11 @@ def test_a_fault_of_the_leader_tests_nothing_only_if_it_never_hits() -> None:
     fault = {"rate": "1/year", "crash": "leader", "restart_after": "5s"}
     sometimes, never = year(JOB, fault), year(JOB | {"job_duration": "1s"}, fault | {"rate": "0.1/year"})
 
-    assert (sometimes.status, codes(sometimes)) == ("pass", ["missed-job"])
+    assert sometimes.status == "pass"
+    assert codes(sometimes) == ["missed-job"]
     assert "fault-sometimes-missed" in [finding.code for finding in sometimes.findings]
-    assert (never.status, never.as_dict()["deciding"]) == ("inconclusive", "fault-missed")
+    assert never.status == "inconclusive"
+    assert never.as_dict()["deciding"] == "fault-missed"
 
 
 def test_the_limit_on_incidents_is_kept_or_refused() -> None:

@@ -170,4 +170,5 @@ def test_a_follower_ignores_the_heartbeat_of_a_stale_leader() -> None:
     bench = elect((2, 4, 1))
     bench.tell("n3", "n1", Alive(bench.leaders()["n2"] - 2))
 
-    assert (bench.pending(), bench.member("n1").leader) == ([], "n2")
+    assert bench.pending() == []
+    assert bench.member("n1").leader == "n2"

@@ -63,7 +63,8 @@ def test_a_request_that_its_client_gave_up_is_never_executed() -> None:
     machine.apply(Request("c1", 4, 3, ("put", "x", 4)))
     late = Request("c1", 2, 1, ("put", "x", 2))
 
-    assert (machine.recall(late), machine.apply(late)) == (STALE, STALE)
+    assert machine.recall(late) == STALE
+    assert machine.apply(late) == STALE
     machine.apply(Request("c1", 1, 1, ("put", "x", 1)))
     assert machine.data == {"x": 4}
 

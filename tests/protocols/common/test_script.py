@@ -32,11 +32,16 @@ def test_a_script_sleeps_on_its_timer() -> None:
         yield Sleep(20)
 
     host, runner = _runner(script())
-    assert ([TimerSet("script", 10)], [], False) == (host.take(), seen, runner.done)
+    assert host.take() == [TimerSet("script", 10)]
+    assert seen == []
+    assert runner.done is False
     host.timers["script"].fire()
-    assert ([TimerSet("script", 20)], [None], False) == (host.take(), seen, runner.done)
+    assert host.take() == [TimerSet("script", 20)]
+    assert seen == [None]
+    assert runner.done is False
     host.timers["script"].fire()
-    assert (host.take(), runner.done) == ([], True)
+    assert host.take() == []
+    assert runner.done is True
 
 
 def test_a_call_sends_and_returns_the_reply() -> None:
@@ -47,10 +52,12 @@ def test_a_call_sends_and_returns_the_reply() -> None:
         seen.append((yield _call(1)))
 
     host, runner = _runner(script())
-    assert [TimerSet("script", 50), Sent("s1", Ping(1))] == host.take()
+    assert host.take() == [TimerSet("script", 50), Sent("s1", Ping(1))]
     runner.on_reply("s1", Pong(1))
 
-    assert ([TimerCancelled("script")], [Pong(1)], True) == (host.take(), seen, runner.done)
+    assert host.take() == [TimerCancelled("script")]
+    assert seen == [Pong(1)]
+    assert runner.done is True
 
 
 def test_a_call_returns_none_when_its_time_is_up() -> None:
@@ -66,9 +73,11 @@ def test_a_call_returns_none_when_its_time_is_up() -> None:
     assert seen == [None]
     host.take()
     runner.on_reply("s1", Pong(1))
-    assert (seen, host.take()) == ([None], [])
+    assert seen == [None]
+    assert host.take() == []
     runner.on_reply("s1", Pong(2))
-    assert ([None, Pong(2)], True) == (seen, runner.done)
+    assert seen == [None, Pong(2)]
+    assert runner.done is True
 
 
 @pytest.mark.parametrize(
@@ -83,9 +92,10 @@ def test_a_reply_from_elsewhere_or_to_something_else_is_ignored(source: str, rep
 
     _, runner = _runner(script())
     runner.on_reply(source, reply)
-    assert (seen, runner.done) == ([], False)
+    assert seen == []
+    assert runner.done is False
     runner.on_reply("s1", Pong(1))
-    assert [Pong(1)] == seen
+    assert seen == [Pong(1)]
 
 
 def test_a_reply_during_a_sleep_or_after_the_end_is_ignored() -> None:
@@ -100,10 +110,11 @@ def test_a_reply_during_a_sleep_or_after_the_end_is_ignored() -> None:
     host, runner = _runner(script())
     runner.on_reply("s1", Pong(1))
     runner.on_reply("s1", Pong(1))
-    assert [Pong(1)] == seen
+    assert seen == [Pong(1)]
     host.timers["script"].fire()
     runner.on_reply("s1", Pong(1))
-    assert ([Pong(1), "woke"], True) == (seen, runner.done)
+    assert seen == [Pong(1), "woke"]
+    assert runner.done is True
 
 
 def test_an_error_in_a_script_is_not_swallowed() -> None:
@@ -139,7 +150,7 @@ def test_a_script_that_was_paused_takes_the_reply_or_the_timeout_but_not_both(ti
     world.at(20 * MS, lambda: world.node("n1").resume(timers_first))
     world.run()
 
-    assert [None if timers_first else Pong(1), 50 * MS] == seen
+    assert seen == [None if timers_first else Pong(1), 50 * MS]
 
 
 def _gather(number: int, enough: int) -> Gather:
@@ -166,7 +177,8 @@ def test_a_gathering_ends_when_its_replies_are_enough() -> None:
     assert seen == []
     runner.on_reply("s3", Pong(1))
 
-    assert ([{"s2": Pong(1), "s3": Pong(1)}], True) == (seen, runner.done)
+    assert seen == [{"s2": Pong(1), "s3": Pong(1)}]
+    assert runner.done is True
 
 
 def test_a_gathering_ends_with_what_it_has_when_its_time_is_up() -> None:
@@ -211,4 +223,5 @@ def test_a_woken_script_goes_on_at_once() -> None:
     runner.wake()
     runner.wake()
 
-    assert (seen, host.timers["script"].after_ns) == ([None], None)
+    assert seen == [None]
+    assert host.timers["script"].after_ns is None

@@ -145,7 +145,8 @@ def test_what_is_lost_is_sent_again_after_growing_times() -> None:
     bench.fire("n1", "retransmission")
     bench.settle()
 
-    assert (other.delivered, [*connection.unacknowledged]) == (["lost"], [])
+    assert other.delivered == ["lost"]
+    assert [*connection.unacknowledged] == []
 
 
 def test_a_lost_request_for_a_connection_is_repeated() -> None:
@@ -184,7 +185,8 @@ def test_a_new_incarnation_does_not_know_the_connection() -> None:
     again = bench.processes["n2"]
 
     assert isinstance(again, End)
-    assert (again.delivered, one.closed) == ([], [connection])
+    assert again.delivered == []
+    assert one.closed == [connection]
 
 
 def test_a_late_copy_of_the_request_does_not_revive_a_connection_for_ever() -> None:
@@ -223,7 +225,8 @@ def test_an_answer_that_nothing_has_arrived_ends_no_healthy_connection() -> None
     bench.tell("n2", "n1", Acknowledged(connection.id, False, 0))
 
     assert other.delivered == ["first", "second"]
-    assert (one.closed, connection.is_open) == ([], True)
+    assert one.closed == []
+    assert connection.is_open is True
 
 
 def test_a_process_that_ends_ends_its_connections() -> None:
@@ -240,7 +243,8 @@ def test_closing_notifies_only_the_other_side() -> None:
     one.connections.close(connection)
     flush(bench)
 
-    assert (one.closed, len(other.closed)) == ([], 1)
+    assert one.closed == []
+    assert len(other.closed) == 1
     assert [*other.connections] == []
 
 
@@ -278,7 +282,8 @@ def test_data_sent_before_closing_is_delivered_first(lost: bool) -> None:
         bench.fire("n1", "retransmission")
     flush(bench)
 
-    assert (other.delivered, len(other.closed)) == (["release"], 1)
+    assert other.delivered == ["release"]
+    assert len(other.closed) == 1
     assert not connection.exists
 
 
@@ -316,7 +321,8 @@ def test_a_reset_does_not_overtake_data() -> None:
     bench.deliver(*bench.pending(Reset))
     bench.settle()
 
-    assert (other.delivered, len(other.closed)) == (["last"], 1)
+    assert other.delivered == ["last"]
+    assert len(other.closed) == 1
 
 
 def test_a_service_that_is_not_offered_is_refused() -> None:
@@ -327,7 +333,9 @@ def test_a_service_that_is_not_offered_is_refused() -> None:
     connection.send("still open")
     flush(bench)
 
-    assert (one.closed, refused.is_open, refused.opened) == ([refused], False, False)
+    assert one.closed == [refused]
+    assert refused.is_open is False
+    assert refused.opened is False
     assert other.delivered == ["still open"]
 
 
@@ -343,10 +351,13 @@ def test_two_that_open_at_the_same_instant_have_two_connections() -> None:
     flush(bench)
 
     assert there.id == back.id
-    assert (one.delivered, other.delivered) == (["back"], ["there"])
+    assert one.delivered == ["back"]
+    assert other.delivered == ["there"]
     one.connections.close(there)
     flush(bench)
-    assert (there.is_open, back.is_open, len(other.closed)) == (False, True, 1)
+    assert there.is_open is False
+    assert back.is_open is True
+    assert len(other.closed) == 1
 
 
 def test_a_greeting_that_overtakes_the_acceptance_establishes_the_connection() -> None:
@@ -358,4 +369,5 @@ def test_a_greeting_that_overtakes_the_acceptance_establishes_the_connection() -
     [*other.connections][-1].send("hello")
     flush(bench)
 
-    assert (one.delivered, connection.opened) == (["hello"], True)
+    assert one.delivered == ["hello"]
+    assert connection.opened is True

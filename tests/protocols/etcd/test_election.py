@@ -17,7 +17,9 @@ def test_first_in_the_queue_leads_at_once() -> None:
     made = store(26)
     election, script = campaign(made, 26)
 
-    assert (script.result, election.key, election.revision) == ("won", "/e/1a", 2)
+    assert script.result == "won"
+    assert election.key == "/e/1a"
+    assert election.revision == 2
 
 
 def test_each_contender_waits_for_the_key_before_its_own() -> None:
@@ -38,7 +40,8 @@ def test_contender_checks_after_waiting_that_it_is_the_first() -> None:
     made.apply(LeaseRevoke(1))
     third.resume(True)
 
-    assert (third.result, second.result) == ("won", None)
+    assert third.result == "won"
+    assert second.result is None
 
 
 def test_oldest_is_by_create_revision_not_by_name_or_change() -> None:
@@ -84,7 +87,8 @@ def test_campaign_with_a_key_already_there_keeps_its_place() -> None:
     again = Election(1, "/e", False)
     script = Played(made, again.campaign("other"))
 
-    assert (script.result, again.revision) == ("won", first.revision)
+    assert script.result == "won"
+    assert again.revision == first.revision
     assert made.store.current["/e/1"].value == "other"
 
 
@@ -208,7 +212,8 @@ def test_a_leader_that_resigns_has_no_token_and_keeps_its_session(recipe: str) -
     bench.pass_time(4 * S)
 
     assert contender.leads() is None
-    assert (contender.session.lease, contender.session.alive) == (lease, True)
+    assert contender.session.lease == lease
+    assert contender.session.alive is True
 
 
 def test_with_a_key_for_each_node_a_second_contender_leads_too() -> None:

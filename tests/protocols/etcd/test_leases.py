@@ -50,7 +50,8 @@ def test_only_the_primary_knows_when_a_lease_ends() -> None:
     made.lessor.demote()
     made.lessor.granted(7)
 
-    assert (made.scan_at(200 * S), made.lessor.expiry) == ([], {})
+    assert made.scan_at(200 * S) == []
+    assert made.lessor.expiry == {}
 
 
 def test_new_primary_gives_every_lease_its_ttl_and_more() -> None:
@@ -92,7 +93,8 @@ def test_renewal_that_overtakes_a_checkpoint_voids_the_guarantees(applied: bool)
     made.lessor.renew(7, lambda _: None)
     notes = [effect.kind for effect in made.host.effects if isinstance(effect, Noted)]
 
-    assert ("session_renewed" in notes, "condition_broken" in notes) == (True, not applied)
+    assert "session_renewed" in notes
+    assert ("condition_broken" in notes) == (not applied)
 
 
 def test_expired_lease_is_revoked_again_only_after_the_retry_interval() -> None:
@@ -109,7 +111,8 @@ def test_renewal_starts_the_ttl_anew() -> None:
     made.host.now_ns = 4 * S
     made.lessor.renew(7, heard.append)
 
-    assert (heard, made.lessor.expiry[7]) == ([10 * S], 14 * S)
+    assert heard == [10 * S]
+    assert made.lessor.expiry[7] == 14 * S
 
 
 def test_checkpoints_are_of_long_leases_only() -> None:

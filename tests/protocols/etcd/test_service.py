@@ -58,7 +58,9 @@ def test_linearizable_read_is_not_answered_by_a_member_that_is_cut_off() -> None
     bench.pass_time(S)
 
     written, stale, current = calls.answers
-    assert (written is not None, values(stale), values(current)) == (True, [], ["new"])
+    assert written is not None
+    assert values(stale) == []
+    assert values(current) == ["new"]
 
 
 def test_linearizable_read_at_a_follower_sees_all_that_was_acknowledged() -> None:
@@ -188,7 +190,8 @@ def test_write_to_a_member_that_dies_is_not_repeated() -> None:
     bench.pass_time(4 * S)
 
     written, read = calls.answers
-    assert (written, values(read)) == (None, [])
+    assert written is None
+    assert values(read) == []
 
 
 def test_renewal_of_an_expired_lease_waits_until_it_is_revoked() -> None:
@@ -226,7 +229,8 @@ def test_renewal_clears_what_a_checkpoint_said() -> None:
     heard = bench.renew(bench.member())
     bench.pass_time(100 * MS)
 
-    assert (heard, lease.remaining_ns) == ([60 * S], 0)
+    assert heard == [60 * S]
+    assert lease.remaining_ns == 0
 
 
 @pytest.mark.parametrize(("ensure", "answers"), [(True, []), (False, [60 * S])])

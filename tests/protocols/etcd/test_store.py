@@ -64,7 +64,8 @@ def test_deleting_nothing_makes_no_revision() -> None:
     """A request that changes nothing has the revision of the last change."""
     made = machine(Put("a", 1))
 
-    assert (made.apply(Delete("b")), made.store.revision) == (DeleteResponse(2, 0), 2)
+    assert made.apply(Delete("b")) == DeleteResponse(2, 0)
+    assert made.store.revision == 2
 
 
 def test_transaction_is_one_revision() -> None:
@@ -74,7 +75,8 @@ def test_transaction_is_one_revision() -> None:
     response = made.apply(txn)
 
     assert isinstance(response, TxnResponse)
-    assert (response.revision, response.succeeded) == (3, True)
+    assert response.revision == 3
+    assert response.succeeded is True
     assert values(response.responses[1]) == [1]
     assert {kv.mod_revision for kv in made.store.current.values()} == {3}
     assert [event.kv.key for event in made.store.events_from(3, "", True)] == ["b", "a", "c"]
@@ -85,7 +87,9 @@ def test_transaction_that_fails_does_the_other_branch() -> None:
     made = machine(Put("a", 1))
     response = made.apply(Txn((Compare("a", "version", ">", 1),), (Put("a", 2),), (Get("a"),)))
 
-    assert (response.succeeded, response.revision, values(response.responses[0])) == (False, 2, [1])
+    assert response.succeeded is False
+    assert response.revision == 2
+    assert values(response.responses[0]) == [1]
 
 
 @pytest.mark.parametrize(

@@ -300,7 +300,8 @@ def test_before_0_38_a_release_clears_the_lease_of_a_successor() -> None:
 
     asked = sees(solo, lease("n2", 10))
 
-    assert (asked.record.holder_identity, asked.resource_version) == ("", 10)
+    assert asked.record.holder_identity == ""
+    assert asked.resource_version == 10
 
 
 def test_a_cancelled_leader_stops_before_it_releases() -> None:

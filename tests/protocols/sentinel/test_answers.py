@@ -95,4 +95,5 @@ def test_a_job_that_is_shorter_than_the_client_timeout_is_no_failure_to_recover(
     protocol = {"name": "shedlock", "nodes": 1, "job_duration": "100ms", "lock_at_most_for": "1min"}
     result = leadersim.run({"duration": "90s", "protocol": protocol})
 
-    assert (result.verdict.status, result.metrics["not_recovered"]) == ("pass", 0)
+    assert result.verdict.status == "pass"
+    assert result.metrics["not_recovered"] == 0

@@ -128,7 +128,8 @@ def test_a_master_that_restarts_quickly_imposes_its_data_on_the_replicas(persist
     redis.kill("n1")
     redis.restart("n1")
     redis.wait(8)
-    assert (redis.masters, resynchronisations(redis, "n2")) == (["n1"], ["full"])
+    assert redis.masters == ["n1"]
+    assert resynchronisations(redis, "n2") == ["full"]
     assert redis["n2"].position.offset == 100 * kept
 
 
@@ -140,7 +141,8 @@ def test_sigterm_saves_a_snapshot_from_which_the_replicas_continue() -> None:
     assert redis.wait(2, lambda: "n1" not in redis.processes) <= 1
     redis.restart("n1")
     redis.wait(3)
-    assert (redis["n1"].position.offset, resynchronisations(redis, "n2")) == (300, ["partial"])
+    assert redis["n1"].position.offset == 300
+    assert resynchronisations(redis, "n2") == ["partial"]
 
 
 def test_sigterm_waits_ten_seconds_for_a_silent_replica() -> None:
@@ -157,7 +159,9 @@ def test_a_role_survives_a_restart() -> None:
     for name in ("n2", "n3"):
         redis.kill(name)
         redis.restart(name)
-    assert (redis["n2"].master, redis["n2"].term, redis["n3"].master) == (None, 1, "n2")
+    assert redis["n2"].master is None
+    assert redis["n2"].term == 1
+    assert redis["n3"].master == "n2"
 
 
 def scenario(*faults: dict[str, Any], **settings: Any) -> dict[str, Any]:

@@ -40,7 +40,9 @@ def test_the_defaults_and_the_frequency_of_the_timer() -> None:
     default = SentinelParameters()
     assert (default.down_after_milliseconds, default.failover_timeout) == (30 * SECOND, 180 * SECOND)
     assert (default.min_replicas_to_write, default.min_replicas_max_lag) == (0, 10 * SECOND)
-    assert (len(TICKS), max(TICKS), min(TICKS)) == (10, 100 * MS, 52 * MS)
+    assert len(TICKS) == 10
+    assert max(TICKS) == 100 * MS
+    assert min(TICKS) == 52 * MS
 
 
 @pytest.mark.parametrize(
@@ -80,7 +82,8 @@ def test_a_clock_that_steps_back_means_tilt_in_which_a_sentinel_votes_but_sees_n
     redis.hosts["s1"].wall_ns -= SECOND
     redis.wait(0.1)
     reply = ask(redis, "s1", "s3", 2)
-    assert (reply.is_down, reply.leader) == (False, "s3")
+    assert reply.is_down is False
+    assert reply.leader == "s3"
 
 
 def test_sdown_counts_from_the_oldest_unanswered_ping() -> None:

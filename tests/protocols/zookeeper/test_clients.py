@@ -190,7 +190,8 @@ def test_a_server_disconnects_a_client_whose_session_has_moved() -> None:
     bench.reconnect()
     answers = bench.call("create", "/x", None, False, False)
     bench.settle()
-    assert (bench.client.session, [error for error, _ in answers]) == (session, [""])
+    assert bench.client.session == session
+    assert [error for error, _ in answers] == [""]
 
 
 def test_an_event_comes_before_the_news() -> None:

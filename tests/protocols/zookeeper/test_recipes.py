@@ -249,7 +249,8 @@ def test_after_a_lost_create_a_contender_does_not_adopt_the_node_of_its_expired_
     desk.connect()
     desk.settle()
 
-    assert (desk.leads, len(desk.own())) == (None, 2)
+    assert desk.leads is None
+    assert len(desk.own()) == 2
 
 
 def test_a_leader_that_was_disconnected_does_not_resign_from_its_next_leadership() -> None:

@@ -32,7 +32,8 @@ def test_a_sequential_node_gets_the_number_of_its_parents_children() -> None:
     tree.do(1, "delete", first, -1)
     second, _ = tree.do(2, "create", "/q/n_", "b", True, True).value
 
-    assert (first, second) == ("/q/n_0000000000", "/q/n_0000000001")
+    assert first == "/q/n_0000000000"
+    assert second == "/q/n_0000000001"
 
 
 def test_what_cannot_be_created() -> None:

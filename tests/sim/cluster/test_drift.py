@@ -124,9 +124,11 @@ def test_a_slew_ends_when_the_measured_error_is_gone() -> None:
     world = _world(offset=Constant(50_000), ntp=_ntp("slew"))
     clock = world.node("n1").clock
     world.run(S + 50 * MS)
-    assert (clock.rate_ppb, clock.error_ns()) == (-500 * PPM, 25_000)
+    assert clock.rate_ppb == -500 * PPM
+    assert clock.error_ns() == 25_000
     world.run(S + 100 * MS + 1)
-    assert (clock.rate_ppb, clock.error_ns()) == (0, 0)
+    assert clock.rate_ppb == 0
+    assert clock.error_ns() == 0
 
 
 def test_a_new_measurement_replaces_a_slew_under_way() -> None:

@@ -55,7 +55,8 @@ def test_a_run_goes_on_until_a_leader_works() -> None:
     reason, at_s, result = ended(crash, later)
     (loss,) = result.metrics.facts.outages
 
-    assert (reason, at_s in (6.0, 7.0, 8.0)) == ("duration", True)
+    assert reason == "duration"
+    assert at_s in (6.0, 7.0, 8.0)
     assert loss.recovered
     assert 1.0 < loss.duration_ns / SECOND < at_s - 4.9
     assert [record.action for record in result.records if type(record) is FaultStarted] == ["crash"]
@@ -65,7 +66,8 @@ def test_a_run_waits_for_ten_of_the_longest_timers() -> None:
     """No majority is left, so nobody leads again."""
     reason, at_s, result = ended({"at": "4s", "crash": ["n1", "n2"]})
 
-    assert (reason, at_s) == ("no leader", 5.0 + RECOVERY_TIMERS * 2)
+    assert reason == "no leader"
+    assert at_s == 5.0 + RECOVERY_TIMERS * 2
     assert result.metrics["failover_time"] is None
     assert result.metrics.at_least("failover_time") == 21.0
 
@@ -79,8 +81,10 @@ def test_a_run_goes_on_while_its_effective_leader_is_impaired() -> None:
     reason, at_s, result = ended(cut, protocol={"name": "kubernetes"}, workload=WITH_STORE)
     (elected_at_s,) = result.leader_changes["elected_at_s"]
 
-    assert (reason, at_s) == ("duration", math.ceil(elected_at_s))
-    assert (elected_at_s > 17, result.metrics["availability"]) == (True, 1)
+    assert reason == "duration"
+    assert at_s == math.ceil(elected_at_s)
+    assert elected_at_s > 17
+    assert result.metrics["availability"] == 1
 
 
 def test_a_leader_that_stays_impaired_and_effective_is_not_the_lack_of_a_leader() -> None:
@@ -89,7 +93,8 @@ def test_a_leader_that_stays_impaired_and_effective_is_not_the_lack_of_a_leader(
         {"at": "4s", "crash": "followers"}, protocol={"name": "raft"}, workload=WITH_STORE
     )
 
-    assert (reason, at_s) == ("duration", 5 + result.records[0].recovery_bound_ns / SECOND)
+    assert reason == "duration"
+    assert at_s == 5 + result.records[0].recovery_bound_ns / SECOND
 
 
 def test_impaired_rivals_do_not_extend_their_split_brain() -> None:
@@ -97,7 +102,8 @@ def test_impaired_rivals_do_not_extend_their_split_brain() -> None:
     apart = {"at": "4s", "partition": [["n1"], ["n2"], ["n3"]]}
     reason, at_s, _ = ended(apart, protocol={"name": "bully", "nodes": 3}, workload=WITH_STORE)
 
-    assert (reason, at_s) == ("duration", 5)
+    assert reason == "duration"
+    assert at_s == 5
 
 
 WITH_CLIENTS = {"name": "database-primary", "rate": "20/s", "arrival": "steady"}
@@ -113,7 +119,9 @@ def test_a_run_goes_on_while_a_client_is_failing(slow_for: str, at_s: int, recov
     reason, ended_s, result = ended(slow, workload=WITH_CLIENTS)
     (outage,) = result.metrics.facts.outages
 
-    assert (reason, ended_s, outage.recovered) == ("duration", at_s, recovered)
+    assert reason == "duration"
+    assert ended_s == at_s
+    assert outage.recovered == recovered
     assert 1.9 / 2 <= outage.downtime_ns / SECOND <= 2 / 2
 
 
@@ -155,7 +163,8 @@ def test_what_is_told_to_stop_stops_there() -> None:
     """A run with `stop_when` is not extended, even if it has no leader."""
     reason, at_s, _ = ended({"at": "3s", "crash": "leader"}, stop_when={"event": "crashed"})
 
-    assert (reason, at_s) == ("stop_when", 3.0)
+    assert reason == "stop_when"
+    assert at_s == 3.0
 
 
 @pytest.mark.parametrize(

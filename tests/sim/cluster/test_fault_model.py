@@ -54,7 +54,9 @@ def test_pause_of_a_node(length: int, excess: str) -> None:
     )
     outside, tolerated = judged(cluster, 9000)
 
-    assert (excess in outside, bool(outside), tolerated) == (True, bool(excess), "")
+    assert excess in outside
+    assert bool(outside) == bool(excess)
+    assert tolerated == ""
     assert not excess or "n1 was paused" in outside
 
 
@@ -145,7 +147,8 @@ def test_bound(assumed: Any, must_tolerate: Any, measured: int, broken: bool, ou
     """Every case of two limits and a value."""
     bound = Bound("pause", assumed, must_tolerate)
 
-    assert (bound.is_broken(measured), bound.is_outside(measured)) == (broken, outside)
+    assert bound.is_broken(measured) == broken
+    assert bound.is_outside(measured) == outside
 
 
 def assuming(assumptions: Assumptions, *faults: dict[str, Any], **parts: Any) -> Cluster:

@@ -260,7 +260,8 @@ def test_sentinel_promises_a_failover_only_if_its_quorum_can_be_met(quorum: int,
     liveness = {"heal_at": "10s", "within": "30s", "crash": ["n1", "s1"]}
     result = run(scenario(duration="40s", protocol=sentinel, liveness=liveness))
 
-    assert (result.verdict.status, list(result.violations)) == (status, [])
+    assert result.verdict.status == status
+    assert list(result.violations) == []
 
 
 def test_bully_must_recover_without_a_majority(monkeypatch: pytest.MonkeyPatch) -> None:

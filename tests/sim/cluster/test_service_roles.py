@@ -92,7 +92,8 @@ def test_a_server_leads_its_service_and_a_contender_leads() -> None:
         ServiceLed(MS, "s2", 7),
         ServiceFollowed(3 * MS, "s2", 7, "why"),
     ]
-    assert (cluster.leader(), cluster.service_leader()) == ("n1", None)
+    assert cluster.leader() == "n1"
+    assert cluster.service_leader() is None
 
 
 def test_where_contenders_are_servers_there_is_one_leadership() -> None:
@@ -147,7 +148,8 @@ def test_terms_without_order_are_counted() -> None:
     assert found(cluster, Campaigned) == [Campaigned(2 * MS, "n2", 2)]
     assert found(cluster, LeaderKnown) == [LeaderKnown(5 * MS, "n1", "n2", 2)]
     assert found(cluster, ServiceLed) == [ServiceLed(6 * MS, "s1", 4)]
-    assert (cluster.nodes["n2"].leading_term, cluster.nodes["n2"].leads()) == (2, 17)
+    assert cluster.nodes["n2"].leading_term == 2
+    assert cluster.nodes["n2"].leads() == 17
     assert [row.term for row in leaderships(cluster.trace.events)] == [1, 2]
 
 

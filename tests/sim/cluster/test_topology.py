@@ -81,12 +81,11 @@ def test_override_may_name_roles_and_everybody() -> None:
     ]
     link = layout(network={"links": links}, workload=DATABASE).link
 
-    assert (link("c1", "n2").loss, link("c1", "n3").loss, link("n2", "c1").loss) == (
-        Loss(0.09),
-        Loss(0.0),
-        Loss(0.0),
-    )
-    assert (link("n1", "n2").duplicate, link("c1", "n2").duplicate) == (0.04, 0.0)
+    assert link("c1", "n2").loss == Loss(0.09)
+    assert link("c1", "n3").loss == Loss(0.0)
+    assert link("n2", "c1").loss == Loss(0.0)
+    assert link("n1", "n2").duplicate == 0.04
+    assert link("c1", "n2").duplicate == 0.0
 
 
 def test_message_between_regions_takes_half_the_round_trip() -> None:

@@ -52,9 +52,9 @@ def test_a_step_moves_the_wall_clock_only() -> None:
     bench.kernel.run(5 * S)
     bench.clock.step(-2 * S)
 
-    assert (
-        bench.clock.now(), bench.clock.wall(), bench.clock.error_ns(),
-    ) == (5 * S, WALL_EPOCH_NS + 3 * S, -2 * S)  # fmt: skip
+    assert bench.clock.now() == 5 * S
+    assert bench.clock.wall() == WALL_EPOCH_NS + 3 * S
+    assert bench.clock.error_ns() == -2 * S
 
 
 def test_the_wall_clock_starts_with_its_offset_and_drifts() -> None:
@@ -258,7 +258,8 @@ def test_freezing_twice_and_thawing_without_are_harmless() -> None:
     bench.clock.thaw()
     bench.kernel.run(S)
 
-    assert (bench.clock.rate_ppb, bench.clock.now()) == (100 * PPM, S + 100_000)
+    assert bench.clock.rate_ppb == 100 * PPM
+    assert bench.clock.now() == S + 100_000
 
 
 def test_a_rate_set_in_the_cold_holds_from_the_thaw_on() -> None:

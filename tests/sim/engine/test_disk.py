@@ -44,10 +44,12 @@ def test_a_save_is_durable_after_write_and_fsync() -> None:
     bench = Bench()
     bench.save(0, 1)
     bench.kernel.run(5 * MS)
-    assert (bench.image.kept, bench.durable) == ((), [])
+    assert not bench.image.kept
+    assert bench.durable == []
 
     assert bench.run() == [(5 * MS, 1)]
-    assert (bench.image.kept, bench.disk.fsyncs) == ((1,), 1)
+    assert bench.image.kept == (1,)
+    assert bench.disk.fsyncs == 1
 
 
 def test_what_is_saved_during_a_synchronisation_goes_together_with_the_next() -> None:
@@ -58,7 +60,8 @@ def test_what_is_saved_during_a_synchronisation_goes_together_with_the_next() ->
     bench.save(4 * MS, 4)
 
     assert bench.run() == [(5 * MS, 1), (10 * MS, 3)]
-    assert (bench.image.kept, bench.disk.fsyncs) == ((1, 2, 3, 4), 2)
+    assert bench.image.kept == (1, 2, 3, 4)
+    assert bench.disk.fsyncs == 2
 
 
 def test_an_instant_disk_is_durable_at_once() -> None:
@@ -66,7 +69,9 @@ def test_an_instant_disk_is_durable_at_once() -> None:
     bench = Bench(instant=True)
 
     assert bench.disk.save(Kept(1))
-    assert (bench.image.kept, bench.disk.fsyncs, bench.kernel.queue) == ((1,), 1, [])
+    assert bench.image.kept == (1,)
+    assert bench.disk.fsyncs == 1
+    assert bench.kernel.queue == []
 
 
 # Crashes -----------------------------------------------------------------------------------------
@@ -201,7 +206,8 @@ def test_a_lying_disk_claims_and_a_crash_reveals() -> None:
     assert bench.run(21 * MS) == [(5 * MS, 1), (10 * MS, 1)]
     assert bench.image.kept == ()
     assert bench.disk.crash(survivors=1) == 2  # the third survives, but there is a hole before it
-    assert (bench.image.kept, bench.disk.crash()) == ((), 0)
+    assert bench.image.kept == ()
+    assert bench.disk.crash() == 0
 
 
 def test_a_disk_that_stops_lying_keeps_what_it_claimed() -> None:
@@ -214,7 +220,8 @@ def test_a_disk_that_stops_lying_keeps_what_it_claimed() -> None:
     bench.save(2 * MS, 3)
     bench.run()
 
-    assert (bench.image.kept, bench.disk.crash()) == ((1, 2, 3), 0)
+    assert bench.image.kept == (1, 2, 3)
+    assert bench.disk.crash() == 0
 
 
 def test_a_full_disk_refuses_to_save() -> None:
@@ -253,7 +260,8 @@ def test_a_full_disk_kills_the_process_when_its_step_is_over(fsync: int) -> None
     world.at(12 * MS, world.node("n1").start)
     world.run()
 
-    assert (seen, world.numbers("n2")) == ([True], [1])
+    assert seen == [True]
+    assert world.numbers("n2") == [1]
     lives = [record for record in world.trace_events(Crashed, StartRefused, Started) if record.node == "n1"]
     assert [
         Started(0, "n1", 0),

@@ -27,9 +27,11 @@ def test_run_until_a_time_excludes_what_is_due_then() -> None:
         kernel.call_at(time_ns, seen.append, time_ns)
 
     kernel.run(5)
-    assert (seen, kernel.now) == ([1], 5)
+    assert seen == [1]
+    assert kernel.now == 5
     kernel.run(6)
-    assert (seen, kernel.now) == ([1, 5, 5], 6)
+    assert seen == [1, 5, 5]
+    assert kernel.now == 6
     kernel.run()
     assert seen == [1, 5, 5, 6]
 
@@ -120,7 +122,8 @@ def test_stop_ends_the_run_before_anything_else_of_that_instant() -> None:
     kernel.call_at(2, stop)
     kernel.call_at(2, seen.append, "queued before")
     kernel.run(10)
-    assert (seen, kernel.now) == (["stopping"], 2)
+    assert seen == ["stopping"]
+    assert kernel.now == 2
 
     kernel.run()
     assert seen == ["stopping", "process starts", "queued before", "same instant"]
@@ -279,7 +282,8 @@ def test_a_task_takes_the_places_of_plain_calls() -> None:
     kernel.task(steps())
     assert seen == [0]
     kernel.run()
-    assert (seen, len(keys)) == ([0, 5], 1)
+    assert seen == [0, 5]
+    assert len(keys) == 1
 
 
 def test_a_task_can_be_waited_for() -> None:

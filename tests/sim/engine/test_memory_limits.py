@@ -44,7 +44,8 @@ def test_jitter_beyond_the_period_loses_no_occurrence() -> None:
     cluster = at(world([{"every": "10ms", "until": "1s", "jitter": "3s", **STEP}]), 5000)
     times = [record.at_ns for record in of(cluster, FaultStarted)]
 
-    assert (len(times), times) == (99, sorted(times))
+    assert len(times) == 99
+    assert times == sorted(times)
 
 
 def test_periodic_faults_keep_the_order_of_the_file_within_an_instant() -> None:
@@ -135,7 +136,9 @@ def test_a_memory_error_is_no_bug_of_leadersim(
     monkeypatch.setattr("sim.run.build", build)
     done = leadersim("run", "leader-crash", *more)
 
-    assert (done.returncode, "out of memory" in done.stderr, "Traceback" in done.stderr) == (2, True, False)
+    assert done.returncode == 2
+    assert "out of memory" in done.stderr
+    assert "Traceback" not in done.stderr
 
 
 def test_a_table_is_read_once_and_all_tables_have_a_limit(

@@ -129,9 +129,8 @@ def test_only_the_named_direction_is_cut() -> None:
     world.run()
 
     assert (world.numbers("n2"), world.numbers("n1"), world.numbers("n3")) == ([1], [], [4])
-    assert (
-        world.cluster.network.is_cut("n2", "n1"), world.cluster.network.is_cut("n1", "n2"),
-    ) == (True, False)  # fmt: skip
+    assert world.cluster.network.is_cut("n2", "n1") is True
+    assert world.cluster.network.is_cut("n1", "n2") is False
 
 
 def test_a_cut_does_not_keep_a_process_from_itself() -> None:

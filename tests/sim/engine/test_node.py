@@ -31,7 +31,9 @@ def test_a_crash_loses_what_was_in_memory_and_a_restart_begins_a_new_incarnation
     world.run()
 
     new = world.probes["n1"]
-    assert (old is not new, (7,), 1) == (True, new.storage.kept, node.incarnation)
+    assert old is not new
+    assert new.storage.kept == (7,)
+    assert node.incarnation == 1
     assert world.fired["n1"] == [(3 * MS, "new")]
     assert [
         Started(0, "n1", 0), Crashed(MS, "n1", "crash", True), Started(2 * MS, "n1", 1),
@@ -129,7 +131,8 @@ def test_a_sender_that_does_not_handle_refusals_gets_none() -> None:
     world.send("n1", "n2", 1)
     world.run()
 
-    assert (world.heard["n1"], world.cluster.network.messages) == ([], 1)
+    assert world.heard["n1"] == []
+    assert world.cluster.network.messages == 1
 
 
 def test_a_refusal_does_not_pass_a_cut() -> None:

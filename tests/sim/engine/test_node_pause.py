@@ -89,7 +89,8 @@ def test_the_clock_goes_on_and_so_does_belief_during_a_pause() -> None:
     world.probes["n2"].host.lead(1)
     _pause(world, MS, S, timers_first=True)
     world.run(S // 2)
-    assert (world.node("n2").leading_term, world.node("n2").clock.now()) == (1, S // 2)
+    assert world.node("n2").leading_term == 1
+    assert world.node("n2").clock.now() == S // 2
     world.run()
 
     assert world.trace_events(Followed) == []
@@ -104,7 +105,8 @@ def test_a_second_pause_at_the_instant_of_the_resume_delays_all_again() -> None:
     _pause(world, 10 * MS, 20 * MS, timers_first=True)
     world.run()
 
-    assert (world.fired["n2"], world.arrivals("n2")) == ([(20 * MS, "t")], [(20 * MS, 1)])
+    assert world.fired["n2"] == [(20 * MS, "t")]
+    assert world.arrivals("n2") == [(20 * MS, 1)]
 
 
 def test_a_crash_of_a_paused_node_ends_the_pause_and_forgets_what_had_queued_up() -> None:
@@ -121,7 +123,8 @@ def test_a_crash_of_a_paused_node_ends_the_pause_and_forgets_what_had_queued_up(
     _pause(world, 60 * MS, 70 * MS, timers_first=True)
     world.run()
 
-    assert (world.fired["n2"], world.arrivals("n2")) == ([], [(31 * MS, 2)])
+    assert world.fired["n2"] == []
+    assert world.arrivals("n2") == [(31 * MS, 2)]
 
 
 def test_a_crash_within_the_resume_forgets_the_rest_of_what_had_queued_up() -> None:

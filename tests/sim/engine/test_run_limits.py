@@ -60,7 +60,8 @@ def test_a_busy_loop_is_made_small(monkeypatch: pytest.MonkeyPatch) -> None:
 
     small = minimize(Counterexample(world, number=1, finding=found), budget_s=1)
 
-    assert (small["faults"], small["protocol"]["nodes"]) == ([], 1)
+    assert small["faults"] == []
+    assert small["protocol"]["nodes"] == 1
 
 
 @pytest.mark.parametrize(

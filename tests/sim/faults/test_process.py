@@ -37,8 +37,10 @@ def test_host_of_a_crashed_process_is_up_or_down() -> None:
     up = at(world([{"at": "1s", "crash": "n1"}]), 1001)
     down = at(world([{"at": "1s", "power_off": "n1"}]), 1001)
 
-    assert (up.nodes["n1"].host_up, down.nodes["n1"].host_up) == (True, False)
-    assert (of(up, Crashed)[0].host_up, of(down, Crashed)[0].host_up) == (True, False)
+    assert up.nodes["n1"].host_up is True
+    assert down.nodes["n1"].host_up is False
+    assert of(up, Crashed)[0].host_up is True
+    assert of(down, Crashed)[0].host_up is False
 
 
 def test_restart_starts_what_is_down_and_nothing_else() -> None:

@@ -55,7 +55,9 @@ def test_only_the_kernel_of_a_paused_process_accepts_and_acknowledges(fault: str
     connection.send("b")
 
     ends.at(5999)
-    assert (connection.opened, not connection.unacknowledged, ends.seen) == (answers, answers, [])
+    assert connection.opened == answers
+    assert (not connection.unacknowledged) == answers
+    assert ends.seen == []
     assert [record.frozen for record in of(ends.cluster, Paused)] == [not answers]
     ends.at(9000)
     assert [(name, what) for _, name, what in ends.seen] == [(SECOND, "a"), (SECOND, "b")]
@@ -86,7 +88,8 @@ def test_the_kernel_answers_again_when_a_freeze_ends_during_a_pause() -> None:
     ends.at(2999)
     assert len(connection.unacknowledged) == 1
     ends.at(3010)
-    assert (len(connection.unacknowledged), ends.seen) == (0, [])
+    assert len(connection.unacknowledged) == 0
+    assert ends.seen == []
 
 
 @pytest.mark.parametrize(("fault", "noticed"), [("crash", True), ("power_off", False)])

@@ -44,7 +44,8 @@ def test_a_stop_hands_over_or_says_that_it_does_not(name: str) -> None:
 
     start = next(r for r in stopped.records if type(r) is FaultStarted)
     [end] = [r for r in stopped.records if type(r) is Crashed and r.cause == "stop"]
-    assert (notices, start.planned) == ([], True)
+    assert notices == []
+    assert start.planned is True
     assert end.at_ns - start.at_ns < SECOND, "it exits by itself, long before it would be killed"
     if "naive" not in name:  # several of those lead at once, so there is no gap
         assert stopped.metrics["handover_time"] < failover_s

@@ -94,10 +94,12 @@ def test_a_window_forgets_what_lies_below_the_slowest_and_below_the_newest() -> 
     assert due == [RETAINED_MIN + PRUNE_EVERY]
 
     window.prune(slowest=10)
-    assert (window.first, min(window.items)) == (11, 11)
+    assert window.first == 11
+    assert min(window.items) == 11
 
     window.prune(slowest=window.last)
-    assert (window.first, min(window.items)) == (PRUNE_EVERY + 1, PRUNE_EVERY + 1)
+    assert window.first == PRUNE_EVERY + 1
+    assert min(window.items) == PRUNE_EVERY + 1
     assert len(window.items) == RETAINED_MIN
 
 
@@ -136,4 +138,5 @@ def test_the_history_counts_a_server_that_is_down_as_being_where_it_was() -> Non
     run.event("appended", "n1", 700, 1, entries[700:])
     run.event("committed", "n1", len(entries), 1)
 
-    assert (history.appends.first, history.commits.first) == (701, 701)
+    assert history.appends.first == 701
+    assert history.commits.first == 701

@@ -252,7 +252,9 @@ def test_the_name_defaults_to_that_of_the_file(tmp_path: Path, file: str, name: 
     (tmp_path / file).write_text("duration: 1s\nprotocol: raft\n", encoding="utf-8")
     scenario = load(tmp_path / file)
 
-    assert (scenario.schema_version, scenario.name, from_dict(scenario.written).name) == (2, name, name)
+    assert scenario.schema_version == 2
+    assert scenario.name == name
+    assert from_dict(scenario.written).name == name
 
 
 def test_a_scenario_without_a_file_is_named_scenario() -> None:

@@ -167,4 +167,5 @@ def test_named_nodes_can_be_shrunk_away() -> None:
 
     shrunk = shrink(case, lambda candidate: leadersim.from_dict(candidate).duration_ns, budget_s=1)
 
-    assert (shrunk["protocol"]["nodes"], list(shrunk["names"])) == (1, ["n1"])
+    assert shrunk["protocol"]["nodes"] == 1
+    assert list(shrunk["names"]) == ["n1"]

@@ -65,7 +65,8 @@ def test_a_maximum_bounds_the_last_bucket() -> None:
     """With a maximum, the last bucket needs no notice."""
     loaded = written({"buckets": {"1s": 1, "+Inf": 2}, "maximum": "9s"})
 
-    assert (loaded.disk.fsync, loaded.notices) == (Histogram((0, SECOND, 9 * SECOND), (0, 1, 2)), ())
+    assert loaded.disk.fsync == Histogram((0, SECOND, 9 * SECOND), (0, 1, 2))
+    assert loaded.notices == ()
 
 
 def test_the_series_of_several_servers_are_added_up(tmp_path: Path) -> None:

@@ -68,11 +68,9 @@ def test_counts_are_those_of_the_definition(history: tuple[list[Op], int]) -> No
     lost = sum(op.ended_at is None and end - op.invoked_at > BOUND for op in operations)
     by_outcome = {kind: sum(op.outcome == kind for op in ended) for kind in ("ok", "fail", "info")}
 
-    assert (by_outcome["ok"], by_outcome["fail"], by_outcome["info"] + lost) == (
-        tally.ok,
-        tally.fail,
-        tally.info,
-    )
+    assert by_outcome["ok"] == tally.ok
+    assert by_outcome["fail"] == tally.fail
+    assert by_outcome["info"] + lost == tally.info
     assert sum(_goodness(op, end) is True for op in operations) == tally.good
     assert tally.ended == tally.ok + tally.fail + tally.info
     assert by_outcome["ok"] == sum(tally.latencies.values())

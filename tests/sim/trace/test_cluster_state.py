@@ -51,7 +51,8 @@ def test_quorum_counts_running_servers_only() -> None:
 
     assert [one_down.nodes[node].has_quorum for node in "abc"] == [True, False, True]
     assert [two_down.nodes[node].has_quorum for node in "abc"] == [False, False, False]
-    assert (one_down.can_elect(), two_down.can_elect()) == (True, False)
+    assert one_down.can_elect() is True
+    assert two_down.can_elect() is False
 
 
 def test_quorum_of_a_node_that_is_no_server_lies_beside_it() -> None:

@@ -115,7 +115,8 @@ def test_work_of_random_duration_finishes_at_its_own_time() -> None:
 
     assert lengths == sorted(lengths)
     assert [item for item, _ in done] != sorted(item for item, _ in done)
-    assert (min(lengths) >= 0, max(lengths) <= 2000) == (True, True)
+    assert min(lengths) >= 0
+    assert max(lengths) <= 2000
     assert 900 < sum(lengths) / 200 < 1100  # a mean of 1000 and a standard error of 41
 
 
@@ -177,7 +178,8 @@ def test_call_that_is_dropped_is_not_repeated_and_its_answer_is_ignored() -> Non
     caller.calls.on_reply("r1", StoreReply(caller.sent[0][1].number, True))
     at(caller.cluster, 2000)
 
-    assert (len(caller.sent), caller.replies) == (1, [])
+    assert len(caller.sent) == 1
+    assert caller.replies == []
 
 
 def test_numbers_of_requests_differ_between_incarnations() -> None:
@@ -232,11 +234,13 @@ def test_timer_queue_fires_in_order_of_deadlines() -> None:
     alarms.add(10, "b")
     host.now_ns += 7
     host.timers["t"].fire()
-    assert (rung, _timers(host)) == (["a"], [10, 3])
+    assert rung == ["a"]
+    assert _timers(host) == [10, 3]
     host.now_ns += 3
     host.timers["t"].fire()
 
-    assert (rung, _timers(host)) == (["a", "b"], [])
+    assert rung == ["a", "b"]
+    assert _timers(host) == []
 
 
 def test_items_that_are_no_longer_needed_cost_no_timer_event() -> None:
@@ -249,10 +253,12 @@ def test_items_that_are_no_longer_needed_cost_no_timer_event() -> None:
     host.now_ns += 6
     wanted.remove("a")
     host.timers["t"].fire()
-    assert (rung, _timers(host)) == ([], [10, 3])
+    assert rung == []
+    assert _timers(host) == [10, 3]
     wanted.remove("d")
     host.now_ns += 3
     host.timers["t"].fire()
     alarms.add(10, "e")
 
-    assert (rung, _timers(host)) == ([], [10])
+    assert rung == []
+    assert _timers(host) == [10]

@@ -101,7 +101,8 @@ def test_a_leader_that_is_refused_resigns(term: int, accepted: bool, resigned: i
     desk.claim.answered(term, accepted, Admitted(9, 3))
     desk.claim.begin(70)
 
-    assert (desk.resigned, desk.claim.expected(70)) == (resigned, 9)
+    assert desk.resigned == resigned
+    assert desk.claim.expected(70) == 9
 
 
 @pytest.mark.parametrize(
@@ -139,11 +140,14 @@ def test_subscribers_are_fenced_by_the_generation_of_the_registry() -> None:
     old, new = of(cluster, Led)
     registry: Any = cluster.nodes["r1"].disk.image
     subscriber: Any = cluster.nodes["c1"].disk.image
-    assert (registry.admitted.generation, subscriber.admitted.token) == (2, 2)
+    assert registry.admitted.generation == 2
+    assert subscriber.admitted.token == 2
 
     deliver(cluster, old.node, StoreWrite(1, 99, (1, old.node, 1), claim=1), "c1")
     refused = of(at(cluster, 6501), WriteJudged)[-1]
-    assert (refused.resource, refused.node, refused.accepted) == ("c1", old.node, False)
+    assert refused.resource == "c1"
+    assert refused.node == old.node
+    assert refused.accepted is False
     assert new.node != old.node
 
 

@@ -60,7 +60,9 @@ def test_the_file_sets_the_parameters_unless_the_scenario_does(tmp_path: Path) -
     found = with_file(tmp_path, FILE, "protocol.ttl=50s").protocol.parameters
 
     assert found.timers == {"ttl": 50, "loop_wait": 10, "retry_timeout": 12}
-    assert (found.synchronous_mode, found.watchdog, found.use_pg_rewind) == ("true", True, True)
+    assert found.synchronous_mode == "true"
+    assert found.watchdog is True
+    assert found.use_pg_rewind is True
     assert found.primary_start_timeout == 60 * SECOND
 
 

@@ -31,7 +31,9 @@ def test_patroni_restarts_a_killed_postgres_within_one_cycle() -> None:
     (_, first), (again_s, again) = primaries(result)
     (fault,) = (record for record in result.records if type(record) is FaultStarted)
 
-    assert (again, fault.noun, fault.event) == (first, "PostgreSQL crash", f"PostgreSQL crashed on {first}")
+    assert again == first
+    assert fault.noun == "PostgreSQL crash"
+    assert fault.event == f"PostgreSQL crashed on {first}"
     assert 15 < again_s < 15 + 5 + 2
     assert "starting primary after failure" in logged(result)
     following = {
@@ -64,7 +66,8 @@ def test_a_patroni_that_is_back_before_the_lock_expires_keeps_its_primary() -> N
     fault = {"at": "15s", "crash": "leader", "process": "patroni", "restart_after": "5s"}
     result = run(short(fault, watchdog=True, duration="45s"))
 
-    assert (len(primaries(result)), result.metrics["downtime"]) == (1, 0)
+    assert len(primaries(result)) == 1
+    assert result.metrics["downtime"] == 0
 
 
 def test_the_watchdog_resets_the_machine_of_a_dead_patroni_before_the_lock_expires() -> None:
@@ -74,7 +77,8 @@ def test_the_watchdog_resets_the_machine_of_a_dead_patroni_before_the_lock_expir
     (booted,) = (record for record in result.records if type(record) is Started and record.incarnation)
 
     assert 15 + 10 <= reset.at_ns / 1e9 <= 15 + 15  # ttl - safety_margin after a renewal up to 5 s before
-    assert (reset.cause, booted.at_ns - reset.at_ns) == ("watchdog", 10**10)
+    assert reset.cause == "watchdog"
+    assert booted.at_ns - reset.at_ns == 10**10
     assert result.metrics["split_brain_time"] == 0
 
 
@@ -111,7 +115,8 @@ def test_an_old_primary_can_stream_again_only_after_a_rewind(settings: dict[str,
 
     assert "demoting self because DCS is not accessible" in logged(result)
     assert action in logged(result)
-    assert (result.metrics["lost_writes"], bool(result.metrics["not_recovered"])) == (0, not action)
+    assert result.metrics["lost_writes"] == 0
+    assert bool(result.metrics["not_recovered"]) == (not action)
 
 
 def test_a_quorum_commit_needs_only_one_of_two_standbys() -> None:
