@@ -67,7 +67,7 @@ def test_workloads_are_listed_with_what_they_measure() -> None:
         ("pause-two-leases-fenced", "by the order of tokens"),
     ],
 )
-def test_run_says_which_fence_it_is(scenario: str, fence: str) -> None:
+def test_run_names_the_method_of_fencing(scenario: str, fence: str) -> None:
     """A user asks for `fenced: true`; what that means depends on whether the protocol's tokens rise."""
     done = leadersim("run", str(scenario_file(scenario)), "-v")
 
@@ -75,7 +75,7 @@ def test_run_says_which_fence_it_is(scenario: str, fence: str) -> None:
     assert f"fencing {fence}" in " ".join(done.stdout.split())
 
 
-def test_run_without_a_fence_speaks_of_none() -> None:
+def test_a_run_without_a_fenced_store_does_not_mention_fencing() -> None:
     """Fencing is also not mentioned if the leader's own log is its store."""
     unfenced = leadersim("run", str(scenario_file("redlock-paused-unfenced")), "-v")
     log = leadersim("run", "scenarios/basics/leader-crash.yaml", "--set", "workload.fenced=true", "-v")

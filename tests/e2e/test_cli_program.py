@@ -148,7 +148,7 @@ SPEC = replace(RAFT, name="mine:SPEC", roles=tuple(replace(role, create=create) 
 """
 
 
-def test_exception_in_a_protocol_of_the_user_is_theirs(toy: Path, tmp_path: Path) -> None:
+def test_an_exception_in_the_users_protocol_is_not_reported_as_our_bug(toy: Path, tmp_path: Path) -> None:
     """The traceback begins in their file, and nobody is asked to report a bug."""
     (tmp_path / "mine.py").write_text(MINE)
     done = started("run", toy, "--protocol", "mine:SPEC", folder=tmp_path)

@@ -177,7 +177,7 @@ def _problem(arguments: Sequence[str], folder: Path, allowed: Sequence[str]) -> 
 
 
 @pytest.mark.soak
-def test_damaged_files(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_damaged_files_crash_no_command(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """What a dry run accepts can be run, too."""
     sys.addaudithook(_note)
     own = (

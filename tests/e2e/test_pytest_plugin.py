@@ -315,7 +315,7 @@ def test_wrong_seeds_are_a_usage_error(folder: Path, seeds: str) -> None:
 
 
 @pytest.mark.parametrize("place", ["other.py", "conftest.py"])
-def test_option_of_another_plugin_is_not_fought_over(folder: Path, place: str) -> None:
+def test_an_option_of_another_plugin_causes_no_conflict(folder: Path, place: str) -> None:
     """Another's --seeds, even of a conftest.py, which is loaded late, stays its own."""
     (folder / place).write_text("def pytest_addoption(parser):\n    parser.addoption('--seeds')\n")
     (folder / "toy.yaml").write_text(GOOD)

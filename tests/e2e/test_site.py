@@ -85,7 +85,7 @@ def test_the_landing_page_opens_with_a_live_diagram(browser: Any, site: Path) ->
     assert opened.complaints == []
 
 
-def test_requests_to_others_are_seen() -> None:
+def test_the_pattern_for_external_requests_finds_scripts_styles_and_fonts() -> None:
     """The pattern finds scripts, styles and fonts, and lets links be."""
     assert ASKED.search('<script src="https://cdn.example/x.js">')
     assert ASKED.search('<link rel="stylesheet" href="//fonts.example/x.css">')

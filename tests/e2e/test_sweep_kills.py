@@ -65,7 +65,9 @@ def _rows(folder: Path) -> list[pd.DataFrame]:
 
 
 @pytest.mark.soak
-def test_kills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_sweep_has_the_same_rows_whichever_process_is_killed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Whoever is killed: the sweep, a worker, the server that forks them, a second writer."""
     monkeypatch.setattr(dispatch, "TARGET_S", 0.02)  # small parts, so that there are many moments
     monkeypatch.setattr(dispatch, "LEAST_S", 0.01)

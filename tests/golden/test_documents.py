@@ -148,7 +148,7 @@ def test_scenarios_are_valid(page: Path, shown: Shown, monkeypatch: pytest.Monke
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
-def test_no_block_escapes(page: Path) -> None:
+def test_every_code_block_is_of_a_kind_that_is_checked(page: Path) -> None:
     """Each block is of a kind that this module checks."""
     for fence, language, content in FENCED.findall(FILE.sub("", page.read_text("utf-8"))):
         assert fence == "```", f"an indented or nested block is not checked:\n{content}"

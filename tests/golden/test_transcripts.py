@@ -47,6 +47,6 @@ def test_transcript(name: str, golden: Golden) -> None:
     golden.check(FOLDER / f"{name}.txt", transcript(scenario, title, quiet=CLIENT))
 
 
-def test_every_transcript_is_told() -> None:
+def test_every_transcript_file_belongs_to_a_story() -> None:
     """No file is left of a story that is not told any more."""
     assert {path.stem for path in FOLDER.glob("*.txt")} == set(STORIES)

@@ -16,7 +16,7 @@ RUN = ("run", "leader-crash", "--seeds", "8", "--set", "workload.rate=10/s")
 
 
 @pytest.mark.slow
-def test_everybody_says_the_same_of_the_same_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_all_outputs_agree_on_the_same_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Two faults, eight runs: median and maximum of the times after each, and the mean downtime."""
     runs, baseline = tmp_path / "runs", tmp_path / "baseline.json"
     assert status([*RUN, "--jobs", "1", "--out", str(runs)]) == 0

@@ -22,11 +22,11 @@ def file(tmp_path: Path) -> Path:
     return path
 
 
-def test_it_has_no_mean(file: Path) -> None:
+def test_an_unfinished_split_brain_has_no_mean(file: Path) -> None:
     assert leadersim.run(file).summary.mean("split_brain_time") is None
 
 
-def test_it_has_no_mean_difference(file: Path) -> None:
+def test_an_unfinished_split_brain_has_no_mean_difference(file: Path) -> None:
     sweep = leadersim.sweep(file, seeds=2, vary={"protocol.nodes": [3, 4]}, jobs=1)
     (row,) = tables.differences(sweep, metrics=["split_brain_time"]).to_dict("records")
 
@@ -35,7 +35,7 @@ def test_it_has_no_mean_difference(file: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_baseline_leaves_it_out(file: Path) -> None:
+def test_a_baseline_leaves_an_unfinished_split_brain_out(file: Path) -> None:
     saved = file.with_suffix(".json")
     command("run", file, "--safety", "--seeds", 100, "--save-baseline", saved)
     (recorded,) = baseline.read(saved)

@@ -71,7 +71,7 @@ def test_protocols_need_the_standard_library_only() -> None:
     assert {s.path: strangers(s) for s in sources("protocols") if strangers(s)} == {}
 
 
-def test_stranger_in_a_protocol_is_found() -> None:
+def test_a_third_party_import_in_a_protocol_is_found() -> None:
     """The rule also finds an import inside a function."""
     assert strangers(parse("protocols/x.py", "def f():\n    import numpy.random")) == {"numpy"}
 

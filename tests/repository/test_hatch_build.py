@@ -42,5 +42,5 @@ def test_imports_of_the_parts_go_through_leadersim(source: str, installed: str) 
         "def f():\n    yield from sim.x\n    raise ValueError from sim",
     ],
 )
-def test_nothing_else_changes(source: str) -> None:
+def test_other_source_text_is_not_rewritten(source: str) -> None:
     assert moved_inside(source.encode()).decode() == source

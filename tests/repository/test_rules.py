@@ -107,7 +107,7 @@ def test_command_line_may_time_its_progress_bar() -> None:
     assert lines(nothing_but_the_seed_decides, monotonic, "sim/climate.py") == [2]
 
 
-def test_what_answers_services_may_name_what_they_ask() -> None:
+def test_the_patches_for_hosted_services_may_name_banned_functions() -> None:
     """leadersim/_hosted/stdlib/patches.py replaces clocks and dice; the rest of the services' engine may not
     use them."""
     assert (

@@ -141,7 +141,7 @@ def test_best_of_three_leases() -> None:
 
 
 @pytest.mark.parametrize("protocol", ["raft", "zookeeper-election", "kubernetes"])
-def test_same_crash(protocol: str) -> None:
+def test_the_failover_of_each_protocol_takes_the_calculated_time(protocol: str) -> None:
     """Raft is back first, then a recipe on ZooKeeper, then Kubernetes."""
     rng = np.random.default_rng(1)
     heard = rng.uniform(0, 0.05, DRAWS)

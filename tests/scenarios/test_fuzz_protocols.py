@@ -13,7 +13,7 @@ DATABASES = ("patroni", "redis-sentinel")
 
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", [name for name in PROTOCOLS if name not in DATABASES])
-def test_nothing_is_found(protocol: str) -> None:
+def test_a_short_search_finds_no_counterexample(protocol: str) -> None:
     """A few test cases, in which leaders change, violate no guarantee."""
     found = leadersim.fuzz(protocol, cases=8)
 
@@ -23,7 +23,7 @@ def test_nothing_is_found(protocol: str) -> None:
 
 
 @pytest.mark.parametrize("protocol", ["etcd-naive-key-per-node", "etcd-naive-blind-put"])
-def test_tutorials_are_broken_at_once(protocol: str) -> None:
+def test_a_short_search_finds_split_brain_in_the_tutorial_recipes(protocol: str) -> None:
     """E01, E02: split brain."""
     found = leadersim.fuzz(protocol, cases=20)
 

@@ -83,7 +83,7 @@ def test_a_fence_lets_nothing_stale_through() -> None:
 
 
 @pytest.mark.slow
-def test_without_a_fence_it_goes_through() -> None:
+def test_an_unfenced_store_accepts_stale_writes() -> None:
     """The same scenarios have stale writes without fencing, which shows that the check can fail."""
     assert through([trial(ALL, False, seed) for seed in FEW]).total() >= 2
 

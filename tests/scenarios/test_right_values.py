@@ -94,7 +94,7 @@ def changes_by_fault(summary: Summary) -> list[Written]:
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_right_values(name: str) -> None:
+def test_each_case_has_its_expected_leader_changes_and_figures(name: str) -> None:
     """The number of changes, their faults and their times, and the figures of a run."""
     case = CASES[name]
     if name.startswith("patroni") and not patroni.is_installed():

@@ -24,7 +24,9 @@ def found() -> Year:
 
 
 @pytest.mark.slow
-def test_incidents_do_what_every_hour_does(rows: list[dict[str, float]], found: Year) -> None:
+def test_sampled_incidents_agree_with_simulating_every_hour(
+    rows: list[dict[str, float]], found: Year
+) -> None:
     compared = compare("kubernetes", rows, found)
 
     assert len(compared) == 5

@@ -67,7 +67,7 @@ def split_brain(recipe: str, seed: int) -> Any:
     return result.metrics["split_brain_time"]
 
 
-def test_news_keep_a_leader_connected_that_no_server_hears() -> None:
+def test_watch_events_keep_an_unheard_herd_leader_connected_and_cause_split_brain() -> None:
     """The leader of the herd recipe watches the list, so only that recipe can have two leaders."""
     assert any(split_brain("herd", seed) for seed in range(1, 5))
     assert not any(split_brain("sequential", seed) for seed in range(1, 5))
@@ -75,7 +75,9 @@ def test_news_keep_a_leader_connected_that_no_server_hears() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("contenders", [10, 100])
-def test_a_herd_pays_for_everybody_and_a_chain_for_one(contenders: int) -> None:
+def test_a_leader_change_wakes_all_contenders_of_the_herd_recipe_and_one_of_the_sequential(
+    contenders: int,
+) -> None:
     """ZOOKEEPER-1483: linear in the number of contenders, or constant."""
     assert change("herd", contenders) == (contenders - 1, 2)
     assert change("sequential", contenders) == (1, 2)

@@ -34,7 +34,7 @@ class Knot:
 
 
 @pytest.mark.slow
-def test_garbage_between_runs_goes_too() -> None:
+def test_garbage_created_between_runs_is_collected() -> None:
     """Reading a scenario leaves some. In a long series of runs it filled gigabytes."""
     for seed in range(100):
         _ = [Knot() for _ in range(2500)]

@@ -63,7 +63,7 @@ def test_newest_is_the_newest_of_the_range() -> None:
     assert requirements(["simpy>=4.1.1,<5", "pandas>=2"], "3.12", "newest") == ["simpy<5,>=4.1.1"]
 
 
-def test_interpreter_that_only_pretends_is_left_out(tmp_path: Path) -> None:
+def test_an_inactive_pyenv_shim_is_left_out(tmp_path: Path) -> None:
     """pyenv's shims exist for versions that are not active, and then fail."""
     shim = tmp_path / "python3.12"
     shim.write_text("#!/bin/sh\necho 'pyenv: python3.12: command not found' >&2\nexit 127\n")

@@ -60,16 +60,16 @@ def found(*series: Series, quick: bool = False) -> list[Found]:
         ("-0.02 to 0.02", 0.02, 0.021),
     ],
 )
-def test_a_number_must_be_accepted(text: str, good: float, bad: float) -> None:
+def test_a_value_passes_only_within_the_accepted_range(text: str, good: float, bad: float) -> None:
     assert (verdict([good], text), verdict([bad], text)) == ("pass", "miss")
 
 
-def test_what_cannot_be_read_is_refused() -> None:
+def test_an_unreadable_tolerance_is_refused() -> None:
     with pytest.raises(ValueError, match="does not say what is accepted"):
         accepted("about 10")
 
 
-def test_what_never_came_misses() -> None:
+def test_an_infinite_duration_misses_the_published_value() -> None:
     """An infinite length is near no number."""
     assert verdict([100.0, math.inf], "100 +- 2%") == "miss"
 
@@ -106,7 +106,7 @@ def runs(count: int) -> list[list[float]]:
     return [[float(middle + stream.randrange(-10, 11)) for _ in range(20)] for middle in middles]
 
 
-def test_a_run_is_compared_with_runs() -> None:
+def test_a_measured_run_is_compared_with_single_simulated_runs() -> None:
     """A run that is unlikely as a sample of all runs can still be typical as a run, unlike a distant one."""
     simulated = runs(100)
     expect = {"KS p": "above 0.01", "p50": "+- 2%", "KS p of a run": None}
@@ -142,7 +142,7 @@ def crashes(result: Result) -> float:
     raise ZeroDivisionError
 
 
-def test_a_crash_of_ours_is_no_result() -> None:
+def test_an_exception_in_a_measure_is_a_simulator_error() -> None:
     with pytest.raises(SimulatorError, match="split-vote, seed 0"):
         found(replace(SERIES, measure=crashes))
 

@@ -51,7 +51,7 @@ def test_a_split_vote_is_a_first_term_without_a_leader(records: tuple[Any, ...],
     assert measures.split_vote_share(result(*records)) == expected
 
 
-def test_elected_is_whether_anybody_was() -> None:
+def test_the_elected_share_is_one_if_any_node_has_led() -> None:
     assert (measures.elected_share(result()), measures.elected_share(result(FIRST))) == (0.0, 1.0)
 
 
@@ -159,7 +159,7 @@ def test_trials_in_a_row_are_told_apart() -> None:
     assert measures.last_leader_ms(found) == 50.0
 
 
-def test_what_never_came_is_none() -> None:
+def test_the_time_to_a_leader_is_none_if_no_leader_follows_the_fault() -> None:
     """No fault, nobody who led, nobody who leads after it."""
     assert measures.leader_ms(cluster(FIRST)) == ()
     assert measures.leader_ms(cluster(*PAUSE, Led(101 * MS, "n2", 1))) == ()

@@ -245,7 +245,9 @@ def test_zookeeper_counts_in_ticks() -> None:
 
 
 @pytest.mark.parametrize(("every_ms", "messages"), [(50, 6), (100, 4), (200, 3), (500, 1), (1000, 1)])
-def test_of_what_is_not_acknowledged_so_much_gets_through(every_ms: float, messages: int) -> None:
+def test_unacknowledged_messages_are_sent_until_the_retransmission_timeout(
+    every_ms: float, messages: int
+) -> None:
     """The first unacknowledged one at 0; a probe after the second or after 200 ms; the timeout 200 ms later.
 
     Every 50 ms: probe at 50, timeout at 250, sent at 0, 50 ... 250. Every 500 ms: timeout at 400.

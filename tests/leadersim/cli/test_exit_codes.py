@@ -132,7 +132,9 @@ def test_interruption_leaves_whole_json_lines(monkeypatch: pytest.MonkeyPatch, c
     assert [json.loads(line)["seed"] for line in capsys.readouterr().out.splitlines()] == [0]
 
 
-def test_interruption_outside_a_run_is_one_too(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
+def test_an_interruption_outside_a_run_exits_with_130(
+    monkeypatch: pytest.MonkeyPatch, capsys: Capture
+) -> None:
     """While files are looked for, say; click's own code for it would be 1."""
 
     def find(arguments: object) -> list[Path]:
@@ -144,7 +146,9 @@ def test_interruption_outside_a_run_is_one_too(monkeypatch: pytest.MonkeyPatch, 
     assert capsys.readouterr() == ("", "leadersim: interrupted\n")
 
 
-def test_bug_outside_a_run_is_a_bug_too(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
+def test_an_internal_error_outside_a_run_exits_with_70(
+    monkeypatch: pytest.MonkeyPatch, capsys: Capture
+) -> None:
     """A crash of the loader is not reported as bad input."""
     monkeypatch.setattr("sim.scenario.find", lambda arguments: 1 / 0)
 

@@ -45,7 +45,7 @@ def test_most_notable_state_of_a_column_is_shown() -> None:
     assert drawn(leader_crash(), 5) == {"n1": "?#xxx", "n2": "---?#", "n3": "-----"}
 
 
-def test_what_lasts_a_nanosecond_is_seen_once() -> None:
+def test_a_state_of_one_nanosecond_fills_one_column() -> None:
     """A state of 1 ns at 4 s is in the column of [4 s, 5 s) and in no other."""
     records = ten_seconds(Paused(4 * S, "n2"), Resumed(4 * S + 1, "n2"))
 
@@ -76,7 +76,9 @@ def cut(*pairs: str) -> list[tuple[str, str]]:
         (cut("1>2", "2>1", "2>3", "3>2"), {"n1": "##########", "n2": "---~~~----", "n3": "----------"}),
     ],
 )
-def test_cut_off_is_who_reaches_no_majority(links: list[tuple[str, str]], expected: dict[str, str]) -> None:
+def test_a_node_that_reaches_no_majority_is_drawn_as_cut_off(
+    links: list[tuple[str, str]], expected: dict[str, str]
+) -> None:
     """Links are cut from 3 s to 6 s; a majority is two of three, both ways."""
     records = ten_seconds(LinksCut(3 * S, tuple(links)), LinksHealed(6 * S, tuple(links)))
 

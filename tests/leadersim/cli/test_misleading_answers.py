@@ -48,7 +48,7 @@ def explained_code(file: Path) -> str:
     return str(command("explain", file, "--json").json["finding"]["code"])
 
 
-def test_openshift_outage() -> None:
+def test_an_openshift_leader_survives_one_minute_without_the_api_server_but_mostly_not_two() -> None:
     """A holder that retries for 107 s survives 60 s without the API server, but mostly not 120 s."""
     name, longer = "02-openshift-outage", "faults.0.restart_after=120s"
     survived, lost = results(name, 10), results(name, 25, longer)
@@ -60,7 +60,7 @@ def test_openshift_outage() -> None:
     assert sum(map(bool, values("leadership_lost", lost))) > 25 / 2
 
 
-def test_never_back() -> None:
+def test_a_cluster_that_never_recovers_has_no_failover_time_and_no_best_protocol() -> None:
     """All contenders crash between 20 s and 25 s of 60 s. That allows no leader, so it is inconclusive."""
     file = case("a1-never-back")
     swept = command("run", file, "--seeds", 10)
@@ -79,7 +79,7 @@ def test_never_back() -> None:
         assert 35 <= metrics["downtime"] <= 40
 
 
-def test_tune_never_back() -> None:
+def test_tune_recommends_nothing_if_no_run_recovers() -> None:
     """No run recovers, so neither lease duration is recommended."""
     screen = command("tune", case("a2-tune-never-back"), "--vary", "protocol.lease_duration=15s,30s")
 
@@ -88,7 +88,7 @@ def test_tune_never_back() -> None:
     assert screen.code is not Exit.PASS
 
 
-def test_never_a_leader() -> None:
+def test_a_run_that_never_elects_a_leader_fails() -> None:
     """Votes take longer than the election timeout. No fault prevents a leader, so the run fails."""
     file = case("a3-never-a-leader")
     once, swept = command("run", file), command("run", file, "--seeds", 2)
@@ -101,7 +101,7 @@ def test_never_a_leader() -> None:
 
 
 @pytest.mark.parametrize("name", ["b1-loss-100", "b1-same-as-isolate"])
-def test_leader_cannot_send(name: str) -> None:
+def test_a_leader_that_cannot_send_is_replaced_after_its_lease(name: str) -> None:
     """The failover takes the lease duration of 15 s, give or take the retry periods of 2 s to 4.4 s."""
     times_s = values("failover_time", results(name, 9))
 
@@ -109,7 +109,7 @@ def test_leader_cannot_send(name: str) -> None:
     assert shows(command("run", case(name), "--seeds", 9).text, median(times_s))
 
 
-def test_all_packets_lost() -> None:
+def test_total_packet_loss_is_downtime() -> None:
     """Raft is down for the 30 s in which no packet arrives, and for an election afterwards."""
     name = "b2-all-packets-lost"
     downtimes_s = values("downtime", results(name, 2))
@@ -119,7 +119,7 @@ def test_all_packets_lost() -> None:
     assert shows(screen.text, sum(downtimes_s) / 2)
 
 
-def test_store_stalls() -> None:
+def test_a_stalled_store_is_downtime_without_a_failover() -> None:
     """The store confirms no write for 40 s of 90 s. That is an outage, although the leader stays."""
     file = case("b3-store-stalls")
     metrics, screen = command("run", file, "--json").json["metrics"], command("run", file)
@@ -181,7 +181,7 @@ def test_bully_has_split_brain_in_a_partition() -> None:
     assert screen.code is Exit.FAIL
 
 
-def test_deaf_leader() -> None:
+def test_a_leader_that_receives_nothing_causes_split_brain_and_stale_writes() -> None:
     """For 30 s it does not hear of its successor, and writes to the external store five times a second."""
     file = case("c5-deaf-leader")
     metrics, screen = command("run", file, "--json").json["metrics"], command("run", file)
@@ -215,7 +215,7 @@ def test_missed_jobs_are_reported_and_fail_no_run() -> None:
     assert once.code is swept.code is Exit.PASS
 
 
-def test_lock_released_on_purpose() -> None:
+def test_a_lock_that_is_released_on_purpose_causes_no_downtime() -> None:
     """The lock is idle between its holders, which is no outage."""
     result = leadersim.run(case("lock-released-on-purpose"))
 
@@ -258,7 +258,7 @@ def test_tune_refuses_a_setting_without_effect() -> None:
     assert "election_timeout" in screen.text
 
 
-def test_year_of_packet_loss() -> None:
+def test_a_year_without_a_workload_has_downtime_and_leaves_stale_writes_unchecked() -> None:
     """Four minutes a year without packets. There is no workload, so stale writes are not measured."""
     with first_round_only():
         screen = command("year", case("y2-packet-loss"))

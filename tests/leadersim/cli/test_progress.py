@@ -64,7 +64,7 @@ def test_line_is_drawn_and_erased(monkeypatch: pytest.MonkeyPatch) -> None:
     assert written.endswith(("a result\n", "\r\x1b[K"))
 
 
-def test_what_is_over_within_a_second_draws_nothing() -> None:
+def test_work_shorter_than_a_second_draws_no_progress_line() -> None:
     """No bar is drawn in the first second, whether or not the stream is a terminal."""
     for watched in (True, False):
         screen = Screen(watched)

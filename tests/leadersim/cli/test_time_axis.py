@@ -56,7 +56,7 @@ def test_end_belongs_to_the_fault_with_the_same_targets() -> None:
     assert [(span.from_ns // S, span.to_ns // S) for span in found] == [(1, 9), (2, 3)]
 
 
-def test_first_strike_ends_first() -> None:
+def test_overlapping_occurrences_of_a_fault_end_in_the_order_of_their_start() -> None:
     """A fault that strikes the same node again before it was undone."""
     found = fault_spans([began(1), began(2), ended(3), ended(9)])
 

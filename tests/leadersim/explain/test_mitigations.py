@@ -69,7 +69,9 @@ def settings(found: list[Mitigation]) -> list[str]:
 
 
 @pytest.mark.parametrize(("name", "preset"), PRESETS)
-def test_each_can_be_typed_and_changes_what_it_names(name: str, preset: str) -> None:
+def test_each_mitigation_is_a_valid_override_of_only_the_settings_that_it_names(
+    name: str, preset: str
+) -> None:
     protocol: dict[str, Any] = {"name": name} | ({"preset": preset} if preset else {})
     before = scenario(workload=name != "raft", **protocol)
     found = mitigations(before)
@@ -83,7 +85,7 @@ def test_each_can_be_typed_and_changes_what_it_names(name: str, preset: str) -> 
         assert mitigation.cost
 
 
-def test_a_fence_is_the_dearest_and_only_offered_where_there_is_none() -> None:
+def test_fencing_is_the_costliest_mitigation_and_offered_only_to_unfenced_stores() -> None:
     assert settings(mitigations(scenario(name="kubernetes")))[-1] == "workload.fenced=true"
     assert "workload.fenced=true" not in settings(
         mitigations(scenario(("workload.fenced=true",), name="kubernetes"))

@@ -47,7 +47,7 @@ def ground(tmp_path: Path) -> Playground:
     return Playground(tmp_path / "short.yaml")
 
 
-def test_untouched_it_is_the_run_of_the_file(ground: Playground) -> None:
+def test_an_unchanged_setup_gives_the_run_of_the_file(ground: Playground) -> None:
     """The initial setup keeps the file's environment, clients, protocol and faults."""
     setup = ground.start()["setup"]
 
@@ -261,7 +261,7 @@ def test_calls_need_the_token_and_the_right_host(server: PlayServer) -> None:
         ("127.0.0.1.evil.example", 404),
     ],
 )
-def test_it_answers_localhost(server: PlayServer, host: str, status: int) -> None:
+def test_the_server_answers_requests_for_localhost(server: PlayServer, host: str, status: int) -> None:
     """The port may differ, as it does behind an SSH tunnel."""
     assert asked(server, "GET", "/", Host=host)[0] == status
 
@@ -332,7 +332,7 @@ def test_a_mistake_of_the_page_is_told_in_a_sentence(server: PlayServer) -> None
 
 
 @pytest.mark.slow
-def test_it_ends_while_seeds_are_tried(ground: Playground) -> None:
+def test_the_server_can_be_stopped_while_it_runs_seeds(ground: Playground) -> None:
     """Ctrl-C ends the workers. A page that still asks them is told so, without a traceback."""
     server, setup = PlayServer(ground, "secret"), ground.start()["setup"]
     server.answer("glance", "", setup)

@@ -65,7 +65,7 @@ def test_short_work_shows_nothing(drawn: list[str], monkeypatch: pytest.MonkeyPa
     assert drawn == []
 
 
-def test_outside_of_notebooks_nothing_is_asked(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_progress_is_not_polled_outside_a_notebook(monkeypatch: pytest.MonkeyPatch) -> None:
     """A terminal's IPython has no kernel; a plain Python has no IPython."""
 
     def never() -> float:
@@ -79,7 +79,7 @@ def test_outside_of_notebooks_nothing_is_asked(monkeypatch: pytest.MonkeyPatch) 
     assert not notebook_progress.in_notebook()
 
 
-def test_run_that_is_watched_is_the_same(drawn: list[str]) -> None:
+def test_a_progress_bar_does_not_change_the_run(drawn: list[str]) -> None:
     """The thread reads the clock of the run and touches nothing."""
     watched = run("leader-crash", seed=3)
     assert any("leader-crash, seed 3" in each for each in drawn)

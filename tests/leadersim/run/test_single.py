@@ -24,7 +24,7 @@ def test_scenario_may_be_a_path_a_name_a_mapping_or_loaded() -> None:
     assert len(mapped) == 1
 
 
-def test_scenario_that_is_none_is_refused() -> None:
+def test_an_argument_that_is_not_a_scenario_is_refused() -> None:
     with pytest.raises(ScenarioError, match="leader-crash"):
         run("leader-crush")
     with pytest.raises(ScenarioError, match="duration"):
@@ -70,7 +70,7 @@ def test_trace_level_off_has_no_digest_and_checks_nothing_and_changes_nothing() 
     assert silent.costs.messages == usual.costs.messages
 
 
-def test_levels_keep_more_and_more() -> None:
+def test_higher_trace_levels_keep_more_records() -> None:
     kept = {level: len(run(CRASH, trace=level).details) for level in ("digest", "summary", "full")}
 
     assert kept["digest"] == kept["summary"] == 0  # no client, so no operation

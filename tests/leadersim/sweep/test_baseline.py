@@ -84,7 +84,7 @@ def test_a_change_is_judged_by_its_interval(factor: float, decision: str) -> Non
     assert checked.is_decided
 
 
-def test_what_few_runs_cannot_tell_is_open() -> None:
+def test_a_small_change_in_few_runs_is_inconclusive() -> None:
     """Below a hundred runs no mean has an interval."""
     values = [10.0, 190.0, 50.0, 150.0, 100.0]
 
@@ -170,7 +170,9 @@ def test_the_worst_pair_within_the_intervals_decides() -> None:
     ("before", "after", "decision"),
     [(0.0, 0.1, "worse"), (0.0, 0.0, "within"), (0.1, 0.0, "better"), (0.1, None, "open")],
 )
-def test_from_nothing_or_to_nothing(before: float, after: float | None, decision: str) -> None:
+def test_a_change_from_zero_or_to_a_missing_value_is_judged_too(
+    before: float, after: float | None, decision: str
+) -> None:
     """A missing failover time is no improvement: the cluster may never have recovered."""
     now = None if after is None else Estimate(after, after, after)
     found = change("failover_time", Estimate(before, before, before), now, allowed=0.1)

@@ -131,7 +131,7 @@ def test_values_may_be_numbers_and_lists_in_python() -> None:
 
 
 @pytest.mark.parametrize("seeds", [(), (1, 1)])
-def test_seeds_are_some_and_each_once(seeds: tuple[int, ...]) -> None:
+def test_empty_or_repeated_seeds_are_refused(seeds: tuple[int, ...]) -> None:
     """A seed twice would be counted twice."""
     with pytest.raises(UserError, match="expected seeds, each once"):
         plan(TOY, seeds=seeds)

@@ -154,7 +154,7 @@ def test_parts_give_back_what_was_written(tmp_path: Path) -> None:
     assert sum(len(rows["runs"]) for rows in fresh) == 4
 
 
-def test_frame_is_the_dataset(tmp_path: Path) -> None:
+def test_the_returned_table_equals_the_saved_one(tmp_path: Path) -> None:
     """`sweep` returns the rows that it leaves, in the same order."""
     frame = sweep(TOY, seeds=[3, 1], vary={"network.loss": ["0%", "1%"]}, out=tmp_path, jobs=1).table("runs")
     stored = pq.read_table(tmp_path / "runs").to_pandas()
@@ -224,7 +224,7 @@ def test_empty_tables_have_their_columns(tmp_path: Path) -> None:
     assert (found.num_rows, found.column_names) == (0, ["scenario", "protocol", *columns("split_brain")])
 
 
-def test_nothing_is_nan() -> None:
+def test_missing_values_are_not_stored_as_nan() -> None:
     """Missing values are null, so that they are missing in every reader."""
     values = [value for rows in rows_of_one().values() for row in rows for value in row.values()]
 

@@ -96,7 +96,7 @@ def test_the_number_of_incidents_is_that_of_busy_periods() -> None:
     assert several > 0.2 * sum(seen.values())
 
 
-def test_what_coincides_is_drawn_as_it_comes() -> None:
+def test_overlapping_faults_are_drawn_with_their_natural_frequencies() -> None:
     """The number of faults in an incident of several, against those that came by themselves."""
     causes = (
         Cause(0, "short", 1 / 500, None, Uniform(5 * S, 40 * S)),
@@ -169,7 +169,7 @@ def toy(incidents: Incidents, seed: int) -> Year:
 
 
 @pytest.mark.slow
-def test_intervals_hold_as_often_as_they_say() -> None:
+def test_confidence_intervals_have_their_stated_coverage() -> None:
     """95 % are 190 of 200; 180 leave room for chance. The truth is an integral, not a longer run."""
     incidents = Incidents.of(scenario())
     each = 24.0  # freezes of the leader, and half of those of followers; hardly any coincide
@@ -205,7 +205,7 @@ def sample(
     return made
 
 
-def test_what_was_never_seen_has_a_limit_and_is_no_zero() -> None:
+def test_an_unobserved_harm_has_an_upper_limit_above_zero() -> None:
     """None in 30 of 10 a year can mean 1 a year (rule of three); the family with the largest limit counts."""
     quiet = [sample(10, [0] * 30), sample(50, [0] * 300, "b")]
 

@@ -136,7 +136,7 @@ def test_a_coordinator_of_a_round_that_is_over_is_told_so() -> None:
     assert {bench.member(name).leader for name in bench.processes} == {"n5"}
 
 
-def test_an_term_is_never_used_again_after_a_crash() -> None:
+def test_a_term_is_never_used_again_after_a_crash() -> None:
     """The round is on the disk before anybody hears of it."""
     bench = settled()
     first = bench.leaders()["n5"]
@@ -165,7 +165,7 @@ def test_a_member_leads_only_when_its_disk_has_the_round() -> None:
     assert terms == sorted(set(terms))
 
 
-def test_who_calls_an_election_twice_before_the_disk_answers_still_leads() -> None:
+def test_a_member_that_calls_two_elections_during_one_save_still_leads() -> None:
     """Each answer of the disk would begin the next election for ever."""
     twice = [{"at": time, "campaign": "n3"} for time in ("2s", "2010ms")]
     cluster = at(world(twice, protocol={"name": "bully", "nodes": 3}, disk={"fsync": "50ms"}), 9900)

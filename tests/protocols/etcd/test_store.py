@@ -121,7 +121,7 @@ def test_oldest_and_newest_are_by_creation_not_by_name_or_change() -> None:
     assert values(store.get(Get("p/", True, "last_create", 1))) == []
 
 
-def test_past_can_be_read() -> None:
+def test_earlier_revisions_can_be_read() -> None:
     """Any revision since the last compaction can be read, with keys that are deleted by now."""
     store = machine(Put("a", 1), Put("a", 2), Delete("a"), Put("b", 1)).store
 

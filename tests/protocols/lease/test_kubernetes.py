@@ -259,7 +259,7 @@ def test_a_leader_that_lost_its_lease_exits() -> None:
     assert Exited("leader election lost") in solo.host.take()
 
 
-def test_a_leader_has_no_time_in_its_belief() -> None:
+def test_the_leadership_check_does_not_read_the_clock() -> None:
     """IsLeader compares the identity, and the context ends with the renewal loop."""
     solo = leader()
     solo.pass_time(3600 * SECOND)

@@ -74,7 +74,7 @@ def test_a_grant_is_durable_before_it_is_told() -> None:
     assert solo.order() == [Granted, AcquireReply]
 
 
-def test_a_repeated_request_gets_the_same_grant_and_no_longer_a_lease() -> None:
+def test_a_repeated_request_gets_the_same_grant_and_does_not_extend_the_lease() -> None:
     """Requests are idempotent by their names."""
     solo = server()
     solo.hear(acquire("n1", A), "n1")
@@ -110,7 +110,7 @@ def test_a_renewal_begins_the_lease_again() -> None:
 
 
 @pytest.mark.parametrize(("token", "after_s"), [(1, 30), (2, 10)])
-def test_what_is_over_or_of_another_is_not_renewed(token: int, after_s: int) -> None:
+def test_an_expired_lease_or_that_of_another_holder_is_not_renewed(token: int, after_s: int) -> None:
     """Once a lease has ended, another contender may hold the lock."""
     solo = server()
     solo.hear(acquire("n1", A), "n1")

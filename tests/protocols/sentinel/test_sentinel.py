@@ -49,7 +49,7 @@ def test_the_defaults_and_the_frequency_of_the_timer() -> None:
     ("kind", "down_after_ms", "period"),
     [(Ping, 5000, 1), (Ping, 300, 0.3), (Info, 5000, 10), (Hello, 5000, 2)],
 )
-def test_periodic_commands(kind: type, down_after_ms: int, period: float) -> None:
+def test_periodic_commands_are_sent_at_their_intervals(kind: type, down_after_ms: int, period: float) -> None:
     redis = Deployment(down_after_milliseconds=down_after_ms * MS)
     for server in ("n1", "n2"):
         assert all(
@@ -200,7 +200,9 @@ def test_a_configuration_also_spreads_through_the_redis_servers() -> None:
 
 
 @pytest.mark.parametrize(("parallel_syncs", "is_together"), [(1, False), (2, True)])
-def test_parallel_syncs(parallel_syncs: int, is_together: bool) -> None:
+def test_parallel_syncs_limits_how_many_replicas_are_reconfigured_at_once(
+    parallel_syncs: int, is_together: bool
+) -> None:
     redis = Deployment(replicas=3, replica_priority="100 1 2 2", parallel_syncs=parallel_syncs)
     fail_over(redis)
     redis.wait(5)

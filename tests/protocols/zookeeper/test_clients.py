@@ -194,7 +194,7 @@ def test_a_server_disconnects_a_client_whose_session_has_moved() -> None:
     assert [error for error, _ in answers] == [""]
 
 
-def test_an_event_comes_before_the_news() -> None:
+def test_a_client_sees_a_watch_event_before_the_new_state() -> None:
     """ATC §2.3: a client sees the event of its watch before it can see the new state."""
     bench = Service()
     order: list[Any] = []

@@ -33,7 +33,7 @@ def test_the_order_is_total() -> None:
         assert beats(one, three) or not (beats(one, two) and beats(two, three))
 
 
-def test_votes_of_those_who_look_agree_only_in_one_round() -> None:
+def test_votes_of_looking_servers_agree_only_within_a_round() -> None:
     """Vote.equals: leader, zxid, round and epoch."""
     vote = Vote(2, 10, 5, 1)
 

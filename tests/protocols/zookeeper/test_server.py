@@ -144,7 +144,7 @@ def test_a_follower_far_behind_gets_a_snapshot() -> None:
     assert (storage.log.last_index, storage.log.last_zxid) == (3, zxid_of(1, 3))
 
 
-def test_a_leader_is_one_when_a_quorum_has_its_history() -> None:
+def test_a_leader_is_established_when_a_quorum_has_its_history() -> None:
     """A follower acknowledges NEWLEADER only when the whole history is durable."""
     bench = Ensemble()
     bench.disk("n2", 1, (1, 1))

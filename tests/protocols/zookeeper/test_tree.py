@@ -36,7 +36,7 @@ def test_a_sequential_node_gets_the_number_of_its_parents_children() -> None:
     assert second == "/q/n_0000000001"
 
 
-def test_what_cannot_be_created() -> None:
+def test_an_invalid_create_returns_its_error_code() -> None:
     """Below nothing, twice, below an ephemeral node, or without a session."""
     tree = Tree()
     tree.do(1, "create", "/e", None, True, False)

@@ -143,7 +143,7 @@ def test_a_new_measurement_replaces_a_slew_under_way() -> None:
 
 
 @pytest.mark.parametrize("mode", ["step", "slew"])
-def test_ntp_and_a_freeze(mode: str) -> None:
+def test_ntp_corrects_a_clock_after_a_freeze(mode: str) -> None:
     """A freeze of 3 s puts the clock behind; NTP brings it back, and the clock runs at its own rate."""
     world = _corrected(_ntp(mode, every_ns=S // 10))
     clock = world.node("n1").clock

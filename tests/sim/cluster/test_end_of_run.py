@@ -159,7 +159,7 @@ def test_a_random_fault_that_has_ended_is_not_waited_for() -> None:
     assert ended(isolation, no_majority, protocol={"name": "raft", "nodes": 3})[:2] == ("no leader", 10)
 
 
-def test_what_is_told_to_stop_stops_there() -> None:
+def test_a_run_with_stop_when_is_not_extended() -> None:
     """A run with `stop_when` is not extended, even if it has no leader."""
     reason, at_s, _ = ended({"at": "3s", "crash": "leader"}, stop_when={"event": "crashed"})
 
@@ -176,6 +176,8 @@ def test_what_is_told_to_stop_stops_there() -> None:
         ("zookeeper-election", {"notification_max": 1_000_000_000}, 20),  # initLimit: ten ticks of 2 s
     ],
 )
-def test_longest_timer(protocol: str, settings: dict[str, Any], longest_s: float) -> None:
+def test_the_longest_timer_follows_from_the_settings(
+    protocol: str, settings: dict[str, Any], longest_s: float
+) -> None:
     """The longest timer is the longest time for which the protocol can wait."""
     assert longest_timer(registry.get(protocol).parameters(**settings)) == longest_s * SECOND

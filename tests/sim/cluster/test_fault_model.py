@@ -47,7 +47,7 @@ def judged(cluster: Cluster, time_ms: float) -> tuple[str, str]:
 @pytest.mark.parametrize(
     ("length", "excess"), [(199, ""), (201, "exceeded by 1ms"), (1500, "exceeded by 1.3s")]
 )
-def test_pause_of_a_node(length: int, excess: str) -> None:
+def test_the_longest_pause_is_compared_with_the_assumption(length: int, excess: str) -> None:
     """The longest one counts, and it is not forgotten."""
     cluster = lock(
         {"at": "5s", "pause": "n1", "for": f"{length}ms"}, {"at": "8s", "pause": "n2", "for": "50ms"}
@@ -143,7 +143,9 @@ def test_protocol_that_assumes_nothing_has_no_assumption_to_break() -> None:
         (5, 3, 6, True, True),
     ],
 )
-def test_bound(assumed: Any, must_tolerate: Any, measured: int, broken: bool, outside: bool) -> None:
+def test_a_bound_is_broken_or_exceeded_according_to_its_two_limits(
+    assumed: Any, must_tolerate: Any, measured: int, broken: bool, outside: bool
+) -> None:
     """Every case of two limits and a value."""
     bound = Bound("pause", assumed, must_tolerate)
 
@@ -159,7 +161,7 @@ def assuming(assumptions: Assumptions, *faults: dict[str, Any], **parts: Any) ->
     return cluster
 
 
-def test_delays_are_measured_where_somebody_speaks_of_them() -> None:
+def test_delays_are_measured_if_a_limit_on_them_is_declared() -> None:
     """Messages take 1 ms, and 30 ms while the network is slow."""
     slow = {"at": "5s", "degrade": {"from": "n1", "to": "n2", "latency": "30ms"}, "for": "1s"}
     outside, _ = judged(assuming(Assumptions(delay_ns=20 * MS), slow), 9000)
@@ -222,7 +224,7 @@ def broken_lock(**parts: Any) -> Result:
     return run(scenario([pause], **{"protocol": LOCK, "duration": "20s", **parts}))
 
 
-def test_verdict_tells_a_bug_from_what_is_outside() -> None:
+def test_the_verdict_tells_a_bug_from_a_violation_beyond_the_assumptions() -> None:
     """Outside its envelope a lease may break; where the scenario grants the pause, it must not."""
     outside, inside = broken_lock(), broken_lock(must_tolerate={"pause": "6s"})
 

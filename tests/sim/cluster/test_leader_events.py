@@ -175,7 +175,7 @@ def test_a_lease_holder_serves_in_a_term_that_came_before() -> None:
     assert served == play.trace_events()
 
 
-def test_the_first_success_of_any_client_from_an_term_is_an_answer() -> None:
+def test_the_first_success_of_any_client_from_a_term_is_an_answer() -> None:
     """One for each term, and none for a term that is over."""
     play = Play()
     watch = play.world.cluster.leader_events

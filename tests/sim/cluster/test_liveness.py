@@ -63,7 +63,7 @@ def test_converge_revives_what_died_of_a_full_disk() -> None:
     ("dead", "count", "leads"),
     [("leader", 1, True), ("minority with the leader", 2, True), ("majority with the leader", 3, False)],
 )
-def test_who_is_not_healed_stays_dead(dead: str, count: int, leads: bool) -> None:
+def test_nodes_that_the_liveness_check_crashes_stay_down(dead: str, count: int, leads: bool) -> None:
     """A majority is enough to lead; nothing is guaranteed without one."""
     liveness = {"heal_at": "3s", "within": "3s", "crash": dead}
     cluster = at(world(protocol={"name": "raft", "nodes": 5}, liveness=liveness), 9900)
@@ -171,7 +171,7 @@ def test_two_leaders_long_after_the_heal_are_a_violation() -> None:
     assert converged("8s", split) == ["majority_vote", "convergence", "lasting_split"]
 
 
-def test_a_second_leader_of_a_moment_is_none() -> None:
+def test_a_brief_second_leader_is_not_a_lasting_split() -> None:
     """The second leader appears just before the deadline, as happens in Bully when messages are lost."""
     cluster = world(liveness={"heal_at": "3s", "within": "5s"})
     follower = next(node for node in at(cluster, 7900).nodes.values() if node.name != cluster.leader())

@@ -153,7 +153,7 @@ def test_terms_without_order_are_counted() -> None:
     assert [row.term for row in leaderships(cluster.trace.events)] == [1, 2]
 
 
-def test_acquisition_order() -> None:
+def test_unordered_terms_are_numbered_in_order_of_acquisition() -> None:
     """Numbers from 1; what has none yet is asked for as the next one."""
     order = Terms(ordered=False)
 

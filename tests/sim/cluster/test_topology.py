@@ -114,5 +114,5 @@ def test_link_is_worked_out_once() -> None:
     assert link("n1", "n2") is link("n1", "n2")
 
 
-def test_what_is_not_said_has_its_default() -> None:
+def test_omitted_settings_have_their_defaults() -> None:
     assert layout().link("n1", "n2") == LinkSpec(latency=Constant(1 * MS))

@@ -182,7 +182,7 @@ def test_a_shortened_timer_fires_once_although_its_old_entries_are_queued() -> N
     assert bench.run() == [(50, "t"), (100, "t")]
 
 
-def test_a_stale_entry_adds_none() -> None:
+def test_an_outdated_queue_entry_of_a_timer_schedules_no_duplicate() -> None:
     """When the entry of a deadline of the past comes up, the one of today's stays the only one."""
     bench = Bench()
     timer = bench.timer()
@@ -235,7 +235,7 @@ def test_a_frozen_clock_fires_nothing_until_it_thaws() -> None:
     assert expected == bench.run()
 
 
-def test_a_timer_cancelled_in_the_cold_does_not_fire_after() -> None:
+def test_a_timer_cancelled_during_a_freeze_does_not_fire_after_it() -> None:
     """Frozen timers can be cancelled and shortened."""
     bench = Bench()
     cancelled, shortened = bench.timer("cancelled"), bench.timer("shortened")
@@ -249,7 +249,7 @@ def test_a_timer_cancelled_in_the_cold_does_not_fire_after() -> None:
     assert bench.run() == [(3 * S + 7, "shortened")]
 
 
-def test_freezing_twice_and_thawing_without_are_harmless() -> None:
+def test_a_second_freeze_and_a_thaw_without_a_freeze_are_harmless() -> None:
     """The rate before the first freeze comes back."""
     bench = Bench(100 * PPM)
     bench.clock.thaw()
@@ -262,7 +262,7 @@ def test_freezing_twice_and_thawing_without_are_harmless() -> None:
     assert bench.clock.now() == S + 100_000
 
 
-def test_a_rate_set_in_the_cold_holds_from_the_thaw_on() -> None:
+def test_a_rate_set_during_a_freeze_applies_from_its_end() -> None:
     """A fault or a model may change the rate of a frozen clock."""
     bench = Bench()
     bench.clock.freeze()

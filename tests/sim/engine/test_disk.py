@@ -96,7 +96,7 @@ def test_a_crash_loses_what_is_not_durable() -> None:
     assert bench.image.kept == (1, 3)
 
 
-def test_a_crash_leaves_nobody_to_tell() -> None:
+def test_an_fsync_after_a_crash_notifies_no_process() -> None:
     """After a crash, a completed fsync is reported to nobody until a new process listens."""
     bench = Bench()
     bench.at(0, bench.disk.crash)
@@ -119,7 +119,7 @@ def test_a_torn_crash_leaves_the_first_of_what_was_not_synchronised(
     assert kept == bench.image.kept
 
 
-def test_a_crash_during_a_stall_is_forgotten_by_the_stall() -> None:
+def test_a_save_lost_in_a_crash_is_not_completed_when_the_stall_ends() -> None:
     """What ended during it is not completed for the next incarnation, whose own save takes its time."""
     bench = Bench()
     bench.save(0, 1)
@@ -196,7 +196,7 @@ def test_stalls_come_and_go_by_themselves() -> None:
 # Lies, corruption and space ----------------------------------------------------------------------
 
 
-def test_a_lying_disk_claims_and_a_crash_reveals() -> None:
+def test_a_lying_disk_confirms_saves_that_a_crash_loses() -> None:
     """A lying disk reports records as durable, and the crash returns how many of them were lost."""
     bench = Bench()
     bench.disk.lying = True

@@ -148,7 +148,7 @@ def test_floats_are_refused_everywhere() -> None:
         kernel.run(2.0)  # type: ignore[arg-type]
 
 
-def test_the_past_is_refused() -> None:
+def test_a_time_in_the_past_is_refused() -> None:
     """One nanosecond ago is the past; now is not."""
     kernel, seen = Kernel(), list[Any]()
     kernel.run(7)
@@ -264,7 +264,7 @@ def test_seeded_keys_are_a_permutation(key: int) -> None:
 # Tasks -------------------------------------------------------------------------------------------
 
 
-def test_a_task_takes_the_places_of_plain_calls() -> None:
+def test_starting_and_ending_a_task_schedule_no_events() -> None:
     """A task begins before `task` returns, and neither its beginning nor its end is an event."""
     keys: list[int] = []
 

@@ -77,7 +77,7 @@ def test_seeded_keys_only_permute_ties(times: list[int], key: int, with_events: 
 
 
 @given(st.lists(st.integers(0, 2), max_size=20), st.lists(st.integers(1, 8), max_size=5))
-def test_running_in_pieces_is_running_at_once(times: list[int], stops: list[int]) -> None:
+def test_running_in_several_parts_equals_running_at_once(times: list[int], stops: list[int]) -> None:
     """`run(until)` may be called at any times in between."""
     whole, pieces = Kernel(), Kernel()
     seen: dict[Kernel, list[tuple[int, int]]] = {whole: [], pieces: []}

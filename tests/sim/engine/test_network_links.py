@@ -65,7 +65,7 @@ def test_jitter_is_added_to_a_measured_base() -> None:
 
 
 @pytest.mark.parametrize("nodes", [3, 5, 20])
-def test_more_nodes_move_no_draw(nodes: int) -> None:
+def test_adding_nodes_changes_no_random_draw(nodes: int) -> None:
     """A link's draws depend on its own name only: in small clusters, where the first ones are drawn
     together for all links, and in large ones, where they are not."""
     spec = LinkSpec(latency=JITTER, loss=Loss(0.1))
@@ -83,7 +83,7 @@ VARIANTS = {
 
 
 @pytest.mark.parametrize("variant", VARIANTS)
-def test_switching_a_trouble_on_moves_no_latency(variant: str) -> None:
+def test_enabling_a_link_impairment_changes_no_latency(variant: str) -> None:
     """What arrives takes as long as it took without (common random numbers)."""
     plain = _latencies(LinkSpec(latency=JITTER))
     troubled = _latencies(replace(LinkSpec(latency=JITTER), **VARIANTS[variant]))  # type: ignore[arg-type]
@@ -195,7 +195,7 @@ def test_the_fraction_of_messages_that_arrive_twice() -> None:
     assert sum(times[0] != times[1] for times in twice) > 0.99 * len(twice)
 
 
-def test_loss_moves_no_copy() -> None:
+def test_packet_loss_does_not_change_which_messages_are_duplicated() -> None:
     """Which messages are doubled, and when the copies come, is the same with loss as without."""
     spec = LinkSpec(latency=JITTER, duplicate=0.5)
     whole = _send_all(spec, 500).arrivals("n2")
@@ -274,7 +274,7 @@ def test_an_idle_line_sends_at_once_again() -> None:
     assert expected == _send_all(spec, 4, gap_ns=gap).arrivals("n2")
 
 
-def test_a_message_weighs_what_it_says() -> None:
+def test_a_message_has_the_size_that_it_declares() -> None:
     """`size_bytes`: 1 MB takes a second, and what is behind it waits."""
     world = World(link=LinkSpec(latency=Constant(MS), bytes_per_second=1_000_000)).start()
     host = world.probes["n1"].host

@@ -75,7 +75,7 @@ def test_messages_to_a_crashed_node_are_lost_and_later_ones_reach_the_new_incarn
     assert world.arrivals("n2") == [(15 * MS, 2)]
 
 
-def test_a_crash_ends_a_belief() -> None:
+def test_a_crash_ends_a_leadership() -> None:
     """A crashed leader does not lead: one record, at the instant of the crash."""
     world = World().start()
     world.probes["n1"].host.lead(3)

@@ -50,7 +50,7 @@ def test_fuzzing_finds_a_protocol_that_never_waits(monkeypatch: pytest.MonkeyPat
     assert found == CaseFinding("exception", "Livelock: time does not advance at 0 s", 0, is_livelock=True)
 
 
-def test_a_busy_loop_is_made_small(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_counterexample_with_a_busy_loop_is_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
     """One proof of the loop takes the whole budget here. It needs neither a fault nor a second node."""
     monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", run_limits.EVENTS_PER_SECOND)
     monkeypatch.setitem(registry._registered, "restless", make_spec("restless", process=Restless))
@@ -116,7 +116,7 @@ def test_a_trace_that_would_fill_the_memory_is_refused_early(monkeypatch: pytest
 
 
 @pytest.mark.parametrize("tie_break", ["fifo", "seeded"])
-def test_counting_changes_nothing(tie_break: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_work_limit_does_not_change_the_digest(tie_break: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """The digest is the same whether or not somebody looks."""
     usual = run(scenario(duration="5s", tie_break=tie_break)).digest
     monkeypatch.setattr(run_limits.RunLimits, "limit_work", lambda *_: None)

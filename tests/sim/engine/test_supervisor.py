@@ -56,7 +56,9 @@ def test_the_kubelet_backs_off_up_to_five_minutes_and_forgets_after_ten() -> Non
         ("never", 1000, [None]),
     ],
 )
-def test_other_supervisors(restart: str, lifetime_ms: int, expected: list[int | None]) -> None:
+def test_each_restart_policy_has_its_own_delays(
+    restart: str, lifetime_ms: int, expected: list[int | None]
+) -> None:
     assert downtimes_ms(restart, [lifetime_ms] * 7) == expected
 
 

@@ -32,7 +32,7 @@ def test_transfer_without_a_target_goes_to_somebody() -> None:
     assert len({record.node for record in of(cluster, Led)}) == 2
 
 
-def test_transfer_to_nobody_is_nothing() -> None:
+def test_a_transfer_whose_target_matches_no_node_has_no_effect() -> None:
     """No leader, hence no follower of it, at the very beginning."""
     cluster = at(world([{"at": "1ms", "transfer": "n1", "to": "leader"}], protocol=TRANSFER), 100)
 
@@ -86,13 +86,13 @@ def test_stop_ends_a_process_at_once_if_it_has_no_such_command() -> None:
     ]
 
 
-def test_stop_of_what_is_down_is_nothing() -> None:
+def test_stopping_a_crashed_process_has_no_effect() -> None:
     cluster = at(world([{"at": "1s", "crash": "n2"}, {"every": "2s", "stop": "all"}]), 2001)
 
     assert len(of(cluster, Crashed)) == 3
 
 
-def test_what_does_not_end_in_time_is_killed() -> None:
+def test_a_process_that_does_not_stop_in_time_is_killed() -> None:
     """A paused process does not receive the command; it is killed and started again."""
     faults = [
         {"at": "1s", "pause": "n2", "for": "5s"},

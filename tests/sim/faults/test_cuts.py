@@ -26,7 +26,7 @@ def test_cut_between_overlapping_sides_spares_the_node_itself() -> None:
     assert cuts.between(["n1", "n2"], ["n1", "n2"]) == [("n1", "n2"), ("n2", "n1")]
 
 
-def test_both_ways() -> None:
+def test_a_two_way_cut_has_both_directions() -> None:
     assert cuts.both_ways(["n1"], ["n2"]) == [("n1", "n2"), ("n2", "n1")]
 
 

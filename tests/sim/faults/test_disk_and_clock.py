@@ -77,7 +77,7 @@ def test_newest_fsync_length_counts_and_then_the_older_one() -> None:
     assert [fsync_length(cluster, time) for time in (2000, 3500, 5500, 8000)] == [30, 70, 30, 20]
 
 
-def test_full_disk_kills_who_saves_and_refuses_the_start() -> None:
+def test_a_full_disk_kills_a_process_that_saves_and_prevents_its_start() -> None:
     """The leader saves nothing without clients; a crash of it makes the others vote, and so save."""
     cluster = world(
         [

@@ -25,7 +25,7 @@ def fired_ms(fault: dict[str, Any], seed: int = 1, **parts: Any) -> list[int]:
 # By time ---------------------------------------------------------------------------------------------
 
 
-def test_at_is_once() -> None:
+def test_a_fault_with_at_occurs_once() -> None:
     assert fired_ms({"at": "2500ms", **STEP}) == [2500]
 
 

@@ -58,7 +58,7 @@ def test_ring_cuts_each_from_those_across() -> None:
     }
 
 
-def test_isolation_one_way_becomes_silence() -> None:
+def test_silent_after_cuts_the_other_direction_of_an_isolation() -> None:
     """The other direction is cut after `silent_after`, unless the fault has ended, and both heal together."""
     entry = {"at": "1s", "isolate": "n1", "direction": "in", "silent_after": "400ms"}
     both = {("n1", "n2"), ("n1", "n3"), ("n2", "n1"), ("n3", "n1")}

@@ -190,7 +190,7 @@ def test_pause_dies_with_its_process() -> None:
     assert not at(cluster, 4001).nodes["n1"].paused
 
 
-def test_pause_of_what_is_down_is_nothing() -> None:
+def test_pausing_a_crashed_process_has_no_effect() -> None:
     cluster = at(world([every("1s", {"crash": "n1"}), every("2s", {"pause": "n1", "for": "1s"})]), 9999)
 
     assert of(cluster, Paused) == []

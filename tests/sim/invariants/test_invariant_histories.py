@@ -163,7 +163,7 @@ def test_no_property_fires_on_a_correct_replicated_log(schedule: Schedule) -> No
     assert replay(GENERIC, history(schedule), SERVERS) == []
 
 
-def test_the_toy_does_what_the_properties_are_about() -> None:
+def test_the_toy_log_produces_the_events_that_the_properties_check() -> None:
     """A history in which nothing happened would prove nothing: here a leader is replaced, with conflicts."""
     schedule: Schedule = [
         ("write", "n1", "n1"),

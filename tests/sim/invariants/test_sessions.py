@@ -73,7 +73,7 @@ def test_one_leader_per_established_epoch() -> None:
 OPENED: list[Event] = [("session_opened", "s1", 7), ("znode_created", "s1", "/e/a", 7)]
 
 
-def test_ephemeral_nodes_that_end_with_their_session_are_as_they_should_be() -> None:
+def test_ephemeral_nodes_that_end_with_their_session_violate_nothing() -> None:
     """Any session may delete an ephemeral node. Persistent nodes belong to no session."""
     good: list[Event] = [
         *OPENED,

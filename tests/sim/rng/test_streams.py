@@ -110,7 +110,7 @@ def _fractions(name: str, size: int) -> list[float]:
     return [stream.random() for _ in range(size)]
 
 
-def test_a_new_stream_moves_no_other() -> None:
+def test_a_new_stream_does_not_change_the_draws_of_another() -> None:
     """Draws of a stream depend on how often it was asked, and on nothing else."""
     assert _draws(interleaved=False) == _draws(interleaved=True)
 

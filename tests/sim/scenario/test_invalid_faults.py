@@ -178,7 +178,7 @@ def test_contradictions_are_refused_with_both_lines(entries: tuple[str, str], or
         ("at: 29s, pause: n1, for: 10s",),
     ],
 )
-def test_what_may_be_meant_is_let_pass(entries: tuple[str, ...]) -> None:
+def test_faults_that_need_not_contradict_each_other_are_accepted(entries: tuple[str, ...]) -> None:
     """Only what is certain to contradict is refused."""
     assert len(faults(*entries)) == len(entries)
 

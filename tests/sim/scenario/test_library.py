@@ -67,7 +67,9 @@ def test_files_and_directories(shipped: Path, tmp_path: Path) -> None:
         ("two", "two:1:1: is ambiguous; choose from basics/two, wan/two"),
     ],
 )
-def test_what_is_not_there(name: str, message: str, shipped: Path, tmp_path: Path) -> None:
+def test_an_empty_folder_and_an_unknown_or_ambiguous_name_are_refused(
+    name: str, message: str, shipped: Path, tmp_path: Path
+) -> None:
     """A directory without scenarios and a name that means nothing, or two things, are the user's mistakes."""
     (tmp_path / "empty").mkdir()
 

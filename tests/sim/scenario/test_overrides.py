@@ -98,7 +98,7 @@ def test_the_last_one_wins() -> None:
     assert with_set("seed=1", "seed=2").seed == 2
 
 
-def test_a_mistake_that_is_overridden_is_none() -> None:
+def test_an_invalid_value_that_is_overridden_is_not_reported() -> None:
     """The value of the file does not matter any more."""
     text = SMALL.replace("duration: 30s", "duration: 30")
 
@@ -186,7 +186,7 @@ def test_a_wrong_value_in_place_of_an_unreadable_one_is_reported() -> None:
     ]
 
 
-def test_another_protocol_takes_what_it_knows() -> None:
+def test_a_substituted_protocol_keeps_the_settings_that_it_has() -> None:
     """What the new protocol has no parameter for is left out, and listed; the rest is kept."""
     text = SMALL.replace("crash: n1", "crash: p5")
 

@@ -139,13 +139,13 @@ def test_the_sample_is_valid() -> None:
 @pytest.mark.slow
 @settings(max_examples=300)
 @given(at=positions, length=st.integers(0, 12), scrap=scraps)
-def test_texts_with_a_scrap_in_them(at: int, length: int, scrap: str) -> None:
+def test_replaced_characters_do_not_crash_the_loader(at: int, length: int, scrap: str) -> None:
     """Some characters are replaced by others."""
     check(lambda: loads(VALID[:at] + scrap + VALID[at + length :]))
 
 
 @given(lines=st.permutations(LINES), keep=st.integers(0, len(LINES)))
-def test_shuffled_lines(lines: list[str], keep: int) -> None:
+def test_shuffled_lines_do_not_crash_the_loader(lines: list[str], keep: int) -> None:
     """Lines are missing, or in another order."""
     check(lambda: loads("".join(lines[:keep])))
 
@@ -226,7 +226,7 @@ def test_overrides(path: str, value: str) -> None:
     ),
     value=values,
 )
-def test_mappings_with_any_value(key: str, value: object) -> None:
+def test_arbitrary_values_do_not_crash_the_loader(key: str, value: object) -> None:
     """`from_dict` may be given anything, too."""
     sample = {
         "schema": 2,

@@ -70,7 +70,7 @@ def test_matrices(matrix: str, tmp_path: Path) -> None:
     assert read.jitter == Constant(0)
 
 
-def test_a_missing_direction_is_the_other_one(tmp_path: Path) -> None:
+def test_a_missing_direction_takes_the_time_of_the_opposite_one(tmp_path: Path) -> None:
     """Half a matrix is enough; within a region nothing measured means no time."""
     read = regions(tmp_path, "from,to,rtt_ms\neu,us,80\n")
 

@@ -106,7 +106,9 @@ def test_a_file_that_would_mislead_is_refused(tmp_path: Path, text: str, complai
         ("clocks: {drift: {histogram: metrics.txt}}", "only latencies and durations"),
     ],
 )
-def test_a_file_is_read_only_where_that_is_meant(tmp_path: Path, block: str, complaint: str) -> None:
+def test_the_fsync_metric_is_not_the_default_for_other_quantities(
+    tmp_path: Path, block: str, complaint: str
+) -> None:
     """The fsync metric is no default for other latencies."""
     with pytest.raises(ScenarioError, match=complaint):
         scraped(tmp_path, METRICS, block)

@@ -81,7 +81,7 @@ def test_service_leader_is_one_of_the_servers() -> None:
     assert word("all", service) == ("n1", "n2", "s1", "s2", "s3")
 
 
-def test_one_at_random_is_each_of_them_at_times() -> None:
+def test_a_random_selector_can_choose_each_of_its_nodes() -> None:
     assert drawn("a follower") == {("n1",), ("n3",), ("n4",), ("n5",)}
     assert drawn("a contender") == drawn("a server") == {(n,) for n in FIVE}
     assert drawn("each contender") == drawn("each server") == {(n,) for n in FIVE}
@@ -149,7 +149,7 @@ def test_others_are_those_whom_the_rest_does_not_name() -> None:
     )
 
 
-def test_another_follower_is_none_that_is_named() -> None:
+def test_another_follower_excludes_the_nodes_already_selected() -> None:
     pairs = {
         together(Selector(("a follower",)), Selector(("another follower",)), seed=seed) for seed in range(100)
     }

@@ -175,7 +175,7 @@ def test_errors_do_not_quote_what_is_no_table(text: str, written_as: str) -> Non
     assert "hunter2" not in str(refused.value)
 
 
-def test_what_never_ends_is_refused(folder: Path) -> None:
+def test_pipes_devices_and_overlong_files_are_refused(folder: Path) -> None:
     """A pipe without a writer would keep us waiting for ever, and a device never ends."""
     os.mkfifo("pipe")
     Path("long.csv").write_text("x_ms\n" + "1\n" * LINES_MAX, encoding="utf-8")

@@ -55,7 +55,7 @@ def test_quorum_counts_running_servers_only() -> None:
     assert two_down.can_elect() is False
 
 
-def test_quorum_of_a_node_that_is_no_server_lies_beside_it() -> None:
+def test_a_client_has_a_quorum_through_the_servers_that_it_reaches() -> None:
     """A client needs one member that has a quorum, or a majority of servers that are on their own."""
     events = [*crash(1, "c"), LinksCut(2, isolation("x", "a"))]
 
@@ -86,7 +86,7 @@ def test_a_partition_is_not_a_loss_of_servers() -> None:
     assert not world_after(*crash(1, "b"), *crash(1, "c")).nodes["a"].is_partitioned
 
 
-def test_a_crash_ends_a_pause_and_a_belief() -> None:
+def test_a_crash_ends_a_pause_and_a_leadership() -> None:
     """A new incarnation runs and believes nothing, even if the end of the pause is still to come."""
     world = world_after(Led(1, "a", 1), Paused(2, "a"), *crash(3, "a"), Started(4, "a", 1))
 
@@ -95,7 +95,7 @@ def test_a_crash_ends_a_pause_and_a_belief() -> None:
     assert world.running == {"a", "b", "c"}
 
 
-def test_the_dead_are_not_resumed() -> None:
+def test_a_crashed_node_is_not_resumed() -> None:
     """The end of a pause does not bring back a node that crashed meanwhile."""
     assert world_after(Paused(1, "a"), *crash(2, "a"), Resumed(3, "a")).running == {"b", "c"}
 

@@ -268,7 +268,7 @@ def test_a_file_that_is_no_trace_or_newer_is_refused(tmp_path: Path, content: by
 
 
 @pytest.mark.parametrize("pair", [("name",), 5])
-def test_a_pair_that_is_none_is_refused(tmp_path: Path, pair: Any) -> None:
+def test_a_malformed_pair_in_a_record_is_refused(tmp_path: Path, pair: Any) -> None:
     path = tmp_path / "x.jsonl"
     write_jsonl(path, [SAMPLE[0], RunEnded(1, "duration", deviations=(pair,))])
 

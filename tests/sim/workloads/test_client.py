@@ -165,7 +165,7 @@ def test_second_success_is_ignored() -> None:
     assert bench.outcome() == (1, 0, 0)
 
 
-def test_refusal_moves_all_that_went_there() -> None:
+def test_a_refused_connection_moves_all_its_commands_to_the_next_server() -> None:
     bench = Bench()
     bench.refuse(250, "n1")
     at(bench.cluster, 310)

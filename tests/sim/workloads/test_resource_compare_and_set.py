@@ -122,14 +122,14 @@ def played(steps: list[Step], fsync: str = "0s") -> tuple[list[Contender], list[
 @pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(STEPS, st.sampled_from(["0s", "20ms"]))
-def test_what_is_let_in_follows_the_order_of_beliefs(steps: list[Step], fsync: str) -> None:
+def test_leaders_are_admitted_in_the_order_of_their_leaderships(steps: list[Step], fsync: str) -> None:
     """No stale write, and no excuse for it."""
     assert played(steps, fsync)[1] == []
 
 
 @settings(max_examples=50, deadline=None)
 @given(STEPS)
-def test_who_asks_begins_leads_and_acts_is_let_in(steps: list[Step]) -> None:
+def test_a_leader_that_knows_the_current_owner_is_always_admitted(steps: list[Step]) -> None:
     """Whatever was before: no state of the resource locks everybody out."""
     turn: list[Step] = [(what, 1, 5) for what in ("ask", "begin", "lead", "act")]
     contender = played([*steps, ("forget", 1, 50), *turn])[0][1]
@@ -144,7 +144,7 @@ OVERTAKEN: list[Step] = [
 ]  # fmt: skip
 
 
-def test_a_claim_on_another_owner_is_refused_and_teaches() -> None:
+def test_a_wrong_claim_is_rejected_and_the_reply_names_the_owner() -> None:
     """The refusal says who the owner is; that is for the next attempt, which is let in."""
     first, second = played([*OVERTAKEN, ("act", 0, 5)])[0][:2]
     assert (list(first.accepted.values()), list(second.accepted.values())) == ([False], [True])
