@@ -1,6 +1,6 @@
 """Formatting of durations and other quantities for people to read.
 
-Durations for scenario files are formatted by `sim.syntax.quantities.written_duration`.
+Durations for scenario files are formatted by `sim.syntax.quantities.write_duration`.
 """
 
 from __future__ import annotations

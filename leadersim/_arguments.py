@@ -21,7 +21,7 @@ from protocols import registry
 from protocols.api import ProtocolSpec
 from sim.engine.recorder import LEVELS
 from sim.errors import ScenarioError, UserError
-from sim.scenario.expectations import figure
+from sim.scenario.expectations import read_figure
 from sim.scenario.model import SEED_MAX, Scenario
 from sim.syntax.base import keys_of, nearest
 from sim.syntax.quantities import describe, positive_duration
@@ -328,7 +328,7 @@ CHECKS: dict[str, Callable[[Any], Any]] = {
     "scheduler": lambda value: str(_path("the address or the file of a Dask scheduler", value)),
     "resume": partial(_instance, bool, "True or False"),
     "minimise": partial(
-        _parsable, lambda name: figure(_instance(str, "the name of a metric", name), METRICS)
+        _parsable, lambda name: read_figure(_instance(str, "the name of a metric", name), METRICS)
     ),
     "cases": _count,
     "seconds": partial(_positive, _COUNT_MAX, "a positive number of seconds, such as 60"),

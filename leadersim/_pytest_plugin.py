@@ -235,10 +235,10 @@ class ScenarioFile(pytest.File):
 def _failure(item: pytest.Item, excinfo: pytest.ExceptionInfo[BaseException]) -> Any:
     """Return the message of a mistake such as a missing extra, or else the traceback."""
     from sim.errors import UserError
-    from sim.escaping import without_ci_commands
+    from sim.escaping import defuse_ci_commands
 
     if isinstance(excinfo.value, UserError):
-        return without_ci_commands(str(excinfo.value))
+        return defuse_ci_commands(str(excinfo.value))
     return pytest.Item.repr_failure(item, excinfo)
 
 
@@ -313,11 +313,11 @@ class _Reporter:
     def failure(self, result: leadersim.Result) -> str:
         """Return what `leadersim run` would print, or after the first time only its verdict."""
         from analysis.render import LABELS
-        from sim.escaping import escape, without_ci_commands
+        from sim.escaping import defuse_ci_commands, escape
 
         if self._has_reported:
             label, finding = LABELS[result.verdict.status], result.summary.deciding
-            return without_ci_commands(escape(f"{label} with seed {result.seed}: {finding}"))
+            return defuse_ci_commands(escape(f"{label} with seed {result.seed}: {finding}"))
         self._has_reported = True
         return _rendered(result._answer())
 

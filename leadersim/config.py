@@ -28,7 +28,7 @@ from sim.scenario import model
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.loading import build, check_block
 from sim.scenario.model import Initial, Liveness, MustTolerate
-from sim.syntax.base import constructor, written_arguments
+from sim.syntax.base import constructor, read_arguments
 from sim.syntax.links import Network
 from sim.syntax.trust import Trust
 from sim.workloads import registry as workloads
@@ -43,7 +43,7 @@ class Scenario(model.Scenario):
     def __init__(self, /, *args: Any, **keys: Any) -> None:
         if args:
             raise UserError("Scenario() takes arguments of the form key=value; leadersim.load reads a file")
-        document = written_arguments(type(self), args, keys)
+        document = read_arguments(type(self), args, keys)
         self.__setstate__(build(type(self), document, Trust(None, True), (), None, METRICS).__getstate__())
 
     def __setattr__(self, name: str, value: Any) -> None:
@@ -59,7 +59,7 @@ class _Block(dict[str, Any]):
     _fixed: ClassVar[dict[str, str]] = {}
 
     def __init__(self, /, *args: Any, **keys: Any) -> None:
-        document = written_arguments(type(self), args, keys, self._fixed)
+        document = read_arguments(type(self), args, keys, self._fixed)
         check_block(self._key, document, METRICS)
         super().__init__(document.values)
 

@@ -90,21 +90,21 @@ class Accuracy:
         return f"Compared with {self.evidence}. {self.agreement}"
 
 
-def _deviation(entry: Mapping[str, Any]) -> Deviation:
+def _read_deviation(entry: Mapping[str, Any]) -> Deviation:
     values = dict(entry)
     if "when" in values:
         values["when"] = Condition(**values["when"])
     return Deviation(**values)
 
 
-def _by_name(entries: Mapping[str, Any]) -> dict[str, Accuracy]:
+def _read_entries(entries: Mapping[str, Any]) -> dict[str, Accuracy]:
     return {
         name: Accuracy(
             tuple(names.split()),
             tuple(entry.get("compared_with", ())),
             entry["agreement"],
-            tuple(map(_deviation, entry.get("deviations", ()))),
-            _by_name(entry.get("presets", {})),
+            tuple(map(_read_deviation, entry.get("deviations", ()))),
+            _read_entries(entry.get("presets", {})),
         )
         for names, entry in entries.items()
         for name in names.split()
@@ -112,18 +112,18 @@ def _by_name(entries: Mapping[str, Any]) -> dict[str, Accuracy]:
 
 
 @cache
-def _document() -> Any:
+def _load_document() -> Any:
     text = Path(__file__).with_suffix(".yaml").read_text("utf-8")
     return yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
 
 
 @cache
-def of_protocols() -> Mapping[str, Accuracy]:
+def load_protocols() -> Mapping[str, Accuracy]:
     """Return the accuracy of each built-in protocol, by its name."""
-    return _by_name(_document()["protocols"])
+    return _read_entries(_load_document()["protocols"])
 
 
 @cache
-def general() -> tuple[Deviation, ...]:
+def load_general_deviations() -> tuple[Deviation, ...]:
     """Return the deviations of the simulated machines and of hosted programs, whatever the protocol."""
-    return tuple(map(_deviation, _document()["general"]))
+    return tuple(map(_read_deviation, _load_document()["general"]))

@@ -135,17 +135,17 @@ def place_of(error: BaseException) -> str:
     """
     from traceback import walk_tb
 
-    return (user_places(error) or [place(*each) for each in walk_tb(error.__traceback__)])[-1]
+    return (list_user_places(error) or [format_place(*each) for each in walk_tb(error.__traceback__)])[-1]
 
 
-def user_places(error: BaseException) -> list[str]:
+def list_user_places(error: BaseException) -> list[str]:
     """Return the places in the user's code through which an exception passed, the innermost last."""
     from traceback import walk_tb
 
-    return [place(frame, line) for frame, line in walk_tb(error.__traceback__) if is_user_code(frame)]
+    return [format_place(frame, line) for frame, line in walk_tb(error.__traceback__) if is_user_code(frame)]
 
 
-def place(frame: FrameType, line: int) -> str:
+def format_place(frame: FrameType, line: int) -> str:
     """Return a line of a frame's code as `place_of` does."""
     depth = str(frame.f_globals.get("__name__")).count(".") + 1
     if "__path__" in frame.f_globals:  # a package, whose file is one level deeper

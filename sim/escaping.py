@@ -23,12 +23,12 @@ def escape_lines(text: str) -> str:
     return "\n".join(map(escape, text.expandtabs().split("\n")))
 
 
-def without_ci_commands(text: str) -> str:
+def defuse_ci_commands(text: str) -> str:
     """Put a space into what a CI system would obey in its log: `::` at the start of a line, or `##name[`.
 
     Unlike `escape`, this applies to finished lines, because wrapping decides where a line starts.
 
-    >>> without_ci_commands("::error::no ##vso[task.complete]")
+    >>> defuse_ci_commands("::error::no ##vso[task.complete]")
     ': :error::no # #vso[task.complete]'
     """
     return _CI_COMMAND.sub(r"\1\2 ", text)

@@ -10,7 +10,7 @@ from analysis.render.blocks import Block, Code, Paragraph, Section, Table
 from analysis.render.finding import Finding
 from analysis.render.lanes.text import plain_picture
 from analysis.render.model import Answer
-from sim.escaping import escape, escape_lines, without_ci_commands
+from sim.escaping import defuse_ci_commands, escape, escape_lines
 
 _MARKUP = re.compile(r"[\\`*\[\]<>|@#&~]|(?<!\w)_|:(?=//)")
 _LIST_MARKER = re.compile(r"^(\d+(?=[.)] )|(?=[-+]))")
@@ -31,7 +31,7 @@ def render(answer: Answer) -> str:
         parts.append(f"{step.label}: {_escaped(step.text)}".rstrip())
         if step.command:
             parts.append(_fenced(step.command))
-    return without_ci_commands("\n\n".join(filter(None, parts)) + "\n")
+    return defuse_ci_commands("\n\n".join(filter(None, parts)) + "\n")
 
 
 def _escaped(text: str) -> str:

@@ -14,7 +14,7 @@ from analysis.render.catalogue import Severity
 from analysis.render.finding import Finding
 from analysis.render.lanes.text import picture
 from analysis.render.model import Answer, Conclusion, Step
-from sim.escaping import escape, escape_lines, without_ci_commands
+from sim.escaping import defuse_ci_commands, escape, escape_lines
 
 if TYPE_CHECKING:
     from rich.console import RenderableType
@@ -78,7 +78,7 @@ def render(answer: Answer, look: Look | None = None) -> str:
         *writer.blocks(answer.details),
         writer.conclusion(answer.conclusion) + writer.steps(answer.steps),
     ]
-    return without_ci_commands("\n".join(filter(None, paragraphs)))
+    return defuse_ci_commands("\n".join(filter(None, paragraphs)))
 
 
 class _Writer:

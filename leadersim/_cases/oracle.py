@@ -29,8 +29,8 @@ from sim.cluster.end_of_run import longest_timer
 from sim.engine.run_limits import EVENTS_MAX
 from sim.run import EXCEPTION, Attempt, attempt, attempt_twice, not_deterministic
 from sim.scenario.expectations import SAFETY, SAFETY_CONDITIONS
-from sim.syntax.quantities import duration, written_duration
-from sim.syntax.times import time_in
+from sim.syntax.quantities import duration, write_duration
+from sim.syntax.times import read_time_in
 from sim.trace.expectation import VIOLATION_PREFIX
 from sim.trace.records import Violated
 
@@ -163,7 +163,7 @@ def liveness_end_ns(case: Case) -> int | None:
     if not (liveness := case.get("liveness")):
         return None
     phases = ("heal_at", "settle", "within", "steady")
-    return sum(time_in(case, liveness[phase]) for phase in phases if phase in liveness) + 1
+    return sum(read_time_in(case, liveness[phase]) for phase in phases if phase in liveness) + 1
 
 
 def judge(
@@ -247,7 +247,7 @@ def with_extended_deadline(case: Case) -> dict[str, Any]:
 def with_deadline(case: Case, within_ns: int) -> dict[str, Any]:
     """Return the case with a longer recovery deadline, and a duration that is longer by as much."""
     added_ns = within_ns - duration(case["liveness"]["within"])
-    liveness = {**case["liveness"], "within": written_duration(within_ns)}
+    liveness = {**case["liveness"], "within": write_duration(within_ns)}
     # The draws of a recurring fault depend on how often it recurs, so a longer run would be a different one.
     faults = [
         {"until": case["duration"], **fault} if {"every", "rate"} & fault.keys() else fault
@@ -257,5 +257,5 @@ def with_deadline(case: Case, within_ns: int) -> dict[str, Any]:
         **case,
         "faults": faults,
         "liveness": liveness,
-        "duration": written_duration(duration(case["duration"]) + added_ns),
+        "duration": write_duration(duration(case["duration"]) + added_ns),
     }

@@ -33,7 +33,7 @@ from leadersim._run.loading import from_dict
 from sim.cluster.topology import Topology
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
-from sim.syntax.quantities import duration, is_duration, written_duration
+from sim.syntax.quantities import duration, is_duration, write_duration
 
 Fails = Callable[[Case], int | None]
 """The predicate: the time in nanoseconds at which a case shows the failure of interest, or None."""
@@ -159,11 +159,11 @@ class _ScenarioShrinker:
         """Yield the case ending shortly after its failure, then much sooner. This is a shrink pass."""
         end_ns = -(-self.at_ns * 101 // 100 // 1_000_000) * 1_000_000 + 5_000_000
         if end_ns < duration(case["duration"]):
-            yield {**without(case, ("liveness",)), "duration": written_duration(end_ns)}
-            yield put(case, ("duration",), written_duration(end_ns))
+            yield {**without(case, ("liveness",)), "duration": write_duration(end_ns)}
+            yield put(case, ("duration",), write_duration(end_ns))
         elif not case.get("faults") and "liveness" not in case and end_ns > SHORT_NS:
             # Nothing has to happen first, so another seed may fail sooner.
-            yield put(case, ("duration",), written_duration(end_ns // 2_000_000 * 1_000_000))
+            yield put(case, ("duration",), write_duration(end_ns // 2_000_000 * 1_000_000))
 
 
 def _without_removed_nodes(case: Case) -> Case:
@@ -277,7 +277,7 @@ def _rounder(value: str) -> Iterator[str]:
         exact = duration(value)
         for digits in (1, 2):
             unit = 10 ** max(0, len(str(exact)) - digits)
-            rounded = written_duration(round(exact / unit) * unit)
+            rounded = write_duration(round(exact / unit) * unit)
             if exact and rounded != value:
                 yield rounded
     elif match := re.fullmatch(r"(\d{2,})(/min|/s)", value):

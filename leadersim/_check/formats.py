@@ -18,7 +18,7 @@ from leadersim._check.systems.base import HARMS
 from leadersim._check.systems.database import WITHOUT_LAG, DatabaseSystem
 from leadersim._sweep.worker import CODE
 from protocols.api import SECOND
-from sim.escaping import escape, without_ci_commands
+from sim.escaping import defuse_ci_commands, escape
 
 _LEVELS = {Severity.ERROR: "error", Severity.INCONCLUSIVE: "error", Severity.WARNING: "warning"}
 """Whatever makes the exit code other than 0 is an error."""
@@ -82,7 +82,7 @@ def github(finding: FileFinding) -> str:
     file = escape(_path(finding).as_posix()).translate(str.maketrans(_IN_PROPERTY))
     text = escape(_message(finding)).translate(str.maketrans(_IN_MESSAGE))
     command = f"{level} file={file},line={finding.location.line or 1},title={finding.code}::{text}"
-    return f"::{without_ci_commands(command)}\n"
+    return f"::{defuse_ci_commands(command)}\n"
 
 
 def election_as_dict(found: Assessment) -> dict[str, Any]:

@@ -17,7 +17,7 @@ from analysis.measures.metrics import Metrics
 from leadersim._check.systems.base import ORDERS, Deviations, System
 from leadersim._run.loading import from_dict
 from sim.run import simulate
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 
 _SEEDS = 3
 """How many seeds are tried if a run ends without a leader although an election is possible."""
@@ -63,9 +63,9 @@ class Failures(NamedTuple):
         if system.members_vote:  # their first election takes as long as any other
             at_ns = system.rest_ns
         for step in steps:
-            faults.append({"at": written_duration(at_ns), **step})
+            faults.append({"at": write_duration(at_ns), **step})
             at_ns += system.rest_ns
-        return {"duration": written_duration(at_ns), **system.environment(), "faults": faults}
+        return {"duration": write_duration(at_ns), **system.environment(), "faults": faults}
 
 
 class Outcome(NamedTuple):
@@ -183,7 +183,7 @@ class _Runs:
     def _simulate(self, failures: Failures) -> Metrics:
         values = failures.scenario(self._system)
         if failures.nodes:  # a run without a leader would otherwise go on for ten of the longest timeouts
-            values["stop_after_faults"] = written_duration(self._system.rest_ns)
+            values["stop_after_faults"] = write_duration(self._system.rest_ns)
         metrics = Metrics(simulate(from_dict(values), self._seed, "off"))
         self._deviations.update(metrics.facts.end.deviations)
         return metrics

@@ -26,7 +26,7 @@ from sim.errors import Problem, ScenarioError, UserError
 from sim.escaping import escape
 from sim.syntax import yaml_document
 from sim.syntax.base import Duration, Model, PositiveDuration, nearest
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 from sim.untrusted.files import GIT, is_folder, read_file
 
 FILE_NAME = ".leadersim.yaml"
@@ -360,4 +360,4 @@ def written(key: str, setting: FileSetting) -> str:
         return json.dumps(_CHOICES[key][setting.value])
     if setting.unit in ("count", "flag"):
         return setting.text()
-    return written_duration(setting.value, "ms" if setting.value % SECOND else "s")
+    return write_duration(setting.value, "ms" if setting.value % SECOND else "s")

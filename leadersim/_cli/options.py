@@ -66,7 +66,7 @@ class Request:
             **flags: The other fields.
         """
         from leadersim._arguments import labelled
-        from sim.syntax.trust import modules, words
+        from sim.syntax.trust import find_modules, split_words
 
         if seed is not None and seeds is not None:
             raise click.UsageError("--seed and --seeds exclude each other", click.get_current_context())
@@ -81,10 +81,12 @@ class Request:
             flags["overrides"] = (*protocols[0].overrides, *flags["overrides"])
             protocols = [protocols[0]._replace(overrides=())]
         flags["protocols"] = tuple(protocols)
-        named = words([*(protocol for _, protocol in written), *flags["overrides"], *flags.get("vary", ())])
-        if not allow_code and (trust or modules(named)):
+        named = split_words(
+            [*(protocol for _, protocol in written), *flags["overrides"], *flags.get("vary", ())]
+        )
+        if not allow_code and (trust or find_modules(named)):
             raise click.UsageError("--dry-run runs no code, so it takes neither --trust nor a module")
-        find_modules_here(None if trust else modules(named))
+        find_modules_here(None if trust else find_modules(named))
         seeds = seeds if seed is None else range(seed, seed + 1)
         return cls(seeds=seeds, trusted=trust or named, **flags)
 

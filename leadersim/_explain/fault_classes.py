@@ -16,7 +16,7 @@ from typing import Any
 
 from leadersim._cases.editing import Case, put, walk, without, without_faults
 from sim.faults import Fault, fault_type
-from sim.syntax.quantities import duration, written_duration
+from sim.syntax.quantities import duration, write_duration
 from sim.syntax.yaml_document import Path
 
 SPEEDUP = 20
@@ -101,7 +101,7 @@ def _faster(case: Case) -> Case:
     for path, value in _link_settings("latency", case):
         with suppress(ValueError):  # it is not a duration
             if isinstance(value, str):
-                case = put(case, path, written_duration(duration(value) // SPEEDUP))
+                case = put(case, path, write_duration(duration(value) // SPEEDUP))
     return case
 
 

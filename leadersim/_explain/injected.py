@@ -10,8 +10,8 @@ from leadersim._cases.editing import Case, without, without_faults
 from protocols.api import SECOND
 from sim.faults import fault_name
 from sim.faults.wording import in_words
-from sim.syntax.quantities import duration, written_duration
-from sim.syntax.times import time_in
+from sim.syntax.quantities import duration, write_duration
+from sim.syntax.times import read_time_in
 from sim.trace.node_names import NodeNames
 
 _ACTIONS = ("crash", "isolate")
@@ -34,8 +34,8 @@ class InjectedFault:
 def liveness_faults(case: Case) -> dict[str, dict[str, Any]]:
     """Return the faults of the liveness check by their keys, in the form of entries of `faults:`."""
     liveness = case.get("liveness") or {}
-    at_ns = sum(time_in(case, liveness[key]) for key in ("heal_at", "settle") if key in liveness)
-    return {key: {"at": written_duration(at_ns), key: liveness[key]} for key in _ACTIONS if liveness.get(key)}
+    at_ns = sum(read_time_in(case, liveness[key]) for key in ("heal_at", "settle") if key in liveness)
+    return {key: {"at": write_duration(at_ns), key: liveness[key]} for key in _ACTIONS if liveness.get(key)}
 
 
 def injected_faults(case: Case) -> list[InjectedFault]:
@@ -71,14 +71,14 @@ def room_to_shift(case: Case) -> int:
     times = [entry.get("at") for entry in case.get("faults", ())]
     if case.get("liveness") or not times or any(at is None or ".." in at for at in times):
         return 0
-    first_ns = min(time_in(case, at) for at in times)
+    first_ns = min(read_time_in(case, at) for at in times)
     return min(first_ns // 2, _SHIFT_MAX_NS) if first_ns >= _EARLIEST_SHIFTED_NS else 0
 
 
 def delayed(case: Case, delay_ns: int) -> Case:
     """Return a case whose faults all have fixed times, with these and the end of the run that much later."""
     faults = [
-        {**entry, "at": written_duration(time_in(case, entry["at"]) + delay_ns)}
+        {**entry, "at": write_duration(read_time_in(case, entry["at"]) + delay_ns)}
         for entry in case.get("faults", ())
     ]
-    return {**case, "faults": faults, "duration": written_duration(duration(case["duration"]) + delay_ns)}
+    return {**case, "faults": faults, "duration": write_duration(duration(case["duration"]) + delay_ns)}

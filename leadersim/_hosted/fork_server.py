@@ -242,8 +242,8 @@ def _import(channel: Connection) -> None:
     from leadersim._hosted import isolation, libpq, process, uncaught
     from leadersim._hosted.stdlib import files, patches, signals, sockets, threads, tls
 
-    accuracy.general()  # reads a large YAML file, which each fork would otherwise parse again
-    accuracy.of_protocols()
+    accuracy.load_general_deviations()  # reads a large YAML file, which each fork would otherwise parse again
+    accuracy.load_protocols()
     channel.recv()  # the class of the scenarios, which each fork would otherwise import again
     sys.path[:], environment = channel.recv()
     os.environ.update(environment | FIXED_ENVIRONMENT)

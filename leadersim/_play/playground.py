@@ -36,8 +36,8 @@ from sim.errors import BusyLoop, ScenarioError, UserError
 from sim.faults import FAULTS
 from sim.scenario import Fault, Scenario
 from sim.scenario.loading import library
-from sim.syntax.quantities import written_duration
-from sim.syntax.times import is_time_of_day, written_time_of_day
+from sim.syntax.quantities import write_duration
+from sim.syntax.times import is_time_of_day, write_time_of_day
 from sim.syntax.trust import Trusted
 from sim.trace.node_names import NodeNames
 
@@ -177,7 +177,7 @@ class Playground:
             entry[kind] = _targeting(kind, entry.get(kind), [str(name) for name in edit["who"]])
         if edit["for"] is not None:
             restarts = "restart_after" in FAULTS.get(kind, Fault).model_fields
-            entry["restart_after" if restarts else "for"] = written_duration(
+            entry["restart_after" if restarts else "for"] = write_duration(
                 float(edit["for"]) * SECOND, "s", MS
             )
         return entry
@@ -185,8 +185,8 @@ class Playground:
     def _written_time(self, at_s: float, like: object) -> str:
         """Return a point in time for the scenario: as a time of day if the file had one in its place."""
         if self.own.start_ns is not None and is_time_of_day(like):
-            return written_time_of_day(self.own.start_ns + round(at_s * 1000) * MS)
-        return written_duration(at_s * SECOND, "s", MS)
+            return write_time_of_day(self.own.start_ns + round(at_s * 1000) * MS)
+        return write_duration(at_s * SECOND, "s", MS)
 
     # The calls of the page ----------------------------------------------------------------------
 
@@ -283,11 +283,11 @@ def _written_timeout(offered: Mapping[str, Any], numbers: list[float]) -> Any:
     for number in map(float, numbers):
         if not limits[0] <= number <= limits[1]:
             low, high = (
-                written_duration(round(end * SECOND)) if offered["seconds"] else f"{end:g}" for end in limits
+                write_duration(round(end * SECOND)) if offered["seconds"] else f"{end:g}" for end in limits
             )
             raise UserError(f"on this page, {offered['name']} must be between {low} and {high}")
         plain = int(number) if number.is_integer() else number
-        written.append(written_duration(round(number * SECOND)) if offered["seconds"] else plain)
+        written.append(write_duration(round(number * SECOND)) if offered["seconds"] else plain)
     return written if len(written) > 1 else written[0]
 
 

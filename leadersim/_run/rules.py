@@ -13,7 +13,7 @@ from protocols.api import SECOND, BrokenRule
 from sim.errors import UserError
 from sim.run import topology_of
 from sim.scenario import Scenario
-from sim.syntax.quantities import flow_text, written_parameter
+from sim.syntax.quantities import write_flow_style, write_parameter
 
 
 def rules_broken_by(scenario: Scenario) -> list[BrokenRule]:
@@ -40,5 +40,5 @@ def finding_of(rule: BrokenRule, parameters: Any, spelled: Sequence[str] | None 
 def as_settings(parameters: Any, values: Mapping[str, Any]) -> tuple[str, ...]:
     """Return stored values of a protocol's parameters as `--set` takes them, such as `protocol.ttl=15s`."""
     units = {field.name: field.metadata["unit"] for field in fields(parameters)}
-    written = {name: written_parameter(value, units[name]) for name, value in values.items()}
-    return tuple(f"protocol.{name}={flow_text(value)}" for name, value in written.items())
+    written = {name: write_parameter(value, units[name]) for name, value in values.items()}
+    return tuple(f"protocol.{name}={write_flow_style(value)}" for name, value in written.items())

@@ -14,7 +14,7 @@ from sim.cluster.topology import Topology
 from sim.errors import ScenarioError
 from sim.run import simulate
 from sim.scenario import Scenario
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 
 TRIALS = 10
 DEPOSED_MIN = 4
@@ -33,7 +33,7 @@ def timeout_ns(scenario: Scenario) -> int:
 
 def leaders_deposed(scenario: Scenario, fault: Mapping[str, Any], length_ns: int, runs: int) -> int:
     """Return in how many of some runs a fault of this length costs the leader its role."""
-    sized = {**fault, "for": written_duration(length_ns)}
+    sized = {**fault, "for": write_duration(length_ns)}
     trials = _trials(scenario, sized, length_ns + 2 * timeout_ns(scenario), runs)
     return sum(bool(metrics["leadership_lost"]) for metrics in trials)
 
@@ -58,10 +58,8 @@ def _trials(scenario: Scenario, fault: Mapping[str, Any], after_ns: int, runs: i
     """Return runs in which the fault strikes well after the first election, or none if any cannot finish."""
     written, scale_ns = scenario.as_dict(), timeout_ns(scenario)
     values = {key: written[key] for key in _CLUSTER if key in written}
-    values["faults"] = [
-        {"at": f"{written_duration(3 * scale_ns)}..{written_duration(4 * scale_ns)}", **fault}
-    ]
-    values["duration"] = written_duration(4 * scale_ns + after_ns)
+    values["faults"] = [{"at": f"{write_duration(3 * scale_ns)}..{write_duration(4 * scale_ns)}", **fault}]
+    values["duration"] = write_duration(4 * scale_ns + after_ns)
     try:
         trial = from_dict(values)
     except ScenarioError:  # the network names a client or a store

@@ -28,8 +28,8 @@ from leadersim._steps.names import KnownNames
 from leadersim._steps.verdict import judged
 from protocols import api
 from protocols.common import tcp
-from sim.errors import is_our_module, place
-from sim.scenario.loading import read_document, validated
+from sim.errors import format_place, is_our_module
+from sim.scenario.loading import read_document, validate
 from sim.steps import execution as engine
 from sim.steps.file import StepFile
 from sim.syntax import yaml_document
@@ -125,7 +125,7 @@ def load_steps(
         trust = Trust(Path(source).parent, trusted)
         document = read_document(source, trust, FileKind.STEPS)
     changes = [f"protocol.name={protocol}"] if protocol else []
-    return validated(StepFile, Context(document, trust, {}), [*changes, *settings(overrides)])
+    return validate(StepFile, Context(document, trust, {}), [*changes, *settings(overrides)])
 
 
 class Replayer:
@@ -182,7 +182,7 @@ class Replayer:
             if frame.f_code is judged.__code__:
                 break
             if (_is_built_in(module) and module != tcp.__name__) or not is_our_module(module):
-                self._calls.insert(0, place(frame, line))
+                self._calls.insert(0, format_place(frame, line))
 
     def result(self, name: str = "") -> Replay:
         """Return the verdict and the diagram. `name` is that of the file."""

@@ -41,8 +41,8 @@ from protocols.api import SECOND
 from sim.errors import UserError
 from sim.scenario import Scenario
 from sim.scenario.loading import read_document
-from sim.syntax.quantities import written_duration
-from sim.syntax.times import written_time_of_day
+from sim.syntax.quantities import write_duration
+from sim.syntax.times import write_time_of_day
 from sim.syntax.trust import Trust, Trusted
 from sim.trace.expectation import default_runs, split_percentile
 
@@ -121,9 +121,9 @@ def _fixed_times(scenario: Scenario) -> Iterator[Finding]:
     if times:
         ends = times[0], times[0] + min(times[0], 5 * SECOND)
         if scenario.start_ns is None:
-            window = "..".join(written_duration(end, "s") for end in ends)
+            window = "..".join(write_duration(end, "s") for end in ends)
         else:
-            window = "..".join(written_time_of_day(scenario.start_ns + end) for end in ends)
+            window = "..".join(write_time_of_day(scenario.start_ns + end) for end in ends)
         yield Finding("fixed-fault-times", {"window": window})
 
 

@@ -21,8 +21,8 @@ from protocols.common.validation import rounded_up
 from sim.cluster.topology import Topology
 from sim.errors import UserError
 from sim.scenario import Scenario
-from sim.syntax.quantities import written_duration
-from sim.syntax.times import time_in
+from sim.syntax.quantities import write_duration
+from sim.syntax.times import read_time_in
 from sim.syntax.trust import Trusted
 
 
@@ -120,26 +120,26 @@ def _adding(scenario: Scenario, fault: Mapping[str, str], length_ns: int, startu
     settled_ns = first_ns + step_ns + 4 * max(length_ns, step_ns)
     faults = written.get("faults", ())
     times = {
-        index: [time_in(written, end) for end in entry["at"].split("..")]
+        index: [read_time_in(written, end) for end in entry["at"].split("..")]
         for index, entry in enumerate(faults)
         if "at" in entry
     }
     times = {index: ends for index, ends in times.items() if ends[0] > startup_ns}
     earliest_ns = min((ends[0] for ends in times.values()), default=scenario.duration_ns)
     delay_ns = rounded_up(max(0, settled_ns - earliest_ns), SECOND)
-    keys = {"at": _window([first_ns, first_ns + step_ns]), **fault, "for": written_duration(length_ns)}
+    keys = {"at": _window([first_ns, first_ns + step_ns]), **fault, "for": write_duration(length_ns)}
     entry = "{" + ", ".join(f"{key}: {value}" for key, value in keys.items()) + "}"
     added = [f"faults.{len(faults)}={entry}" if faults else f"faults=[{entry}]"]
     if delay_ns:
         added += [
             f"faults.{index}.at={_window([end + delay_ns for end in ends])}" for index, ends in times.items()
         ]
-        added.append(f"duration={written_duration(scenario.duration_ns + delay_ns)}")
+        added.append(f"duration={write_duration(scenario.duration_ns + delay_ns)}")
     return added
 
 
 def _window(ends_ns: Sequence[int]) -> str:
-    return "..".join(written_duration(end, "s") for end in ends_ns)
+    return "..".join(write_duration(end, "s") for end in ends_ns)
 
 
 def _command(

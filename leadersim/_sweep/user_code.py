@@ -22,7 +22,7 @@ from typing import Any
 
 from protocols import registry
 from sim.errors import OURS, UserError, one_line
-from sim.syntax.trust import modules
+from sim.syntax.trust import find_modules
 from sim.untrusted.files import open_file
 
 DATA_BYTES_MAX = 1_000_000
@@ -53,7 +53,7 @@ class UserCode:
         registered = tuple(
             (name, _target(name)) for name in _protocols(uses) if name not in registry.BUILT_IN
         )
-        named = modules({*words, *(target for _, target in registered)}) & sys.modules.keys()
+        named = find_modules({*words, *(target for _, target in registered)}) & sys.modules.keys()
         files = sorted({value for value in values if isinstance(value, Path)})
         return cls(tuple(sorted(named)), registered, tuple(files))
 

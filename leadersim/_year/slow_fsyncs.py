@@ -19,7 +19,7 @@ from sim.rng.distributions import Histogram
 from sim.run import simulate, topology_of
 from sim.scenario import Scenario
 from sim.syntax import histograms
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 from sim.trace.records import Synced
 
 DESCRIPTION = "slow fsync"
@@ -59,7 +59,7 @@ def with_slow_fsyncs(
     leader, anyone = ("leader", "a contender") if are_contenders else ("a server", "a server")
 
     def is_harmless(length_ns: int) -> bool:
-        length = written_duration(length_ns)
+        length = write_duration(length_ns)
         entries = ({"disk": {"of": who, "next_fsync": length}, "for": length} for who in (leader, "servers"))
         return not any(map(does_harm, entries))
 
@@ -79,10 +79,10 @@ def with_slow_fsyncs(
     per_year = YEAR_S * per_second * (total - counts[cut]) / total
     _log.info(
         "%s: each server syncs %.3g times a second in this scenario, so %s fsyncs a year take over %s",
-        *(scenario.name, per_second / len(group.servers), f"{per_year:,.0f}", written_duration(edges[cut])),
+        *(scenario.name, per_second / len(group.servers), f"{per_year:,.0f}", write_duration(edges[cut])),
     )
-    body = histograms.written(Histogram(edges[: cut + 1], counts[: cut + 1]))
-    tail = histograms.written(Histogram((0, *edges[cut:]), (0, *(n - counts[cut] for n in counts[cut:]))))
+    body = histograms.write(Histogram(edges[: cut + 1], counts[: cut + 1]))
+    tail = histograms.write(Histogram((0, *edges[cut:]), (0, *(n - counts[cut] for n in counts[cut:]))))
     fault = {
         "rate": f"{max(per_year, 0.1):.3f}/year",
         "disk": {"of": anyone, "next_fsync": tail},
@@ -97,7 +97,7 @@ def with_slow_fsyncs(
 def _fsyncs_per_second(quiet: dict[str, Any], servers: tuple[str, ...], start_ns: int) -> float:
     """Return how often the servers sync in all. If that is seldom, count for longer to reduce the error."""
     for span_ns in SPANS_NS:
-        run = simulate(from_dict({**quiet, "duration": written_duration(start_ns + span_ns)}), 0, "full")
+        run = simulate(from_dict({**quiet, "duration": write_duration(start_ns + span_ns)}), 0, "full")
         synced = (record for record in run.details if type(record) is Synced)
         count = sum(record.node in servers and record.at_ns > start_ns for record in synced)
         if count >= ENOUGH * len(servers):

@@ -28,7 +28,7 @@ from sim.rng.distributions import Histogram
 from sim.rng.streams import Seed
 from sim.run import simulate, topology_of
 from sim.scenario import Scenario
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 from sim.trace.records import AnomalyDetected, AnomalyTotal
 
 RECOVERY_NS = 60 * SECOND
@@ -183,10 +183,10 @@ class Incidents:
         recovery_ns = recovery_factor * self.arrivals.recovery_ns if strikes else 0
         changed = {
             "seed": number,
-            "duration": written_duration(first_ns + last_ns + recovery_ns, "s", MS),
+            "duration": write_duration(first_ns + last_ns + recovery_ns, "s", MS),
             "nodes": {
                 **self.values.get("nodes", {}),
-                "start": {"uniform": ("0s", written_duration(SPREAD_NS, "s", MS))},
+                "start": {"uniform": ("0s", write_duration(SPREAD_NS, "s", MS))},
             },
             "faults": (
                 *(self._entry(first_ns, strike, who or stratum.who) for strike in strikes),
@@ -201,10 +201,10 @@ class Incidents:
         cause = self.arrivals.causes[position]
         entry = {k: v for k, v in self.values["faults"][cause.index].items() if k not in ("rate", "seen")}
         # The loader rejects conflicting faults on one node at fixed times, but not at ranges of times.
-        at = written_duration(first_ns + at_ns, "s", MS)
-        timing = at if not at_ns else f"{at}..{written_duration(first_ns + at_ns + 1_000_000, 's', MS)}"
+        at = write_duration(first_ns + at_ns, "s", MS)
+        timing = at if not at_ns else f"{at}..{write_duration(first_ns + at_ns + 1_000_000, 's', MS)}"
         key = "restart_after" if "restart_after" in entry else "for"
-        length = {key: written_duration(max(length_ns, 1_000_000), "s", MS)} if key in entry else {}
+        length = {key: write_duration(max(length_ns, 1_000_000), "s", MS)} if key in entry else {}
         if "next_fsync" in entry.get("disk", ()) and entry["disk"]["next_fsync"] == entry.get("for"):
             entry["disk"] = {**entry["disk"], "next_fsync": length["for"]}
         return {"at": timing, **_retargeted(entry, who), **length}
@@ -347,8 +347,8 @@ def _settle(values: dict[str, Any], duration: str = "10min") -> tuple[int, Row]:
 
 def _does_harm(values: dict[str, Any], start_ns: int, entry: dict[str, Any]) -> bool:
     """Return whether an entry of `faults:` that occurs once changes any figure, in a few runs."""
-    fault = {"at": written_duration(start_ns), **entry}
-    scenario = from_dict({**values, "duration": written_duration(start_ns + RECOVERY_NS), "faults": (fault,)})
+    fault = {"at": write_duration(start_ns), **entry}
+    scenario = from_dict({**values, "duration": write_duration(start_ns + RECOVERY_NS), "faults": (fault,)})
     runs = (simulate(scenario, seed, digest=False) for seed in range(3))
     return any(any(figures_of(Metrics(run), start_ns).values()) for run in runs)
 
@@ -361,9 +361,9 @@ def _handover(values: dict[str, Any], start_ns: int) -> tuple[tuple[dict[str, An
     session before its next write more often than any later leader does, and causes fewer stale writes.
     """
     end_ns = start_ns + SPREAD_NS
-    at = f"{written_duration(start_ns)}..{written_duration(end_ns)}"
+    at = f"{write_duration(start_ns)}..{write_duration(end_ns)}"
     faults = ({"at": at, "stop": "leader", "restart_after": "1s", "description": "warm-up, not measured"},)
-    scenario = from_dict({**values, "duration": written_duration(end_ns + 2 * SECOND), "faults": faults})
+    scenario = from_dict({**values, "duration": write_duration(end_ns + 2 * SECOND), "faults": faults})
     # A run goes on until it has a leader.
     return faults, max(simulate(scenario, seed, digest=False).records[-1].at_ns for seed in range(3))
 

@@ -26,7 +26,7 @@ from sim.faults.network import Degrade
 from sim.rng.distributions import Constant
 from sim.rng.sampling import quantiles
 from sim.syntax.quantities import duration
-from sim.syntax.selectors import candidates
+from sim.syntax.selectors import list_candidates
 from sim.trace.records import (
     ElectionAssessed,
     FaultEnded,
@@ -69,9 +69,9 @@ def with_caveats(topology: Topology, records: list[Record]) -> list[Record]:
     if not records or type(records[-1]) is not RunEnded:  # an exception has ended it
         return records
     run, scenario = _History(topology, records), topology.scenario
-    own = accuracy.of_protocols().get(scenario.protocol.name)
+    own = accuracy.load_protocols().get(scenario.protocol.name)
     met: dict[str, str] = {}
-    for deviation in (*(own.deviations if own else ()), *accuracy.general()):
+    for deviation in (*(own.deviations if own else ()), *accuracy.load_general_deviations()):
         if deviation.when is not None and run.meets(deviation.when):
             met.setdefault(deviation.name, deviation.warning)
     judged = records if topology.group.resources else ()  # only a store judges writes
@@ -141,7 +141,7 @@ class _History:
             kinds.add("slow disk")
         if isinstance(fault, Degrade):
             kinds.update(_kinds_of(LinkSpec(**fault.degrade.changes())))
-            sources, sinks = (candidates(end, group) for end in fault.selectors)
+            sources, sinks = (list_candidates(end, group) for end in fault.selectors)
             targets = _ends(group.servers, sources, sinks)
         to_ns = record.at_ns if record.at_once else inf
         self._begin(

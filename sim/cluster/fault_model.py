@@ -18,7 +18,7 @@ from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import SECOND, Assumptions, ProtocolSpec
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 from sim.trace.records import BoundMeasured
 
 if TYPE_CHECKING:
@@ -249,4 +249,4 @@ def ratio(ppb: int) -> str:
 def _duration(duration_ns: int) -> str:
     """Format a duration with four significant digits."""
     resolution_ns = 10 ** max(0, len(str(duration_ns)) - 4)
-    return written_duration(duration_ns, "s" if duration_ns >= SECOND else "ms", resolution_ns)
+    return write_duration(duration_ns, "s" if duration_ns >= SECOND else "ms", resolution_ns)

@@ -12,7 +12,7 @@ from sim.faults.network import Isolate
 from sim.faults.process import SLOW_BASE_NS, Crash, Freeze, Restart, Slow, Stop
 from sim.rng.distributions import Constant
 from sim.scenario import Scenario
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 from sim.trace.records import RunStarted
 from sim.workloads.registry import keeps_log
 
@@ -38,8 +38,8 @@ def of_occurrence(
                     yield f"the leader was stopped without a handover, because {name} is false"
         case Slow() if nodes.service_time == Constant(0):
             yield (
-                f"the slowdown gave {written_duration(round(fault.factor * SLOW_BASE_NS))} per message, from "
-                f"an assumed {written_duration(SLOW_BASE_NS)}, because nodes.service_time is not set. For a "
+                f"the slowdown gave {write_duration(round(fault.factor * SLOW_BASE_NS))} per message, from "
+                f"an assumed {write_duration(SLOW_BASE_NS)}, because nodes.service_time is not set. For a "
                 "server that answers slowly, use `degrade` with a latency"
             )
         case Crash(restart_after=None) if is_supervised and Restart not in map(type, scenario.faults):

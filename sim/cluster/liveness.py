@@ -11,8 +11,8 @@ from sim.engine.world import World
 from sim.faults.network import around
 from sim.faults.wording import listed
 from sim.scenario.model import Liveness
-from sim.syntax.quantities import written_duration
-from sim.syntax.selectors import Nodes, Selector, SelectorContext, resolve, with_machines
+from sim.syntax.quantities import write_duration
+from sim.syntax.selectors import Nodes, Selector, SelectorContext, resolve, spread_to_machines
 from sim.trace.records import GAVE_UP, Led, Served
 
 
@@ -52,7 +52,7 @@ class LivenessPhase:
                 node.start()
             yield world.kernel.timeout(liveness.settle_ns)
         dead = self._resolve(liveness.crash)
-        isolated = with_machines(self._resolve(liveness.isolate, dead), world.machines, lambda _: True)
+        isolated = spread_to_machines(self._resolve(liveness.isolate, dead), world.machines, lambda _: True)
         self._unavailable = dead + isolated
         links = around(isolated, tuple(world.nodes), "both")
         world.network.cut(self, [(a, b) for a, b in links if b not in world.machines.get(a, ())], "drop")
@@ -120,7 +120,7 @@ class LivenessPhase:
         yield finished | world.kernel.timeout(within_ns)
         if not finished.triggered:
             evidence = (
-                f"{listed(waiting())} did not lead within {written_duration(self._liveness.within_ns)}, "
+                f"{listed(waiting())} did not lead within {write_duration(self._liveness.within_ns)}, "
                 "although all faults had ended and each leader was killed"
             )
             world.report("progress", waiting(), evidence)

@@ -22,7 +22,7 @@ from types import FrameType
 from typing import Any, ClassVar
 
 from protocols import api
-from sim.errors import is_our_module, place
+from sim.errors import format_place, is_our_module
 
 with suppress(ImportError):  # these names stay the real functions while a hosted program runs
     from resource import RUSAGE_SELF, getrusage
@@ -135,7 +135,7 @@ class Watchdog:
 
     def end_loop(self, frame: FrameType) -> None:
         """Raise `EndlessLoop` for the current line. If the protocol catches it, raise it again on return."""
-        error = EndlessLoop(place(frame, frame.f_lineno))
+        error = EndlessLoop(format_place(frame, frame.f_lineno))
         self.known[_function(frame)] = frame.f_lineno
         if Watchdog.abort is not None:
             Watchdog.abort(error)

@@ -16,8 +16,8 @@ from sim.faults.base import NETWORK, Fault
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.process import Crash, PowerOff, Restart
 from sim.syntax.base import Context, ErrorAt, validation_error
-from sim.syntax.selectors import Nodes, static_nodes, with_machines
-from sim.syntax.times import written_time
+from sim.syntax.selectors import Nodes, resolve_static, spread_to_machines
+from sim.syntax.times import write_time
 from sim.trace.node_names import NodeNames
 
 _FOREVER = 1 << 62
@@ -71,10 +71,10 @@ def _goes_further(earlier: _Span, later: _Span) -> bool:
 def _groups(fault: Fault, context: Context) -> tuple[Nodes, ...] | None:
     """Return the nodes of each selector of a fault, or None if they depend on the run."""
     assert context.names is not None
-    groups = [static_nodes(selector, context.names.group, context.place) for selector in fault.selectors]
+    groups = [resolve_static(selector, context.names.group, context.place) for selector in fault.selectors]
     known = tuple(group for group in groups if group is not None)
     if len(known) == len(groups) == 1:  # of several selectors, each may keep a part of a machine
-        return (with_machines(known[0], context.names.machines, lambda _: fault.hits_machine),)
+        return (spread_to_machines(known[0], context.names.machines, lambda _: fault.hits_machine),)
     return known if len(known) == len(groups) else None
 
 
@@ -121,7 +121,7 @@ def _end(fault: Fault, start: int, enders: tuple[Fault, ...], context: Context) 
 
 
 def _overlap(earlier: _Span, later: _Span, resource: Any, context: Context) -> ErrorAt:
-    until = "" if earlier.end == _FOREVER else f" until {written_time(earlier.end, context)}"
+    until = "" if earlier.end == _FOREVER else f" until {write_time(earlier.end, context)}"
     advice = "; heal it first" if earlier.fault.heals else "; end it first"
     if isinstance(resource, tuple):
         resource = " to ".join(resource)
@@ -130,7 +130,7 @@ def _overlap(earlier: _Span, later: _Span, resource: Any, context: Context) -> E
     line = context.document.line(("faults", earlier.index))
     place = f"line {line}" if line else f"faults.{earlier.index}"
     message = (
-        f"found {later.fault.name} at {written_time(later.start, context)} while the {earlier.fault.name} of "
+        f"found {later.fault.name} at {write_time(later.start, context)} while the {earlier.fault.name} of "
         f"{place} is still active{on}{until}{advice}"
     )
     return (later.index, later.fault.name), message
@@ -142,7 +142,7 @@ def _restarts(faults: tuple[Fault, ...], context: Context) -> Iterator[ErrorAt]:
         if not isinstance(fault, Restart) or fault.fixed_at is None:
             continue
         if not any(_may_kill(other, fault, fault.fixed_at, context) for other in faults):
-            at = written_time(fault.fixed_at, context)
+            at = write_time(fault.fixed_at, context)
             yield (index, "restart"), f"found a restart at {at} of a process that has not crashed before"
 
 

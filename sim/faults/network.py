@@ -14,7 +14,7 @@ from sim.faults.triggers import ClassName
 from sim.faults.wording import LISTED_MAX, in_words, listed, named, selected, were
 from sim.syntax.base import Model, PositiveDuration, keys_of, validation_error
 from sim.syntax.links import LinkChanges
-from sim.syntax.selectors import Nodes, Selector, Targets, candidates
+from sim.syntax.selectors import Nodes, Selector, Targets, list_candidates
 
 if TYPE_CHECKING:
     from protocols.api import ProtocolSpec
@@ -443,7 +443,7 @@ class ResetConnections(Fault):
             return True
         from protocols.testing import group_of, samples
 
-        sides = (set(candidates(side, group_of(protocol, parameters))) for side in self.selectors)
+        sides = (set(list_candidates(side, group_of(protocol, parameters))) for side in self.selectors)
         return all(
             any(host.tcp.programs for _, host, _ in samples(protocol, parameters, side)) for side in sides
         )

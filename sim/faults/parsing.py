@@ -11,9 +11,9 @@ from pydantic_core import CoreSchema, core_schema
 from sim.faults.base import TIMING_OPTIONS, TIMINGS, Fault
 from sim.faults.registry import FAULTS, NAME, imported_fault, redefinition
 from sim.syntax.base import SHARED, Context, ErrorAt, nearest, validation_error
-from sim.syntax.quantities import DURATION_MAX_NS, describe, written_duration
+from sim.syntax.quantities import DURATION_MAX_NS, describe, write_duration
 from sim.syntax.selectors import EACH
-from sim.syntax.times import written_time
+from sim.syntax.times import write_time
 
 OCCURRENCES_MAX = 1_000_000
 """The limit on scheduled occurrences of all faults in a run. Each adds records to the trace."""
@@ -115,11 +115,11 @@ def _time_errors(fault: Fault, context: Context) -> list[ErrorAt]:
     key, start = fault.first_time
     errors: list[ErrorAt] = []
     if start >= limit:
-        found = written_duration(start) if key == "delay" else written_time(start, context)
-        text = f"found {found}, expected a time before {written_time(limit, context)}"
+        found = write_duration(start) if key == "delay" else write_time(start, context)
+        text = f"found {found}, expected a time before {write_time(limit, context)}"
         errors.append(((key,), f"{text}, {name}"))
     if fault.until is not None and fault.until <= start:
-        text = f"found a time that is not after the first one, {written_time(start, context)}"
+        text = f"found a time that is not after the first one, {write_time(start, context)}"
         errors.append((("until",), text))
     return errors
 
@@ -137,7 +137,7 @@ def check_occurrences(faults: tuple[Fault, ...], context: Context) -> None:
         index = counts.index(max(counts))
         key = next(key for key in TIMINGS if getattr(faults[index], key) is not None)
         text = (
-            f"found {sum(counts):,} faults in the run of {written_duration(context.duration_ns)}, "
+            f"found {sum(counts):,} faults in the run of {write_duration(context.duration_ns)}, "
             f"more than the limit of {OCCURRENCES_MAX:,}; make them less frequent"
         )
         raise validation_error([((index, key), text)])

@@ -12,7 +12,7 @@ from sim.faults.base import ActiveFault, Fault
 from sim.faults.network import around
 from sim.faults.triggers import REQUEST_SENT
 from sim.syntax.base import PositiveDuration, validation_error
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 
 if TYPE_CHECKING:
     from sim.engine.kernel import Steps
@@ -63,7 +63,7 @@ class Lose(Fault):
         event = f"{on.request.node} sent `{on.request.text}`, and a reset lost the {self.lose}"
         if self.isolate_for is None:
             return event
-        return f"{event}; {on.request.node} was then isolated for {written_duration(self.isolate_for)}"
+        return f"{event}; {on.request.node} was then isolated for {write_duration(self.isolate_for)}"
 
     def record(self, on: ActiveFault) -> FaultStarted:
         """Return the trace event, which has no end if nothing follows the sending of the request."""

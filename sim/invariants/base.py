@@ -42,7 +42,7 @@ KINDS: dict[str, tuple[str, ...]] = {
 
 
 @cache
-def handled_kinds(cls: type) -> tuple[str, ...]:
+def list_handled_kinds(cls: type) -> tuple[str, ...]:
     """Return the kinds of event that a checker handles. A handler is a method named after its kind."""
     return tuple(kind for kind in KINDS if hasattr(cls, kind))
 
@@ -171,7 +171,7 @@ def forget_oldest(table: dict[Any, Any]) -> None:
         del table[next(iter(table))]
 
 
-def same_entry(first: Entry, second: Entry) -> bool:
+def is_same_entry(first: Entry, second: Entry) -> bool:
     """Return whether two entries have the same term and command."""
     return first is second or (first.term == second.term and first.command == second.command)
 

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from protocols.api import Entry, ReplicatedLog
-from sim.invariants.base import Invariant, Window, same_entry, show
+from sim.invariants.base import Invariant, Window, is_same_entry, show
 
 
 class LogInvariant(Invariant):
@@ -79,7 +79,7 @@ class LogMatching(LogInvariant):
 
     def _compare(self, node: str, index: int, prev_term: int, entry: Entry) -> None:
         known = self.history.appended_at(index, entry.term)
-        if known is not None and (known[1] != prev_term or not same_entry(known[0], entry)):
+        if known is not None and (known[1] != prev_term or not is_same_entry(known[0], entry)):
             evidence = (
                 f"index {index}, term {entry.term}: {show(known[0].command)} after term {known[1]} "
                 f"on {known[2]}, {show(entry.command)} after term {prev_term} on {node}"
@@ -108,7 +108,7 @@ class LeaderCompleteness(LogInvariant):
         for index, (entry, committed_in, committed_by) in self.history.commits.items.items():
             if committed_in >= term or index < log.first_index:  # the latter is in its snapshot
                 continue
-            if index > log.last_index or not same_entry(log.entry(index), entry):
+            if index > log.last_index or not is_same_entry(log.entry(index), entry):
                 evidence = (
                     f"{node} leads in term {term} without index {index} ({show(entry)}, committed in term "
                     f"{committed_in} by {committed_by}): {_describe_log_at(log, index)}"
@@ -154,7 +154,7 @@ class StateMachineSafety(LogInvariant):
             if known is None:
                 if self.window.put(index, (entry, node)):
                     self.window.prune(min(map(self._progress, self.view.servers)))
-            elif known[0] is not entry and not same_entry(known[0], entry):
+            elif known[0] is not entry and not is_same_entry(known[0], entry):
                 evidence = f"index {index}: {known[1]} applied {show(known[0])}, {node} applied {show(entry)}"
                 self.violated((index, node), (known[1], node), evidence)
             index += 1
@@ -189,7 +189,7 @@ class CommittedImmutable(LogInvariant):
         for i in self.history.newly_committed:
             known = self.history.commits.items.get(i)
             entry = log.entry(i)
-            if known is not None and not same_entry(known[0], entry):
+            if known is not None and not is_same_entry(known[0], entry):
                 evidence = f"index {i}: {known[2]} committed {show(known[0])}, {node} committed {show(entry)}"
                 self.violated((i, node), (known[2], node), evidence)
 
@@ -258,7 +258,7 @@ class CommitOnQuorum(LogInvariant):
             log = self.view.durable_log(server)
             if log is None or index > log.last_index:
                 continue
-            if index < log.first_index or log.entry(index) is entry or same_entry(log.entry(index), entry):
+            if index < log.first_index or log.entry(index) is entry or is_same_entry(log.entry(index), entry):
                 missing -= 1
                 if not missing:
                     return
@@ -278,7 +278,7 @@ class CommitOnQuorum(LogInvariant):
 def _holds(log: ReplicatedLog | None, index: int, entry: Entry) -> bool:
     if log is None or index > log.last_index:
         return False
-    return index < log.first_index or same_entry(log.entry(index), entry)
+    return index < log.first_index or is_same_entry(log.entry(index), entry)
 
 
 class DurableAcknowledgement(LogInvariant):

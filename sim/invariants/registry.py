@@ -12,7 +12,7 @@ from typing import Any
 from protocols.api import ProtocolSpec
 from sim.errors import UserError
 from sim.invariants import leadership, log, programs, sessions
-from sim.invariants.base import FILTERED_KINDS, Handler, History, Invariant, Report, View, handled_kinds
+from sim.invariants.base import FILTERED_KINDS, Handler, History, Invariant, Report, View, list_handled_kinds
 
 Listen = Callable[[str, Handler], None]
 
@@ -112,11 +112,11 @@ def attach(
     history = History(view)
     invariants = tuple(cls(history, view, report) for cls in classes)
     # The history subscribes first, because invariants query it about the event that they are handling.
-    for kind in handled_kinds(History):
+    for kind in list_handled_kinds(History):
         listen(kind, getattr(history, kind))
     for invariant in invariants:
         cls: type = type(invariant)
-        for kind in handled_kinds(cls):
+        for kind in list_handled_kinds(cls):
             subscribe = history.subscribe if kind in FILTERED_KINDS else listen
             subscribe(kind, getattr(invariant, kind))
     return invariants

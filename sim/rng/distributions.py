@@ -93,8 +93,8 @@ class Lognormal:
     def quantiles(self) -> list[int]:
         """Return the value at each word of the grid."""
         median = Decimal(self.median)
-        factors = _lognormal(_EXACT.divide(Decimal(self.p99), median))
-        return [_rounded(_EXACT.multiply(median, factor)) for factor in factors]
+        factors = _tabulate_lognormal(_EXACT.divide(Decimal(self.p99), median))
+        return [_round(_EXACT.multiply(median, factor)) for factor in factors]
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +111,9 @@ class Exponential:
     def quantiles(self) -> list[int]:
         """Return the value at each word of the grid."""
         scale, minimum = Decimal(self.mean - self.minimum), Decimal(self.minimum)
-        return [_rounded(_EXACT.subtract(minimum, _EXACT.multiply(scale, x))) for x in _log_survivals()]
+        return [
+            _round(_EXACT.subtract(minimum, _EXACT.multiply(scale, x))) for x in _tabulate_log_survivals()
+        ]
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,26 +130,26 @@ class Pareto:
     def quantiles(self) -> list[int]:
         """Return the value at each word of the grid."""
         power = _EXACT.divide(Decimal(-1), Decimal(self.alpha))
-        exponents = [_EXACT.multiply(power, x) for x in _log_survivals()]
-        return [_rounded(_EXACT.multiply(Decimal(self.minimum), x.exp(_EXACT))) for x in exponents]
+        exponents = [_EXACT.multiply(power, x) for x in _tabulate_log_survivals()]
+        return [_round(_EXACT.multiply(Decimal(self.minimum), x.exp(_EXACT))) for x in exponents]
 
 
 Distribution = Constant | Uniform | Empirical | Histogram | Normal | Lognormal | Exponential | Pareto
 
 
 @lru_cache(maxsize=64)
-def _lognormal(ratio: Decimal) -> list[Decimal]:
+def _tabulate_lognormal(ratio: Decimal) -> list[Decimal]:
     """Return the grid's quantiles of a lognormal distribution with median 1 and p99 `ratio`."""
     sigma = _EXACT.divide(_EXACT.divide(ratio.ln(_EXACT), _Z99), Decimal(SCALE))
     return [_EXACT.multiply(sigma, Decimal(z)).exp(_EXACT) for z in _NORMAL]
 
 
 @cache
-def _log_survivals() -> list[Decimal]:
+def _tabulate_log_survivals() -> list[Decimal]:
     """Return ln P(X > x) at each word of the grid: the probability of a larger word."""
     halves = Decimal(1 << 33)
     return [_EXACT.divide(Decimal(2 * (_TOP - word) + 1), halves).ln(_EXACT) for word in GRID]
 
 
-def _rounded(value: Decimal) -> int:
+def _round(value: Decimal) -> int:
     return int(min(value, _CENTURY).to_integral_value())

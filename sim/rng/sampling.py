@@ -58,16 +58,18 @@ def transform(distribution: Distribution) -> Transform:
         value = distribution.value
         return lambda block: np.full(block.shape, value, dtype=np.int64)
     if isinstance(distribution, Uniform):
-        return _uniform(distribution.low, float(distribution.high - distribution.low))
+        return _make_uniform(distribution.low, float(distribution.high - distribution.low))
     if isinstance(distribution, Histogram):
         used = distribution.counts.index(distribution.counts[-1]) + 1  # the rest of the buckets are empty
-        return _lookup(np.array(distribution.words()[:used], dtype=np.uint64), [*distribution.edges[:used]])
+        return _make_interpolation(
+            np.array(distribution.words()[:used], dtype=np.uint64), [*distribution.edges[:used]]
+        )
     if not isinstance(distribution, Empirical):
-        return _lookup(np.array(GRID, dtype=np.uint64), distribution.quantiles())
+        return _make_interpolation(np.array(GRID, dtype=np.uint64), distribution.quantiles())
     values = sorted(distribution.values)
     if len(values) == 1:
         return transform(Constant(values[0]))
-    return _lookup(np.linspace(0, GRID[-1], len(values)).astype(np.uint64), values)
+    return _make_interpolation(np.linspace(0, GRID[-1], len(values)).astype(np.uint64), values)
 
 
 def quantiles(distribution: Distribution, probabilities: Sequence[float]) -> list[int]:
@@ -78,7 +80,7 @@ def quantiles(distribution: Distribution, probabilities: Sequence[float]) -> lis
     return values
 
 
-def _uniform(low: int, width: float) -> Transform:
+def _make_uniform(low: int, width: float) -> Transform:
     def draw(block: Words) -> Values:
         scaled = (block >> _SHIFT_11) * _UNIT
         scaled *= width
@@ -87,7 +89,7 @@ def _uniform(low: int, width: float) -> Transform:
     return draw
 
 
-def _lookup(nodes: Words, quantiles: list[int]) -> Transform:
+def _make_interpolation(nodes: Words, quantiles: list[int]) -> Transform:
     """Return linear interpolation between the values at `nodes` (32-bit words, ascending)."""
     values = np.array(quantiles, dtype=np.float64)
     widths = np.diff(nodes.astype(np.float64))

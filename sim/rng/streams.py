@@ -43,7 +43,7 @@ def mix(word: int) -> int:
 
 
 @lru_cache(maxsize=65536)
-def _name_key(name: str) -> int:
+def _hash_name(name: str) -> int:
     return int.from_bytes(blake2b(name.encode(), digest_size=8).digest(), "little")
 
 
@@ -56,7 +56,7 @@ class Seed:
 
     def key(self, name: str) -> int:
         """Return the 64-bit key of the stream with this name, such as "link n1>n2 latency"."""
-        return mix(self._mixed ^ _name_key(name))
+        return mix(self._mixed ^ _hash_name(name))
 
     def keys(self, names: Words) -> Words:
         """Return the keys of many streams at once. `names` comes from `name_keys`."""
@@ -77,7 +77,7 @@ class Seed:
 
 def name_keys(names: Iterable[str]) -> Words:
     """Return the hashes of stream names, for `Seed.keys`."""
-    return np.array([_name_key(name) for name in names], dtype=np.uint64)
+    return np.array([_hash_name(name) for name in names], dtype=np.uint64)
 
 
 def block_after(drawn: int) -> int:

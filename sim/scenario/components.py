@@ -13,13 +13,13 @@ from sim.syntax.base import (
     Context,
     Names,
     collect_errors,
+    list_required_fields,
     nearest,
     read_fields,
-    required_fields,
     validation_error,
 )
-from sim.syntax.csv_tables import text_of
-from sim.syntax.quantities import Syntax, describe, mapping
+from sim.syntax.csv_tables import read_data_file
+from sim.syntax.quantities import Syntax, build_mapping_schema, describe
 from sim.syntax.trust import Trust
 from sim.workloads import registry as workloads
 
@@ -75,7 +75,7 @@ def specification(kind: str, name: str, trust: Trust | None = None) -> Any:
         raise ValueError(f"the {kind} '{name}' cannot be imported: {error}") from None
 
 
-def known_keys(spec: Any) -> tuple[str, ...]:
+def list_keys(spec: Any) -> tuple[str, ...]:
     """Return the keys that are valid in the block of a protocol or workload."""
     preset = ("preset",) if getattr(spec, "presets", ()) else ()
     return ("name", "unsafe", *preset, *(field.name for field in fields(spec.parameters)))
@@ -84,7 +84,7 @@ def known_keys(spec: Any) -> tuple[str, ...]:
 # Parameters -------------------------------------------------------------------------------------
 
 
-def _range(value: object) -> tuple[int, int]:
+def _read_range(value: object) -> tuple[int, int]:
     if not isinstance(value, tuple) or len(value) != 2:
         raise ValueError(f"found {describe(value)}, expected a range such as [150ms, 300ms]")
     low, high = quantities.duration(value[0]), quantities.duration(value[1])
@@ -93,7 +93,7 @@ def _range(value: object) -> tuple[int, int]:
     return low, high
 
 
-def _plain(kind: type, expected: str) -> Callable[[Any], Any]:
+def _make_reader(kind: type, expected: str) -> Callable[[Any], Any]:
     def read(value: Any) -> Any:
         if type(value) is not kind:
             raise ValueError(f"found {describe(value)}, expected {expected}")
@@ -107,16 +107,16 @@ _RATIO = [{"type": "number", "minimum": 0}, {"type": "string", "pattern": quanti
 
 _UNITS: dict[str, tuple[Callable[[Any], Any], dict[str, Any]]] = {
     "duration": (quantities.duration, _DURATION),
-    "duration_range": (_range, {"type": "array", "items": _DURATION, "minItems": 2, "maxItems": 2}),
-    "count": (_plain(int, "an integer"), {"type": "integer"}),
-    "flag": (_plain(bool, "true or false"), {"type": "boolean"}),
+    "duration_range": (_read_range, {"type": "array", "items": _DURATION, "minItems": 2, "maxItems": 2}),
+    "count": (_make_reader(int, "an integer"), {"type": "integer"}),
+    "flag": (_make_reader(bool, "true or false"), {"type": "boolean"}),
     "ratio": (quantities.ratio, {"anyOf": _RATIO}),
-    "text": (_plain(str, "text"), {"type": "string"}),
+    "text": (_make_reader(str, "text"), {"type": "string"}),
     "bytes": (
         lambda value: quantities.size(f"{value}B" if type(value) is int else value),
         {"anyOf": [{"type": "integer"}, {"type": "string", "pattern": quantities.size.pattern}]},
     ),
-    "file": (_plain(str, "the name of a file"), {"type": ["string", "object"]}),
+    "file": (_make_reader(str, "the name of a file"), {"type": ["string", "object"]}),
     "rate": (
         lambda value: quantities.rate(value).period_ns,
         {"type": "string", "pattern": quantities.rate.pattern},
@@ -125,14 +125,14 @@ _UNITS: dict[str, tuple[Callable[[Any], Any], dict[str, Any]]] = {
 """The parser and the JSON Schema for each unit of `protocols.api.parameter`."""
 
 
-def _parameter(field: Field[Any], value: Any) -> Any:
+def _read_parameter(field: Field[Any], value: Any) -> Any:
     unit, minimum = field.metadata["unit"], field.metadata["minimum"] or 0
     if type(value) is bool and "true" in field.metadata["choices"]:
         value = str(value).lower()
     parsed = _UNITS[unit][0](value)
     lowest = parsed[0] if unit == "duration_range" else parsed
     if unit not in ("flag", "text") and lowest < minimum:
-        shown = quantities.written_duration(int(minimum)) if unit.startswith("duration") else minimum
+        shown = quantities.write_duration(int(minimum)) if unit.startswith("duration") else minimum
         raise ValueError(f"found {describe(value)}, less than the minimum of {shown}")
     if unit == "count" and parsed > COUNT_MAX:
         raise ValueError(f"found {parsed}, more than the limit of {COUNT_MAX}")
@@ -142,7 +142,7 @@ def _parameter(field: Field[Any], value: Any) -> Any:
 # Blocks -----------------------------------------------------------------------------------------
 
 
-def _component(kind: str, written: Any, context: Context) -> Component:
+def _read_component(kind: str, written: Any, context: Context) -> Component:
     if not isinstance(written, Mapping):
         raise ValueError(f"found {describe(written)}, expected a name, or a mapping such as {{name: ...}}")
     with collect_errors() as at, at("name"):
@@ -151,23 +151,23 @@ def _component(kind: str, written: Any, context: Context) -> Component:
             raise ValueError(f"found {describe(name)}, expected the name of a {kind}")
         spec = specification(kind, name, context.trust)
     declared = [field.name for field in fields(spec.parameters)]
-    option_keys = [key for key in known_keys(spec) if key not in declared]
+    option_keys = [key for key in list_keys(spec) if key not in declared]
     block_options = {key: written[key] for key in option_keys if key in written}
     _check_modelled(spec, [key for key in written if key not in declared])
     with collect_errors() as at:
         with at("unsafe"):
-            unsafe = _plain(bool, "true or false")(written.get("unsafe", False))
+            unsafe = _make_reader(bool, "true or false")(written.get("unsafe", False))
         preset_values: dict[str, Any] = {}
         with at("preset"):
-            preset_values = _preset(spec, block_options["preset"]) if "preset" in block_options else {}
+            preset_values = _read_preset(spec, block_options["preset"]) if "preset" in block_options else {}
         parameter_values = {key: value for key, value in written.items() if key not in block_options}
         if getattr(spec, "read_config", None) and "config" in written:
             with at("config"):
-                source = _config(parameter_values.pop("config"), context.trust)
+                source = _read_config(parameter_values.pop("config"), context.trust)
                 preset_values |= {} if source is None else spec.read_config(source, written)
         with at():
             parameters = read_fields(
-                spec.parameters, parameter_values, _parameter, preset_values, option_keys
+                spec.parameters, parameter_values, _read_parameter, preset_values, option_keys
             )
     _check_effects(parameters, parameter_values)
     _check_intervals(parameters, context.duration_ns)
@@ -180,11 +180,11 @@ def _component(kind: str, written: Any, context: Context) -> Component:
     return Component(kind, name, parameters, unsafe, broken, block_options.get("preset", ""))
 
 
-def _config(written: Any, trust: Trust) -> str | Mapping[str, Any] | None:
+def _read_config(written: Any, trust: Trust) -> str | Mapping[str, Any] | None:
     """Return the text of a product's configuration file, the mapping that stands for it, or None for ""."""
     if written == "":
         return None
-    return written if isinstance(written, Mapping) else text_of(trust.file(_UNITS["file"][0](written)))
+    return written if isinstance(written, Mapping) else read_data_file(trust.file(_UNITS["file"][0](written)))
 
 
 def _check_modelled(spec: Any, unknown: list[str]) -> None:
@@ -227,13 +227,13 @@ def _check_intervals(parameters: Any, duration_ns: int | None) -> None:
             if is_time and interval_ns > 0 and duration_ns and duration_ns // interval_ns > INTERVALS_MAX:
                 with at(field.name):
                     run, interval = (
-                        quantities.written_duration(duration_ns),
-                        quantities.written_duration(interval_ns),
+                        quantities.write_duration(duration_ns),
+                        quantities.write_duration(interval_ns),
                     )
                     raise ValueError(f"found {interval}, more than {INTERVALS_MAX} times in the run of {run}")
 
 
-def _preset(spec: Any, name: Any) -> dict[str, Any]:
+def _read_preset(spec: Any, name: Any) -> dict[str, Any]:
     """Return the parameters that a preset sets."""
     presets = {preset.name: preset for preset in spec.presets}
     if not isinstance(name, str):
@@ -247,8 +247,8 @@ def _preset(spec: Any, name: Any) -> dict[str, Any]:
     return dict(presets[name].values())
 
 
-def _protocol(written: Any, context: Context) -> Component:
-    component = _component("protocol", written, context)
+def _read_protocol(written: Any, context: Context) -> Component:
+    component = _read_component("protocol", written, context)
     roles: dict[str, tuple[str, ...]] = {}
     for role in component.spec.roles:
         count = role.count(component.parameters)
@@ -269,12 +269,12 @@ def _protocol(written: Any, context: Context) -> Component:
     return component
 
 
-def _workload(written: Any, context: Context) -> Component:
+def _read_workload(written: Any, context: Context) -> Component:
     names, context.names = context.names, None  # the clients are unknown if the block is invalid
     protocol = context.protocol
     if protocol and protocol.is_service and isinstance(written, Mapping):
         written = {"name": "external-store", **written}  # so that `workload.fenced` needs no other key
-    component = _component("workload", written, context)
+    component = _read_component("workload", written, context)
     if protocol and protocol.workload:  # which replaces this one, and its nodes
         context.names = names
     elif names is not None:
@@ -288,7 +288,7 @@ def _workload(written: Any, context: Context) -> Component:
     return component
 
 
-def _schema(kind: str) -> dict[str, Any]:
+def _build_schema(kind: str) -> dict[str, Any]:
     """Return the JSON Schema of a block: an alternative per installed name, and one for any other name."""
     names = sorted(_REGISTRIES[kind].names())
     other = {
@@ -297,10 +297,12 @@ def _schema(kind: str) -> dict[str, Any]:
         "required": ["name"],
     }
     short = {"type": "string", "anyOf": [{"enum": names}, {"pattern": ":"}]}
-    return {"anyOf": [*(_component_schema(specification(kind, name), name) for name in names), other, short]}
+    return {
+        "anyOf": [*(_build_component_schema(specification(kind, name), name) for name in names), other, short]
+    }
 
 
-def _parameter_schema(declared: Field[Any]) -> dict[str, Any]:
+def _build_parameter_schema(declared: Field[Any]) -> dict[str, Any]:
     schema = {**_UNITS[declared.metadata["unit"]][1], "description": declared.metadata["doc"]}
     if "true" in declared.metadata["choices"]:
         schema["type"] = ["string", "boolean"]
@@ -309,19 +311,21 @@ def _parameter_schema(declared: Field[Any]) -> dict[str, Any]:
     return schema
 
 
-def _component_schema(spec: Any, name: str) -> dict[str, Any]:
-    properties = {declared.name: _parameter_schema(declared) for declared in fields(spec.parameters)}
+def _build_component_schema(spec: Any, name: str) -> dict[str, Any]:
+    properties = {declared.name: _build_parameter_schema(declared) for declared in fields(spec.parameters)}
     properties["unsafe"] = {
         "type": "boolean",
         "description": "Allow parameters that fail the protocol's or workload's checks.",
     }
-    if "preset" in known_keys(spec):
+    if "preset" in list_keys(spec):
         text = "Start from the defaults of this product; other keys in the block override them."
         properties["preset"] = {"enum": [declared.name for declared in spec.presets], "description": text}
-    return mapping(
-        {"name": {"const": name}, **properties}, ["name", *required_fields(spec.parameters)], spec.summary
+    return build_mapping_schema(
+        {"name": {"const": name}, **properties},
+        ["name", *list_required_fields(spec.parameters)],
+        spec.summary,
     )
 
 
-Protocol = Annotated[Component, Syntax(_protocol, lambda: _schema("protocol"))]
-Workload = Annotated[Component, Syntax(_workload, lambda: _schema("workload"))]
+Protocol = Annotated[Component, Syntax(_read_protocol, lambda: _build_schema("protocol"))]
+Workload = Annotated[Component, Syntax(_read_workload, lambda: _build_schema("workload"))]

@@ -30,7 +30,7 @@ _LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*((?:==|!=|<=|>=|<|>).*)")
 _VIOLATION = re.escape(VIOLATION_PREFIX) + f"({'|'.join(PROPERTIES)})"
 
 
-def _count(value: Any) -> float:
+def _read_count(value: Any) -> float:
     if isinstance(value, str) and re.fullmatch("0|[1-9][0-9]{0,17}", value):
         value = int(value)
     if type(value) is not int or abs(value) > 10**18:
@@ -41,7 +41,7 @@ def _count(value: Any) -> float:
 _UNITS: dict[str, tuple[Callable[[Any], float], str]] = {
     "seconds": (lambda value: quantities.duration(value) / SECOND, "a duration such as < 1s"),
     "fraction": (quantities.fraction, "a percentage such as >= 95%"),
-    "count": (_count, "an integer such as 0 or >= 1"),
+    "count": (_read_count, "an integer such as 0 or >= 1"),
     "per_second": (
         lambda value: 0.0 if value in ("0/s", "0/min", "0/h") else quantities.rate(value).per_second,
         "a rate such as < 100/s",
@@ -51,7 +51,7 @@ _UNITS: dict[str, tuple[Callable[[Any], float], str]] = {
 """For each unit of a metric: the parser of its values, and an example for error messages."""
 
 
-def _value(written: Any, unit: str) -> float:
+def _read_value(written: Any, unit: str) -> float:
     read, example = _UNITS[unit]
     try:
         return read(written)
@@ -59,28 +59,28 @@ def _value(written: Any, unit: str) -> float:
         raise ValueError(f"{str(error).partition(', expected')[0]}, expected {example}") from None
 
 
-def _comparisons(written: Any, unit: str) -> list[tuple[str, float, str]]:
+def _read_comparisons(written: Any, unit: str) -> list[tuple[str, float, str]]:
     """Return the operator, value and text of each comparison given for a metric. A range gives two."""
     if isinstance(written, str):
         match = _OPERATOR.fullmatch(written)
         if match:
-            return [(match[1], _value(match[2], unit), written.strip())]
+            return [(match[1], _read_value(match[2], unit), written.strip())]
         low, dots, high = written.partition("..")
         written = (low.strip(), high.strip()) if dots else written
     if not isinstance(written, tuple):
-        return [("==", _value(written, unit), str(written))]
+        return [("==", _read_value(written, unit), str(written))]
     with_operator = [isinstance(item, str) and _OPERATOR.fullmatch(item) is not None for item in written]
     if written and all(with_operator):
-        return [comparison for item in written for comparison in _comparisons(item, unit)]
+        return [comparison for item in written for comparison in _read_comparisons(item, unit)]
     if len(written) != 2 or any(with_operator):
         raise ValueError(f"found {describe(written)}, expected a range such as [1, 3]")
-    (low, high), (minimum, maximum) = written, (_value(end, unit) for end in written)
+    (low, high), (minimum, maximum) = written, (_read_value(end, unit) for end in written)
     if minimum > maximum:
         raise ValueError(f"found {low} above {high}, expected lowest..highest")
     return [(">=", minimum, f">= {low}"), ("<=", maximum, f"<= {high}")]
 
 
-def figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]:
+def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]:
     """Return the metric and the percentile, or "", in a name such as "downtime" or "failover_time.p99".
 
     Raises:
@@ -106,7 +106,9 @@ def figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]:
     raise ValueError(f"unknown metric '{name}'{nearest(name, [*metrics, *with_percentile])}")
 
 
-def _conditions(name: str, written: Any, line: int, metrics: Mapping[str, MetricInfo]) -> Iterator[Condition]:
+def _read_conditions(
+    name: str, written: Any, line: int, metrics: Mapping[str, MetricInfo]
+) -> Iterator[Condition]:
     """Yield the conditions on one figure. `detail.violations.` may be followed by any invariant's name."""
     if name.startswith(VIOLATION_PREFIX) and name not in metrics:
         invariant = name.removeprefix(VIOLATION_PREFIX)
@@ -114,13 +116,13 @@ def _conditions(name: str, written: Any, line: int, metrics: Mapping[str, Metric
             raise ValueError(f"unknown property '{invariant}'{nearest(invariant, PROPERTIES)}")
         metric, percentile, unit = name, "", "count"
     else:
-        metric, percentile = figure(name, metrics)
+        metric, percentile = read_figure(name, metrics)
         unit = metrics[metric].unit
-    for operator, value, text in _comparisons(written, unit):
+    for operator, value, text in _read_comparisons(written, unit):
         yield Condition(metric, operator, value, text, line, percentile)
 
 
-def conditions(text: Any, metrics: Mapping[str, MetricInfo], line: int = 0) -> tuple[Condition, ...]:
+def parse_conditions(text: Any, metrics: Mapping[str, MetricInfo], line: int = 0) -> tuple[Condition, ...]:
     """Parse a line of `preconditions:`, such as `availability >= 99%`.
 
     Raises:
@@ -129,7 +131,7 @@ def conditions(text: Any, metrics: Mapping[str, MetricInfo], line: int = 0) -> t
     match = _LINE.fullmatch(text) if isinstance(text, str) else None
     if match is None:
         raise ValueError(f"found {describe(text)}, expected `metric operator value`")
-    return tuple(_conditions(match[1], match[2].strip(), line, metrics))
+    return tuple(_read_conditions(match[1], match[2].strip(), line, metrics))
 
 
 def _check_watched(condition: Condition, context: Context) -> None:
@@ -137,11 +139,11 @@ def _check_watched(condition: Condition, context: Context) -> None:
     if not condition.metric.startswith(VIOLATION_PREFIX) or condition.allows_any:
         return
     name = condition.metric.removeprefix(VIOLATION_PREFIX)
-    if name in PROPERTIES and (reason := _why_unchecked(name, context)):
+    if name in PROPERTIES and (reason := _explain_unchecked(name, context)):
         raise ValueError(f"this run does not check {name}, because {reason}")
 
 
-def _why_unchecked(name: str, context: Context) -> str:
+def _explain_unchecked(name: str, context: Context) -> str:
     spec, liveness = context.protocol, context.document.values.get("liveness")
     if spec is None:
         return ""
@@ -161,14 +163,16 @@ def _why_unchecked(name: str, context: Context) -> str:
     return ""
 
 
-def _preconditions(written: Any, context: Context) -> tuple[Condition, ...]:
+def _read_preconditions(written: Any, context: Context) -> tuple[Condition, ...]:
     if not isinstance(written, tuple):
         raise ValueError(f"found {describe(written)}, expected a list such as [leader_changes >= 1]")
     parsed: list[Condition] = []
     with collect_errors() as at:
         for index, text in enumerate(written):
             with at(index):
-                parsed += conditions(text, context.metrics, context.document.line(("preconditions", index)))
+                parsed += parse_conditions(
+                    text, context.metrics, context.document.line(("preconditions", index))
+                )
                 if parsed[-1].percentile:
                     raise ValueError("a precondition applies to each run; state a percentile under `expect:`")
                 _check_watched(parsed[-1], context)
@@ -199,13 +203,13 @@ def read_expect(written: Any, context: Context) -> tuple[Condition, ...]:
         for metric, condition in written.items():
             with at(metric):
                 line = context.document.line(("expect", metric))
-                for each in _conditions(metric, condition, line, context.metrics):
+                for each in _read_conditions(metric, condition, line, context.metrics):
                     _check_watched(each, context)
                     parsed.append(each)
     return tuple(parsed)
 
 
-def expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
+def build_expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
     """Return the JSON Schema of `expect:`."""
     scalar = {"type": ["string", "integer"]}
     condition = {"anyOf": [scalar, {"type": "array", "items": scalar, "minItems": 1}]}
@@ -223,5 +227,7 @@ def expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
 
 
 _PRECONDITIONS_SCHEMA = {"type": "array", "items": {"type": "string", "pattern": _LINE.pattern}}
-Expect = Annotated[tuple[Condition, ...], Syntax(read_expect, dict)]  # `json_schema` adds `expect_schema`
-Preconditions = Annotated[tuple[Condition, ...], Syntax(_preconditions, lambda: _PRECONDITIONS_SCHEMA)]
+Expect = Annotated[
+    tuple[Condition, ...], Syntax(read_expect, dict)
+]  # `json_schema` adds `build_expect_schema`
+Preconditions = Annotated[tuple[Condition, ...], Syntax(_read_preconditions, lambda: _PRECONDITIONS_SCHEMA)]

@@ -25,22 +25,22 @@ from sim.syntax.base import (
 )
 from sim.syntax.distributions import DurationDistribution, FsyncDistribution, OffsetDistribution
 from sim.syntax.quantities import Syntax
-from sim.syntax.selectors import per_node
+from sim.syntax.selectors import read_per_node
 
 
-def _drift(written: Any, context: Context) -> dict[str, Distribution]:
+def _read_drift(written: Any, context: Context) -> dict[str, Distribution]:
     """Return the distribution of each node's clock drift. A single distribution applies to all nodes."""
 
     def read(value: Any) -> Distribution:
         return distributions.read(value, quantities.rate_error, context)
 
     if isinstance(written, Mapping) and written and not any(key in distributions.NAMES for key in written):
-        return per_node(written, context, read)
+        return read_per_node(written, context, read)
     return dict.fromkeys(context.names.nodes if context.names else (), read(written))
 
 
-def _drift_schema() -> dict[str, Any]:
-    single = {SHARED: ["rateErrors", distributions.schema(quantities.rate_error)]}
+def _build_drift_schema() -> dict[str, Any]:
+    single = {SHARED: ["rateErrors", distributions.build_schema(quantities.rate_error)]}
     names = {"not": {"enum": list(distributions.NAMES)}}
     by_node = {"type": "object", "propertyNames": names, "additionalProperties": single, "minProperties": 1}
     return {"anyOf": [single, by_node]}
@@ -79,7 +79,7 @@ class DriftModel(Model):
         return self
 
 
-def _model(model: DriftModel | str, context: Context) -> DriftModel:
+def _read_drift_model(model: DriftModel | str, context: Context) -> DriftModel:
     return model if isinstance(model, DriftModel) else DriftModel.model_construct()
 
 
@@ -102,16 +102,18 @@ class Ntp(Model):
 class Clocks(Model):
     """The nodes' clocks. A rate error affects timers and the wall clock; an offset only the wall clock."""
 
-    drift: Annotated[Mapping[str, Distribution], Syntax(_drift, _drift_schema)] = Field(
+    drift: Annotated[Mapping[str, Distribution], Syntax(_read_drift, _build_drift_schema)] = Field(
         "0ppm", validate_default=True, description="rate error of all nodes, or {n1: 100ppm, clients: ...}"
     )
     offset: OffsetDistribution = Field(
         "0s", validate_default=True, description="initial offset of each wall clock from true time"
     )
-    drift_model: Annotated[DriftModel, Read(either(Literal["constant"], DriftModel), _model)] = Field(
-        "constant",
-        validate_default=True,
-        description="how the rate error changes over time (default: constant)",
+    drift_model: Annotated[DriftModel, Read(either(Literal["constant"], DriftModel), _read_drift_model)] = (
+        Field(
+            "constant",
+            validate_default=True,
+            description="how the rate error changes over time (default: constant)",
+        )
     )
     ntp: Ntp | None = Field(None, description="correction of the wall clocks (default: none)")
 
@@ -139,7 +141,7 @@ class Disk(Model):
 _SUPERVISORS = ("kubelet", "systemd", "never")
 
 
-def _restart(written: Any, _: Context) -> Any:
+def _read_restart(written: Any, _: Context) -> Any:
     if written in _SUPERVISORS:
         return written
     if isinstance(written, str) and written[:1].isdigit():
@@ -148,7 +150,7 @@ def _restart(written: Any, _: Context) -> Any:
     raise ValueError(f"found {found}, expected {', '.join(_SUPERVISORS)} or a delay such as 5s")
 
 
-def _restart_schema() -> dict[str, Any]:
+def _build_restart_schema() -> dict[str, Any]:
     delay = {"type": "string", "pattern": quantities.positive_duration.pattern}
     return {"anyOf": [{"enum": list(_SUPERVISORS)}, delay]}
 
@@ -162,7 +164,7 @@ class Nodes(Model):
     start: DurationDistribution = Field(
         "0s", validate_default=True, description="time at which each process of the protocol starts"
     )
-    restart: Annotated[RestartPolicy, Syntax(_restart, _restart_schema)] | None = Field(
+    restart: Annotated[RestartPolicy, Syntax(_read_restart, _build_restart_schema)] | None = Field(
         None,
         description="how a process that exits by itself is restarted: kubelet (after 1s, then with a "
         "back-off from 10s to 5min), systemd (after 100ms, at most 5 starts in 10s), never, or after a "

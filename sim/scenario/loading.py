@@ -17,12 +17,12 @@ from protocols import registry as protocols
 from protocols.api import Remark
 from protocols.registry import BUILT_IN
 from sim.errors import Problem, ScenarioError, UserError
-from sim.scenario.components import known_keys, specification
-from sim.scenario.expectations import conditions
+from sim.scenario.components import list_keys, specification
+from sim.scenario.expectations import parse_conditions
 from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
 from sim.syntax import yaml_document as documents
-from sim.syntax.base import Context, Model, block_context, collect_errors, keys_of, nearest, synonyms
+from sim.syntax.base import Context, Model, block_context, collect_errors, find_synonyms, keys_of, nearest
 from sim.syntax.links import Network
 from sim.syntax.quantities import describe
 from sim.syntax.trust import Trust
@@ -70,18 +70,18 @@ def build(
         text = "is a list of steps, not a scenario; use leadersim.replay"
         raise ScenarioError([Problem(document.name, 1, 1, "", text)])
     if "name" not in document.values:
-        document.values = {"name": _default_name(document.name), **document.values}
+        document.values = {"name": _derive_name(document.name), **document.values}
     _expand_shorthand(document)
     withdrawn = [] if protocol is None else _withdraw_allowances(document, protocol, metrics)
     dropped = () if protocol is None else _switch_protocol(document, protocol, trust)
-    changed = [_path(argument.partition("=")[0].strip()) for argument in overrides]
+    changed = [_parse_path(argument.partition("=")[0].strip()) for argument in overrides]
     changed_blocks = {path[0] for path in changed}
     if ("protocol",) in changed:  # the user has replaced all parameters, and expects none to be kept
         dropped = ()
     is_cluster_changed = protocol is not None or not changed_blocks.isdisjoint(("protocol", "workload"))
     context = Context(document, trust, metrics, is_cluster_changed=is_cluster_changed)
     trust.files.clear()  # the scenario's own file is not a data file
-    scenario = validated(cls, context, overrides)
+    scenario = validate(cls, context, overrides)
     # An override may have set a dropped key again.
     scenario._dropped = tuple(key for key in dropped if key not in document.values["protocol"])
     for key in withdrawn:
@@ -95,7 +95,7 @@ def build(
     return scenario
 
 
-def validated(cls: type[M], context: Context, overrides: Sequence[str]) -> M:
+def validate(cls: type[M], context: Context, overrides: Sequence[str]) -> M:
     """Apply overrides to the document of a context and validate it as `cls`, or raise ScenarioError."""
     document = context.document
     _expand_shorthand(document)
@@ -108,7 +108,7 @@ def validated(cls: type[M], context: Context, overrides: Sequence[str]) -> M:
     try:
         model = cls.model_validate(document.values, context=context)
     except ValidationError as error:
-        raise ScenarioError(_problems(error, document)) from None
+        raise ScenarioError(_list_problems(error, document)) from None
     if document.problems:
         raise ScenarioError(document.problems)
     return model
@@ -117,15 +117,15 @@ def validated(cls: type[M], context: Context, overrides: Sequence[str]) -> M:
 def check_block(key: str, document: Document, metrics: Mapping[str, MetricInfo]) -> None:
     """Validate a document as the value of one top-level key, or raise ScenarioError."""
     with block_context(document, metrics) as context:
-        _validator(key).validate_python(document.values, context=context)
+        _build_validator(key).validate_python(document.values, context=context)
 
 
 @cache
-def _validator(key: str) -> TypeAdapter[Any]:
+def _build_validator(key: str) -> TypeAdapter[Any]:
     return TypeAdapter(keys_of(Scenario)[key].rebuild_annotation())
 
 
-def _default_name(source: str) -> str:
+def _derive_name(source: str) -> str:
     """Return a valid scenario name for a file: `Leader_Crash.yaml` gives `leader-crash`."""
     stem = "" if source.startswith("<") else FilePath(source).stem
     return re.sub("[^a-z0-9]+", "-", stem.lower()).lstrip("-")[:NAME_MAX].rstrip("-") or DEFAULT_NAME
@@ -142,18 +142,18 @@ def _expand_shorthand(document: Document) -> None:
 _ABOUT_THE_KEY = ("unknown key", "unknown metric", "unknown distribution", "found nothing after this key")
 
 
-def _problems(error: ValidationError, document: Document) -> list[Problem]:
+def _list_problems(error: ValidationError, document: Document) -> list[Problem]:
     """Return the parser's problems, and the validation errors for values that it did not already reject."""
     problems = dict.fromkeys(document.problems)
     for detail in error.errors(include_url=False, include_input=False):
-        path, existing = _in_document(detail["loc"], document.values)
+        path, existing = _locate(detail["loc"], document.values)
         if existing not in document.refused:
             place, text = document.place(path), detail["msg"]
             at_key = path != existing or text.startswith(_ABOUT_THE_KEY)
             # `nodes` is a top-level block too, but a number there is meant as the size of the cluster.
             is_node_count = path == ("nodes",) and type(document.values["nodes"]) is int
             is_misplaced = is_node_count or (len(path) == 1 and text.startswith("unknown key"))
-            if is_misplaced and (nested := _nested_key(str(path[0]), document.values)):
+            if is_misplaced and (nested := _find_nested_key(str(path[0]), document.values)):
                 text = f"{text.partition(';')[0]}; did you mean '{nested}'?"
             line, column = place[:2] if at_key else place[2:4]
             dotted = ".".join(map(str, path))
@@ -161,7 +161,7 @@ def _problems(error: ValidationError, document: Document) -> list[Problem]:
     return list(problems)
 
 
-def _nested_key(key: str, values: Mapping[str, Any]) -> str:
+def _find_nested_key(key: str, values: Mapping[str, Any]) -> str:
     """Return the path that a misplaced top-level key probably means, such as `network.loss`; "" if none."""
     blocks: dict[str, Collection[str]] = {}
     registries: dict[str, Any] = {"protocol": protocols, "workload": workloads}
@@ -171,11 +171,13 @@ def _nested_key(key: str, values: Mapping[str, Any]) -> str:
             blocks[block] = [field.name for field in fields(registry.get(name).parameters)]
     for block, model in (("network", Network), ("clocks", Clocks), ("disk", Disk)):
         blocks[block] = keys_of(model)
-    paths = (f"{block}.{name}" for name in (key, *synonyms(key)) for block in blocks if name in blocks[block])
+    paths = (
+        f"{block}.{name}" for name in (key, *find_synonyms(key)) for block in blocks if name in blocks[block]
+    )
     return next(paths, "")
 
 
-def _in_document(location: Sequence[str | int], value: Any) -> tuple[Path, Path]:
+def _locate(location: Sequence[str | int], value: Any) -> tuple[Path, Path]:
     """Return the path of a validation error, and the longest prefix of it that exists in the document.
 
     pydantic adds the tags of union members to `location`. They are in angle brackets, and are skipped.
@@ -206,7 +208,7 @@ def _withdraw_allowances(document: Document, protocol: str, metrics: Mapping[str
     withdrawn = []
     for key, written in expect.items():
         with suppress(ValueError):  # it has another form, or validation will report it
-            if all(condition.allows_any for condition in conditions(f"{key} {written}", metrics)):
+            if all(condition.allows_any for condition in parse_conditions(f"{key} {written}", metrics)):
                 withdrawn.append(key)
     document.values["expect"] = {key: value for key, value in expect.items() if key not in withdrawn}
     return withdrawn
@@ -221,7 +223,7 @@ def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, 
         raise ScenarioError([*document.problems, Problem(argument, 1, 12, "", str(error))]) from None
     block = document.values.get("protocol")
     written = block if isinstance(block, Mapping) else {}
-    known = list(known_keys(spec))
+    known = list(list_keys(spec))
     if "preset" in known and written.get("preset") not in [preset.name for preset in spec.presets]:
         known.remove("preset")  # it is a preset of the protocol that is replaced
     if name in BUILT_IN and name != written.get("name"):
@@ -255,7 +257,7 @@ def _override(document: Document, argument: str) -> None:
     """
     dotted, equals, written = argument.partition("=")
     shown, column = f"--set {argument}", len("--set ") + len(dotted) + 2
-    path = _path(dotted.strip())
+    path = _parse_path(dotted.strip())
     if not equals or "" in path:
         raise ScenarioError([Problem(shown, 1, 1, "", "expected path=value, such as seed=7")])
     value = Document(shown, {}, {path: Place(1, 1, 1, 1)})
@@ -265,7 +267,7 @@ def _override(document: Document, argument: str) -> None:
     if value.problems:
         raise ScenarioError(value.problems)
     try:
-        document.values = _replaced(document.values, path, parsed)
+        document.values = _replace_at(document.values, path, parsed)
     except ValidationError as error:
         (detail,) = error.errors()
         raise ScenarioError(
@@ -279,14 +281,14 @@ def _override(document: Document, argument: str) -> None:
         document.places[at] = Place(1, 7, 1, column + place.value_column - 1, shown)
 
 
-def _path(dotted: str) -> Path:
+def _parse_path(dotted: str) -> Path:
     first, _, rest = dotted.partition(".")
     if first == "expect" and rest:  # the keys of `expect` are metric names, which contain dots
         return first, rest
     return tuple(int(step) if re.fullmatch("[0-9]{1,9}", step) else step for step in dotted.split("."))
 
 
-def _replaced(container: Any, path: Path, value: Any) -> Any:
+def _replace_at(container: Any, path: Path, value: Any) -> Any:
     """Return a copy of `container` that has `value` at `path`."""
     if not path:
         return value
@@ -303,7 +305,7 @@ def _replaced(container: Any, path: Path, value: Any) -> Any:
     else:
         step = str(step)
     with collect_errors() as at, at(step):
-        parts = {**parts, step: _replaced(parts.get(step), path[1:], value)}
+        parts = {**parts, step: _replace_at(parts.get(step), path[1:], value)}
     return tuple(parts.values()) if isinstance(container, tuple) else parts
 
 
@@ -317,7 +319,7 @@ def folder() -> FilePath:
 
 def library() -> list[FilePath]:
     """Return the shipped scenario files, sorted by their path."""
-    return _yaml_files(folder())
+    return _list_yaml_files(folder())
 
 
 def names() -> dict[str, FilePath]:
@@ -361,7 +363,7 @@ def _find(written: str) -> list[FilePath]:
     path = FilePath(written)
     if path.is_dir():
         resolve(path)  # a link to elsewhere is refused once, and not for each file there
-        files = _without_configs(_yaml_files(path))
+        files = _drop_configs(_list_yaml_files(path))
         if not files:
             raise ValueError(mismatch(path, FileKind.SCENARIO) or "is a directory without scenarios (*.yaml)")
         return files
@@ -384,7 +386,7 @@ def _find(written: str) -> list[FilePath]:
     return files
 
 
-def _without_configs(files: list[FilePath]) -> list[FilePath]:
+def _drop_configs(files: list[FilePath]) -> list[FilePath]:
     """Leave out the files that another one names as its `config`, such as a patroni.yml.
 
     A file that looks like a scenario stays, or any other file could hide it.
@@ -398,7 +400,7 @@ def _without_configs(files: list[FilePath]) -> list[FilePath]:
     return [file for file in files if file not in configs or kind_of(file) in tests]
 
 
-def _yaml_files(root: FilePath) -> list[FilePath]:
+def _list_yaml_files(root: FilePath) -> list[FilePath]:
     """Return the YAML files below `root`, sorted, without hidden files and folders."""
 
     def is_wanted(path: FilePath, is_folder: bool) -> bool:

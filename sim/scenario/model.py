@@ -14,13 +14,13 @@ from sim.faults import Fault, FaultField, check_occurrences, conflicts
 from sim.faults.triggers import Trigger
 from sim.scenario import validation
 from sim.scenario.components import Component, Protocol, Workload
-from sim.scenario.expectations import Expect, Preconditions, expect_schema
+from sim.scenario.expectations import Expect, Preconditions, build_expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.names import GivenNames, Machines
-from sim.scenario.notices import of_workload
+from sim.scenario.notices import list_workload_notices
 from sim.syntax.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound, validation_error
 from sim.syntax.links import Network
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 from sim.syntax.selectors import TriggerTargets
 from sim.syntax.times import Start, Time
 from sim.syntax.yaml_document import to_yaml
@@ -276,8 +276,8 @@ class Scenario(Model):
             parts.append("within")
             if value.steady_ns:
                 parts.append("steady")
-            message = f"found {' + '.join(parts)} = {written_duration(end)}"
-            raise ValueError(f"{message}, expected it inside the run of {written_duration(duration)}")
+            message = f"found {' + '.join(parts)} = {write_duration(end)}"
+            raise ValueError(f"{message}, expected it inside the run of {write_duration(duration)}")
         info.context.heal_at_ns = value.heal_at_ns
         return value
 
@@ -334,7 +334,7 @@ class Scenario(Model):
     def notices(self) -> tuple[str, ...]:
         """Remarks on the settings, such as a value that the real program rounds, or an unsafe default."""
         spec, parameters = self.protocol.spec, self.protocol.parameters
-        combined = of_workload(self.protocol, self.workload)
+        combined = list_workload_notices(self.protocol, self.workload)
         return tuple(dict.fromkeys((*spec.notices(parameters), *combined, *self._notices)))
 
     @property
@@ -354,7 +354,7 @@ class Scenario(Model):
 
     def as_dict(self) -> dict[str, Any]:
         """Return a copy of `written` in which the paths of data files are absolute."""
-        values: dict[str, Any] = _absolute(self.written, self._folder)
+        values: dict[str, Any] = _make_paths_absolute(self.written, self._folder)
         return values
 
     def to_yaml(self) -> str:
@@ -382,14 +382,15 @@ class Scenario(Model):
         return self._needs_trust
 
 
-def _absolute(value: Any, folder: Path, key: str = "") -> Any:
+def _make_paths_absolute(value: Any, folder: Path, key: str = "") -> Any:
     """Return scenario values with the paths of data files made absolute."""
     if isinstance(value, Mapping):
         return {
-            name: _absolute(part, folder, key if name == "file" else name) for name, part in value.items()
+            name: _make_paths_absolute(part, folder, key if name == "file" else name)
+            for name, part in value.items()
         }
     if isinstance(value, tuple):
-        return tuple(_absolute(part, folder) for part in value)
+        return tuple(_make_paths_absolute(part, folder) for part in value)
     is_file = key in ("empirical", "histogram", "matrix") and isinstance(value, str)
     return str((folder / value).resolve()) if is_file else value
 
@@ -404,8 +405,8 @@ def json_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
     such as node names and overlapping faults. It includes the parameters of all installed protocols.
     """
     shared: dict[str, Any] = {}
-    schema = _simplified(Scenario.model_json_schema(schema_generator=_WithoutNull), shared)
-    schema["properties"]["expect"] |= expect_schema(metrics)
+    schema = _simplify(Scenario.model_json_schema(schema_generator=_WithoutNull), shared)
+    schema["properties"]["expect"] |= build_expect_schema(metrics)
     schema["$defs"] |= dict(sorted(shared.items()))
     return {"$schema": "https://json-schema.org/draft/2020-12/schema", **schema}
 
@@ -417,17 +418,17 @@ class _WithoutNull(GenerateJsonSchema):
         return self.generate_inner(schema["schema"])
 
 
-def _simplified(schema: Any, shared: dict[str, Any]) -> Any:
+def _simplify(schema: Any, shared: dict[str, Any]) -> Any:
     """Return the schema without pydantic's generated titles and without null defaults.
 
     Parts that are marked `SHARED` are moved to `shared` and replaced by a reference.
     """
     if isinstance(schema, list):
-        return [_simplified(item, shared) for item in schema]
+        return [_simplify(item, shared) for item in schema]
     if not isinstance(schema, dict):
         return schema
     plain = {
-        key: _simplified(value, shared)
+        key: _simplify(value, shared)
         for key, value in schema.items()
         if not (key == "title" and isinstance(value, str)) and not (key == "default" and value is None)
     }

@@ -8,7 +8,7 @@ from typing import Annotated, Any
 from sim.syntax import distributions
 from sim.syntax.base import Context, Names, collect_errors
 from sim.syntax.quantities import Syntax, describe
-from sim.syntax.selectors import DEFAULT_NAME, NAME, ROLES, WORDS, Nodes, default_name, node_ranges
+from sim.syntax.selectors import DEFAULT_NAME, NAME, ROLES, WORDS, Nodes, describe_nodes, find_default_name
 
 LENGTH_MAX = 32
 """The longest name. A timeline on a terminal must have room beside it."""
@@ -17,7 +17,7 @@ LENGTH_MAX = 32
 _RESERVED = (*WORDS, *ROLES, "region", *distributions.NAMES)
 
 
-def _names(written: Any, context: Context) -> dict[str, str]:
+def _read_names(written: Any, context: Context) -> dict[str, str]:
     names, context.names = context.names, None  # selectors cannot be checked if the block is invalid
     if not isinstance(written, Mapping):
         raise ValueError(f"found {describe(written)}, expected a mapping such as {{n1: billing-a}}")
@@ -49,7 +49,7 @@ def _check_node(node: str, name: Any, names: Names | None) -> None:
     if names is None or node in names.nodes:
         return
     hint = f"; write `{name}: {node}`" if name in names.nodes else ""
-    raise ValueError(f"unknown key '{node}', expected one of the nodes {node_ranges(names)}{hint}")
+    raise ValueError(f"unknown key '{node}', expected one of the nodes {describe_nodes(names)}{hint}")
 
 
 def _check_name(name: Any, node: str, given: Mapping[str, str], names: Names | None) -> None:
@@ -69,7 +69,7 @@ def _check_name(name: Any, node: str, given: Mapping[str, str], names: Names | N
             raise ValueError(f"found '{name}', which is already the name of {other}")
 
 
-def _schema() -> dict[str, Any]:
+def _build_names_schema() -> dict[str, Any]:
     return {
         "type": "object",
         "propertyNames": {"pattern": f"^{DEFAULT_NAME.pattern}$"},
@@ -77,10 +77,10 @@ def _schema() -> dict[str, Any]:
     }
 
 
-GivenNames = Annotated[dict[str, str], Syntax(_names, _schema)]
+GivenNames = Annotated[dict[str, str], Syntax(_read_names, _build_names_schema)]
 
 
-def _machines(written: Any, context: Context) -> dict[str, Nodes]:
+def _read_machines(written: Any, context: Context) -> dict[str, Nodes]:
     """Return, for each node that is listed, all nodes of its machine."""
     if not isinstance(written, tuple) or not all(isinstance(each, tuple) for each in written):
         raise ValueError("expected a list of nodes for each machine, such as [[n1, s1], [n2, s2]]")
@@ -88,30 +88,30 @@ def _machines(written: Any, context: Context) -> dict[str, Nodes]:
     with collect_errors() as at:
         for index, listed in enumerate(written):
             with at(index):
-                nodes = _nodes_of_machine(listed, machines, context)
+                nodes = _read_machine(listed, machines, context)
                 machines |= dict.fromkeys(nodes, nodes)
     if context.names is not None:
         context.names = context.names._replace(machines=machines)
     return machines
 
 
-def _nodes_of_machine(listed: tuple[Any, ...], placed: Mapping[str, Nodes], context: Context) -> Nodes:
+def _read_machine(listed: tuple[Any, ...], placed: Mapping[str, Nodes], context: Context) -> Nodes:
     nodes: list[str] = []
     for name in listed:
         if not isinstance(name, str) or name in _RESERVED:
             raise ValueError(f"found {describe(name)}, expected the name of a node, such as n1")
         if _is_left_out(name, context.names, context):
             continue
-        node = default_name(name, context.names)
+        node = find_default_name(name, context.names)
         if node in placed or node in nodes:
             raise ValueError(f"found '{name}' again, but a node runs on one machine")
         nodes.append(node)
     return tuple(nodes)
 
 
-def _machines_schema() -> dict[str, Any]:
+def _build_machines_schema() -> dict[str, Any]:
     node = {"type": "string", "pattern": f"^{NAME.pattern}$"}
     return {"type": "array", "items": {"type": "array", "items": node}}
 
 
-Machines = Annotated[dict[str, Nodes], Syntax(_machines, _machines_schema)]
+Machines = Annotated[dict[str, Nodes], Syntax(_read_machines, _build_machines_schema)]

@@ -9,7 +9,7 @@ from sim.faults.base import Fault
 from sim.faults.network import Degrade
 from sim.scenario.components import Component
 from sim.syntax.links import Network
-from sim.workloads.fencing import fence_for
+from sim.workloads.fencing import choose_fence
 from sim.workloads.registry import RESOURCE
 
 
@@ -20,7 +20,7 @@ def has_packet_loss(network: Network, faults: tuple[Fault, ...]) -> bool:
     return any(each.loss and each.loss.fraction for each in links)
 
 
-def of_workload(protocol: Component, workload: Component | None) -> Iterator[str]:
+def list_workload_notices(protocol: Component, workload: Component | None) -> Iterator[str]:
     """Yield the notices on the settings of the workload, which depend on the protocol."""
     if workload is None:
         return
@@ -28,7 +28,7 @@ def of_workload(protocol: Component, workload: Component | None) -> Iterator[str
     if spec.workload is None:
         yield from workload.spec.notices(workload.parameters, spec, protocol.parameters)
         if is_fenced and workload.spec.resources(workload.parameters, spec):
-            yield Remark(f"the store does its fencing {fence_for(True, spec.ordered_terms).meaning}")
+            yield Remark(f"the store does its fencing {choose_fence(True, spec.ordered_terms).meaning}")
     elif is_fenced and spec.workload.resources(None, spec) != (RESOURCE,):
         yield (
             "workload.fenced: a server of your own is assumed to reject outdated tokens, which is not "

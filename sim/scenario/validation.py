@@ -21,7 +21,7 @@ from sim.faults.process import ProcessFault
 from sim.faults.triggers import REQUEST_SENT
 from sim.scenario.components import Component
 from sim.syntax.base import Context, collect_errors, nearest, validation_error
-from sim.syntax.selectors import ROLE_OF_WORD, Selector, static_nodes
+from sim.syntax.selectors import ROLE_OF_WORD, Selector, resolve_static
 from sim.trace.records import kind_of
 from sim.workloads import registry as workloads
 
@@ -77,15 +77,15 @@ def _exists(name: str) -> bool:
 
 
 def _scan_classes() -> None:
-    for cls in _subclasses(object):
+    for cls in _walk_subclasses(object):
         _known[kind_of(cls)] = _known.get(kind_of(cls)) or is_dataclass(cls)
 
 
-def _subclasses(cls: Any) -> Iterator[type]:
+def _walk_subclasses(cls: Any) -> Iterator[type]:
     child: type
     for child in type.__subclasses__(cls):
         yield child
-        yield from _subclasses(child)
+        yield from _walk_subclasses(child)
 
 
 def check_admin_commands(faults: tuple[Fault, ...], protocol: Component, context: Context) -> None:
@@ -108,7 +108,7 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: Component, context
         if not all(
             supports(process, fault.command)
             for _, _, process in samples(
-                protocol.spec, protocol.parameters, _possible_targets(fault.selectors[0], context)
+                protocol.spec, protocol.parameters, _list_possible_targets(fault.selectors[0], context)
             )
         )
     ]
@@ -166,7 +166,7 @@ def check_daemons(faults: tuple[Fault, ...], protocol: Component, context: Conte
                 if fault.process not in daemons:
                     raise ValueError(f"found '{fault.process}', expected one of {', '.join(daemons)}")
                 daemon = daemons[fault.process]
-                if {*_possible_targets(fault.selectors[0], context)} - {*context.names.group.contenders}:
+                if {*_list_possible_targets(fault.selectors[0], context)} - {*context.names.group.contenders}:
                     raise ValueError(
                         f"only the contenders run {daemon.name}, and this fault hits other nodes"
                     )
@@ -176,9 +176,9 @@ def check_daemons(faults: tuple[Fault, ...], protocol: Component, context: Conte
                     raise ValueError("grace_period applies only when the whole node is stopped")
 
 
-def _possible_targets(selector: Selector, context: Context) -> tuple[str, ...]:
+def _list_possible_targets(selector: Selector, context: Context) -> tuple[str, ...]:
     """Return the nodes that a selector may resolve to, or () if their role is not known before the run."""
     assert context.names is not None
     group, parts = context.names.group, (ROLE_OF_WORD.get(part, part) for part in selector.parts)
-    known = (static_nodes(Selector((part,)), group, context.place) or () for part in parts)
+    known = (resolve_static(Selector((part,)), group, context.place) or () for part in parts)
     return tuple(node for nodes in known for node in nodes)

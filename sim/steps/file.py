@@ -14,7 +14,7 @@ from sim.invariants import PROPERTIES
 from sim.scenario.components import Component, Protocol
 from sim.steps.execution import Action, Command, Execution, Setup, Step
 from sim.syntax.base import Context, Model, PositiveDuration, RateError, Read, nearest, validation_error
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 
 _ACTIONS: tuple[Action, ...] = ("receive", "timer", "wait", "request", "transfer", "members", "disconnect")
 
@@ -29,19 +29,19 @@ def has_steps(values: Mapping[str, Any]) -> bool:
     return "steps" in values
 
 
-def _node(name: str, context: Context) -> str:
+def _check_node(name: str, context: Context) -> str:
     if context.names is not None and name not in context.names.nodes:
         raise ValueError(f"there is no node '{name}'; the nodes are {', '.join(context.names.nodes)}")
     return name
 
 
-def _property(name: str, context: Context) -> str:
+def _check_property(name: str, context: Context) -> str:
     if name not in PROPERTIES:
         raise ValueError(f"there is no property '{name}'{nearest(name, PROPERTIES)}")
     return name
 
 
-Node = Annotated[str, Read(str, _node)]
+Node = Annotated[str, Read(str, _check_node)]
 Number = Annotated[int, Field(ge=1)]
 
 
@@ -101,7 +101,7 @@ class StepFile(Model):
     protocol: Protocol
     seed: int = Field(0, ge=0)
     drift: dict[Node, RateError] = Field(default_factory=dict)
-    ignore: tuple[Annotated[str, Read(str, _property)], ...] = ()
+    ignore: tuple[Annotated[str, Read(str, _check_property)], ...] = ()
     steps: tuple[WrittenStep, ...]
     prevented: tuple[Number, ...] = ()
 
@@ -128,7 +128,7 @@ class StepFile(Model):
         return Setup(self.protocol.spec, self.protocol.parameters, self.seed, self.drift, self.ignore)
 
 
-def written(execution: Execution, protocol: Mapping[str, Any]) -> dict[str, Any]:
+def write_step_file(execution: Execution, protocol: Mapping[str, Any]) -> dict[str, Any]:
     """Return the values of a file that repeats an execution. `protocol` is its block of that name."""
     setup = execution.setup
     drifting = [node for node in execution.machines if node in setup.drift_ppb]
@@ -138,10 +138,10 @@ def written(execution: Execution, protocol: Mapping[str, Any]) -> dict[str, Any]
         "drift": {node: f"{setup.drift_ppb[node] // PPB_PER_PPM}ppm" for node in drifting},
         "ignore": [name for name in setup.ignore if name in PROPERTIES],
     }
-    return {key: value for key, value in values.items() if value} | {"steps": list(_written_steps(execution))}
+    return {key: value for key, value in values.items() if value} | {"steps": list(_write_steps(execution))}
 
 
-def _written_steps(execution: Execution) -> Iterator[dict[str, Any]]:
+def _write_steps(execution: Execution) -> Iterator[dict[str, Any]]:
     """Yield the steps, without the numbers that are the defaults."""
     newest_serial = 0
     for index, step in enumerate(execution.steps):
@@ -159,7 +159,7 @@ def _written_steps(execution: Execution) -> Iterator[dict[str, Any]]:
             case "members":
                 values["members"] = {key: list(nodes) for key, nodes in asdict(step.value).items() if nodes}
             case "wait":
-                values = {"wait": written_duration(step.value)}
+                values = {"wait": write_duration(step.value)}
             case _ if step.value is None:
                 values = {"node": step.node, "do": step.action}
         yield values

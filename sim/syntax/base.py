@@ -124,13 +124,13 @@ def collect_errors() -> Iterator[Callable[..., AbstractContextManager[None]]]:
     [('a',), ('c',)]
     """
     errors: list[ErrorAt] = []
-    yield partial(_collecting, errors)
+    yield partial(_collect_into, errors)
     if errors:
         raise validation_error(errors)
 
 
 @contextmanager
-def _collecting(errors: list[ErrorAt], *path: str | int) -> Iterator[None]:
+def _collect_into(errors: list[ErrorAt], *path: str | int) -> Iterator[None]:
     """Suppress a ValueError of the block, and add it to `errors` under `path`."""
     try:
         yield
@@ -169,7 +169,7 @@ _SYNONYMS = {
 }
 
 
-def synonyms(word: str) -> list[str]:
+def find_synonyms(word: str) -> list[str]:
     """Return the keys and words of the scenario format that `word` is a synonym of, the likeliest first."""
     return [name for name, guesses in _SYNONYMS.items() if word in guesses]
 
@@ -183,7 +183,7 @@ def nearest(name: str, known: Iterable[str]) -> str:
     ("; did you mean 'crash'?", "; did you mean 'pause'?")
     """
     names = list(known)
-    matches = [synonym for synonym in synonyms(name) if synonym in names]
+    matches = [synonym for synonym in find_synonyms(name) if synonym in names]
     matches = matches or difflib.get_close_matches(name, names, n=1, cutoff=0.6)
     matches = matches or [known_name for known_name in names if known_name.startswith(f"{name}-")]
     if matches:
@@ -203,7 +203,7 @@ def constructor(init: _F) -> _F:
     return init
 
 
-def written_arguments(
+def read_arguments(
     cls: type, args: Sequence[Any], keys: Mapping[str, Any], fixed: Mapping[str, Any] | None = None
 ) -> Document:
     """Return the arguments of a constructor as a file has them: `for_` is `for`, and None is left out.
@@ -233,7 +233,7 @@ def block_context(document: Document, metrics: Mapping[str, MetricInfo]) -> Iter
     The checks that depend on other blocks, such as those of node names, are left to the scenario.
     """
     errors: list[ErrorAt] = []
-    with _collecting(errors):
+    with _collect_into(errors):
         yield Context(document, Trust(None, True), metrics, is_start_known=False)
     problems = list(document.problems)
     for path, text in errors:
@@ -260,7 +260,7 @@ class Model(BaseModel):
 
     @constructor
     def __init__(self, /, *args: Any, **keys: Any) -> None:
-        document = written_arguments(type(self), args, keys)
+        document = read_arguments(type(self), args, keys)
         with block_context(document, {}) as context:
             self.__setstate__(self.model_validate(document.values, context=context).__getstate__())
 
@@ -279,7 +279,9 @@ class Model(BaseModel):
         try:
             valid = handler(data)
         except ValidationError as error:
-            errors += [entry for entry in _reworded(cls, error) if not entry[0] or entry[0][0] not in empty]
+            errors += [
+                entry for entry in _reword_details(cls, error) if not entry[0] or entry[0][0] not in empty
+            ]
         if errors:
             raise validation_error(errors)
         if isinstance(data, Mapping):
@@ -292,18 +294,18 @@ def keys_of(model: type[Model]) -> dict[str, FieldInfo]:
     return {info.alias or name: info for name, info in model.model_fields.items()}
 
 
-def _reworded(model: type[Model], error: ValidationError) -> list[ErrorAt]:
+def _reword_details(model: type[Model], error: ValidationError) -> list[ErrorAt]:
     details = error.errors(include_url=False)
     # pydantic does not count invalid items, so it would also report their list as too short.
     parents = {detail["loc"][:length] for detail in details for length in range(len(detail["loc"]))}
     return [
-        (detail["loc"], _message(model, detail))
+        (detail["loc"], _word_error(model, detail))
         for detail in details
         if detail["type"] != "too_short" or detail["loc"] not in parents
     ]
 
 
-def _message(model: type[Model], detail: Mapping[str, Any]) -> str:
+def _word_error(model: type[Model], detail: Mapping[str, Any]) -> str:
     kind, location = detail["type"], detail["loc"]
     fields_by_key = keys_of(model)
     if kind == _WORDED:
@@ -388,7 +390,7 @@ def read_fields(
                 if key not in declared:
                     raise ValueError(f"unknown key '{key}'{nearest(key, [*suggested, *others])}")
                 values[key] = read(declared[key], value)
-        for name in required_fields(cls):
+        for name in list_required_fields(cls):
             with at(name):
                 if name not in {*written, *given}:
                     raise ValueError("this key is missing")
@@ -396,7 +398,7 @@ def read_fields(
 
 
 @cache
-def required_fields(cls: type) -> list[str]:
+def list_required_fields(cls: type) -> list[str]:
     """Return the names of the fields of a dataclass that have no default."""
     return [
         declared.name for declared in fields(cls) if declared.default is declared.default_factory is MISSING

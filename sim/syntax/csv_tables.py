@@ -22,7 +22,7 @@ _MISSING = ("", "-", "na", "n/a", "nan", "null", "none", "*", "inf")
 Rows = list[tuple[int, list[str]]]  # line number from 1, cells
 
 
-def text_of(path: Path) -> str:
+def read_data_file(path: Path) -> str:
     """Return the text of a data file, unless it is too large."""
     try:
         data = read_file(path, FILE_MAX)
@@ -38,12 +38,12 @@ def text_of(path: Path) -> str:
         raise ValueError(f"{path} is not UTF-8 text") from None
 
 
-def rows(path: Path) -> Rows:
+def read_rows(path: Path) -> Rows:
     """Return the rows of a file whose cells are separated by commas, semicolons, tabs or spaces.
 
     Empty lines and lines that start with `#` are skipped.
     """
-    text = text_of(path)
+    text = read_data_file(path)
     lines = [
         (n, line) for n, line in enumerate(text.splitlines(), 1) if line.strip() and line.lstrip()[0] != "#"
     ]
@@ -52,10 +52,10 @@ def rows(path: Path) -> Rows:
     separator = next((mark for mark in ",;\t" if mark in lines[0][1]), None)
     if separator is None:
         return [(n, line.split()) for n, line in lines]
-    return [(n, _cells(path, n, line, separator)) for n, line in lines]
+    return [(n, _split_cells(path, n, line, separator)) for n, line in lines]
 
 
-def _cells(path: Path, number: int, line: str, separator: str) -> list[str]:
+def _split_cells(path: Path, number: int, line: str, separator: str) -> list[str]:
     try:
         (cells,) = csv.reader([line], delimiter=separator, strict=True)
     except csv.Error as error:
@@ -63,14 +63,14 @@ def _cells(path: Path, number: int, line: str, separator: str) -> list[str]:
     return [cell.strip() for cell in cells]
 
 
-def _numeric(text: str) -> bool:
+def _is_number(text: str) -> bool:
     try:
         return Decimal(text).is_finite()
     except InvalidOperation:
         return False
 
 
-def _scaled(path: Path, line: int, text: str, scale: int) -> int:
+def _read_cell(path: Path, line: int, text: str, scale: int) -> int:
     """Return a cell in the smallest unit. It is rounded, since measurements are not exact."""
     try:
         value = Decimal(text)
@@ -84,23 +84,23 @@ def _scaled(path: Path, line: int, text: str, scale: int) -> int:
 # Measured values --------------------------------------------------------------------------------
 
 
-def column(path: Path, units: Mapping[str, int], name: str | None, unit: str | None) -> tuple[int, ...]:
+def read_column(path: Path, units: Mapping[str, int], name: str | None, unit: str | None) -> tuple[int, ...]:
     """Return one column of measured values, sorted, in the smallest of `units`.
 
     The column is the one called `name`. Without `name` it is the first numeric column if `unit` is given, and
     otherwise the only one whose header ends in a unit (`latency_ms`). A file without a header needs `unit`.
     """
-    table = rows(path)
-    header = [] if _numeric(table[0][1][0]) else [cell.lower() for cell in table.pop(0)[1]]
+    table = read_rows(path)
+    header = [] if _is_number(table[0][1][0]) else [cell.lower() for cell in table.pop(0)[1]]
     sizes = {symbol.lower(): size for symbol, size in units.items()}
-    index = _column(path, table, header, sizes, name, unit)
+    index = _find_column(path, table, header, sizes, name, unit)
     suffix = unit or (header[index].rpartition("_")[2] if header else "")
     if suffix.lower() not in sizes:
         known = ", ".join(symbol for symbol in units if symbol.isascii())
         raise ValueError(f"{path}: the values have no unit; set `unit:` to one of {known}")
     cells = ((line, row[index]) for line, row in table if index < len(row))
     values = [
-        _scaled(path, line, text, sizes[suffix.lower()])
+        _read_cell(path, line, text, sizes[suffix.lower()])
         for line, text in cells
         if text.lower() not in _MISSING
     ]
@@ -109,7 +109,7 @@ def column(path: Path, units: Mapping[str, int], name: str | None, unit: str | N
     return tuple(sorted(values))
 
 
-def _column(
+def _find_column(
     path: Path, body: Rows, header: list[str], units: Mapping[str, int], name: str | None, unit: str | None
 ) -> int:
     """Return the index of the column with the values."""
@@ -118,7 +118,7 @@ def _column(
             raise ValueError(f"{path} has no column '{name}' in its first line")
         return header.index(name.lower())
     if unit is not None:
-        numeric = [i for i, cell in enumerate(body[0][1] if body else ()) if _numeric(cell)]
+        numeric = [i for i, cell in enumerate(body[0][1] if body else ()) if _is_number(cell)]
         if not numeric:
             raise ValueError(f"{path} has no numeric column")
         return numeric[0]
@@ -146,17 +146,17 @@ _TARGETS = ("to", "target", "destination", "dst", "to_region", "b", "region_to")
 _Cell = Callable[[tuple[str, str]], tuple[int, str]]  # two regions -> line and text, "" where there is none
 
 
-def round_trips(path: Path) -> RoundTrips:
+def read_round_trips(path: Path) -> RoundTrips:
     """Read round-trip times from `from,to,rtt_ms` rows, or from a square matrix with row and column names.
 
     Values are in milliseconds, unless the third header (or the corner of the matrix) ends in another unit. If
     that header contains `latency`, `one_way`, `owd` or `delay` but not `rtt`, the values are one-way times
     and are doubled.
     """
-    table = rows(path)
+    table = read_rows(path)
     header = [cell.lower() for cell in table[0][1]]
     long_form = len(header) >= 3 and header[0] in _SOURCES and header[1] in _TARGETS
-    names, cell = _long(path, table[1:]) if long_form else _square(path, table)
+    names, cell = _read_pairs(path, table[1:]) if long_form else _read_square(path, table)
     if long_form:
         heading = header[2]
     elif len(header) > len(names):
@@ -171,7 +171,7 @@ def round_trips(path: Path) -> RoundTrips:
         # Fall back to the opposite direction if this one is missing.
         for line, text in (cell((source, target)), cell((target, source))):
             if text.lower() not in _MISSING:
-                time_ns = _scaled(path, line, text, scale)
+                time_ns = _read_cell(path, line, text, scale)
                 if time_ns >= 0:
                     return time_ns
                 raise ValueError(f"{path}, line {line}: found {text}, expected a time that is not negative")
@@ -180,7 +180,7 @@ def round_trips(path: Path) -> RoundTrips:
     return RoundTrips(names, between)
 
 
-def _long(path: Path, body: Rows) -> tuple[tuple[str, ...], _Cell]:
+def _read_pairs(path: Path, body: Rows) -> tuple[tuple[str, ...], _Cell]:
     cells: dict[tuple[str, str], tuple[int, str]] = {}
     for line, row in body:
         if len(row) < 3:
@@ -192,7 +192,7 @@ def _long(path: Path, body: Rows) -> tuple[tuple[str, ...], _Cell]:
     return tuple(names), lambda pair: cells.get(pair, (0, ""))
 
 
-def _square(path: Path, table: Rows) -> tuple[tuple[str, ...], _Cell]:
+def _read_square(path: Path, table: Rows) -> tuple[tuple[str, ...], _Cell]:
     top = table[0][1]
     by_name = {row[0]: (line, row[1:]) for line, row in table[1:]}
     names = tuple(by_name)

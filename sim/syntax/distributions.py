@@ -18,9 +18,9 @@ from sim.rng.distributions import (
     Uniform,
 )
 from sim.syntax import histograms, quantities
-from sim.syntax.base import Context, collect_errors, nearest, read_fields, required_fields
-from sim.syntax.csv_tables import column
-from sim.syntax.quantities import Quantity, Syntax, describe, mapping
+from sim.syntax.base import Context, collect_errors, list_required_fields, nearest, read_fields
+from sim.syntax.csv_tables import read_column
+from sim.syntax.quantities import Quantity, Syntax, build_mapping_schema, describe
 
 BY_FIELDS = {kind.__name__.lower(): kind for kind in (Normal, Lognormal, Exponential, Pareto)}
 """The distributions that are written as a mapping of their dataclass fields."""
@@ -47,19 +47,19 @@ def read(value: Any, unit: Quantity[int], context: Context, default_metric: str 
     ((name, content),) = value.items()
     with collect_errors() as at, at(name):
         if name == "uniform":
-            return _uniform(content, unit)
+            return _read_uniform(content, unit)
         if name == "empirical":
-            return _empirical(content, unit, context)
+            return _read_empirical(content, unit, context)
         if name == "histogram":
             if unit not in DURATIONS:
                 raise ValueError("found a histogram, which only latencies and durations can have")
             return histograms.read(content, context, default_metric)
         if name not in NAMES:
             raise ValueError(f"unknown distribution '{name}'{nearest(name, NAMES)}")
-        return _by_fields(BY_FIELDS[name], content, unit)
+        return _read_by_fields(BY_FIELDS[name], content, unit)
 
 
-def _uniform(content: Any, unit: Quantity[int]) -> Distribution:
+def _read_uniform(content: Any, unit: Quantity[int]) -> Distribution:
     if not isinstance(content, tuple) or len(content) != 2:
         raise ValueError(f"found {describe(content)}, expected [low, high]")
     ends = []
@@ -73,7 +73,7 @@ def _uniform(content: Any, unit: Quantity[int]) -> Distribution:
     return Uniform(low, high) if low < high else Constant(low)
 
 
-def _by_fields(kind: type[Distribution], content: Any, unit: Quantity[int]) -> Distribution:
+def _read_by_fields(kind: type[Distribution], content: Any, unit: Quantity[int]) -> Distribution:
     if not isinstance(content, Mapping):
         keys = ", ".join(field.name for field in fields(kind))
         raise ValueError(f"found {describe(content)}, expected a mapping with {keys}")
@@ -91,7 +91,7 @@ def _by_fields(kind: type[Distribution], content: Any, unit: Quantity[int]) -> D
     return distribution
 
 
-def _empirical(content: Any, unit: Quantity[int], context: Context) -> Distribution:
+def _read_empirical(content: Any, unit: Quantity[int], context: Context) -> Distribution:
     options = {"file": content} if isinstance(content, str) else content
     if not isinstance(options, Mapping) or "file" not in options:
         raise ValueError(
@@ -110,7 +110,7 @@ def _empirical(content: Any, unit: Quantity[int], context: Context) -> Distribut
     if key not in context.columns:
         if sum(map(len, context.columns.values())) > VALUES_MAX:
             raise ValueError(f"found more measured values than the limit of {VALUES_MAX:,} in one scenario")
-        context.columns[key] = column(path, unit.units, options.get("column"), options.get("unit"))
+        context.columns[key] = read_column(path, unit.units, options.get("column"), options.get("unit"))
     values = context.columns[key]
     if values[0] < unit.minimum or values[-1] > unit.maximum:
         limits = f"outside the limits {unit.minimum} to {unit.maximum}"
@@ -118,40 +118,45 @@ def _empirical(content: Any, unit: Quantity[int], context: Context) -> Distribut
     return Empirical(values)
 
 
-def _fault_duration(value: Any, context: Context) -> int | Distribution:
+def _read_fault_duration(value: Any, context: Context) -> int | Distribution:
     """Parse the duration of a fault: a constant, or a distribution to sample for each occurrence."""
     distribution = read(value, quantities.positive_duration, context)
     return distribution.value if isinstance(distribution, Constant) else distribution
 
 
-def _of(unit: Quantity[int], name: str, default_metric: str = "") -> Syntax:
+def _make_syntax(unit: Quantity[int], name: str, default_metric: str = "") -> Syntax:
     return Syntax(
-        lambda value, context: read(value, unit, context, default_metric), lambda: schema(unit), name
+        lambda value, context: read(value, unit, context, default_metric), lambda: build_schema(unit), name
     )
 
 
-DurationDistribution = Annotated[Distribution, _of(quantities.duration, "durations")]
-FsyncDistribution = Annotated[Distribution, _of(quantities.duration, "durations", histograms.ETCD_FSYNC)]
-FaultDuration = Annotated[
-    int | Distribution, Syntax(_fault_duration, lambda: schema(quantities.positive_duration), "faultDuration")
+DurationDistribution = Annotated[Distribution, _make_syntax(quantities.duration, "durations")]
+FsyncDistribution = Annotated[
+    Distribution, _make_syntax(quantities.duration, "durations", histograms.ETCD_FSYNC)
 ]
-OffsetDistribution = Annotated[Distribution, _of(quantities.signed_duration, "offsets")]
+FaultDuration = Annotated[
+    int | Distribution,
+    Syntax(_read_fault_duration, lambda: build_schema(quantities.positive_duration), "faultDuration"),
+]
+OffsetDistribution = Annotated[Distribution, _make_syntax(quantities.signed_duration, "offsets")]
 
 
-def schema(unit: Quantity[int]) -> dict[str, Any]:
+def build_schema(unit: Quantity[int]) -> dict[str, Any]:
     """Return the JSON Schema of a distribution whose values are quantities of the kind `unit`."""
     value = {"type": "string", "pattern": unit.pattern}
     number = {"type": "number", "exclusiveMinimum": 0}
     text = {"type": "string", "minLength": 1}
     pair = {"type": "array", "items": value, "minItems": 2, "maxItems": 2}
-    file = mapping({"file": text, "column": text, "unit": text}, ["file"])
+    file = build_mapping_schema({"file": text, "column": text, "unit": text}, ["file"])
     measured = "Measured values: a CSV file, relative to the scenario, with the unit in the header."
     kinds = {"uniform": {**pair, "description": Uniform.__doc__}}
     for name, kind in BY_FIELDS.items():
         keys = {field.name: value if field.type == "int" else number for field in fields(kind)}
-        kinds[name] = mapping(keys, required_fields(kind), kind.__doc__)
+        kinds[name] = build_mapping_schema(keys, list_required_fields(kind), kind.__doc__)
     kinds["empirical"] = {"anyOf": [text, file], "description": measured}
     if unit in DURATIONS:
-        kinds["histogram"] = histograms.schema()
+        kinds["histogram"] = histograms.build_schema()
     constant = {**value, "description": f"a constant: {unit.expected}"}
-    return {"oneOf": [constant, *(mapping({name: kind}, [name]) for name, kind in kinds.items())]}
+    return {
+        "oneOf": [constant, *(build_mapping_schema({name: kind}, [name]) for name, kind in kinds.items())]
+    }

@@ -16,8 +16,8 @@ from protocols.api import MS, SECOND
 from sim.rng.distributions import Histogram
 from sim.syntax import quantities
 from sim.syntax.base import Context, collect_errors, nearest
-from sim.syntax.csv_tables import text_of
-from sim.syntax.quantities import DURATION_MAX_NS, describe, mapping, written_duration
+from sim.syntax.csv_tables import read_data_file
+from sim.syntax.quantities import DURATION_MAX_NS, build_mapping_schema, describe, write_duration
 
 ETCD_FSYNC = "etcd_disk_wal_fsync_duration_seconds"
 ETCD_ROUND_TRIP = "etcd_network_peer_round_trip_time_seconds"
@@ -50,20 +50,20 @@ def read(content: Any, context: Context, default_metric: str = "") -> Histogram:
                     raise ValueError("this setting has no effect without file")
     if "buckets" in options:
         with collect_errors() as at, at("buckets"):
-            buckets = _written_buckets(options["buckets"])
+            buckets = _read_buckets(options["buckets"])
     else:
         source = context.trust.file(options["file"]), options.get("metric", ""), default_metric
         if source not in context.histograms:
             if len(context.histograms) >= FILES_MAX:
                 raise ValueError(f"found more histogram files than the limit of {FILES_MAX} in one scenario")
-            context.histograms[source] = _scraped_buckets(*source)
+            context.histograms[source] = _load_buckets(*source)
         buckets = context.histograms[source]
     with collect_errors() as at, at("maximum"):
         maximum_ns = quantities.duration(options["maximum"]) if "maximum" in options else None
     return from_buckets(buckets, maximum_ns, context.notices)
 
 
-def _written_buckets(written: Any) -> Buckets:
+def _read_buckets(written: Any) -> Buckets:
     if not isinstance(written, Mapping):
         raise ValueError(
             f"found {describe(written)}, expected cumulative counts such as {{1ms: 90, 8ms: 100}}"
@@ -81,14 +81,14 @@ def _written_buckets(written: Any) -> Buckets:
     return buckets
 
 
-def _scraped_buckets(path: Path, metric: str, default_metric: str) -> Buckets:
+def _load_buckets(path: Path, metric: str, default_metric: str) -> Buckets:
     """Return a histogram of a file. Its series, such as those of several servers, are added up."""
-    lines = bucket_lines(text_of(path))
-    name = _chosen(path, list(lines), metric.removesuffix("_bucket"), default_metric)
-    return added_up(lines[name], name, path)
+    lines = find_bucket_lines(read_data_file(path))
+    name = _choose_metric(path, list(lines), metric.removesuffix("_bucket"), default_metric)
+    return add_up_series(lines[name], name, path)
 
 
-def bucket_lines(text: str) -> dict[str, list[str]]:
+def find_bucket_lines(text: str) -> dict[str, list[str]]:
     """Return the samples of the buckets in a text, by the name of their histogram."""
     lines: dict[str, list[str]] = {}
     for line in text.splitlines():
@@ -97,7 +97,7 @@ def bucket_lines(text: str) -> dict[str, list[str]]:
     return lines
 
 
-def added_up(lines: list[str], name: str, path: Path | str) -> Buckets:
+def add_up_series(lines: list[str], name: str, path: Path | str) -> Buckets:
     """Return the sum of the series in these samples of one histogram. Raise ValueError if they are broken."""
     from prometheus_client.parser import text_string_to_metric_families  # imported late: few runs need it
 
@@ -120,7 +120,7 @@ def added_up(lines: list[str], name: str, path: Path | str) -> Buckets:
     return buckets
 
 
-def _chosen(path: Path, names: list[str], metric: str, default_metric: str) -> str:
+def _choose_metric(path: Path, names: list[str], metric: str, default_metric: str) -> str:
     """Return the name of the histogram to read."""
     if not names:
         raise ValueError(f'{path} has no histogram, expected lines such as name_seconds_bucket{{le="0.1"}} 7')
@@ -147,7 +147,7 @@ def from_buckets(buckets: Buckets, maximum_ns: int | None, notices: list[str]) -
     if not all(0 <= count < 2**63 and count == int(count) for count in buckets.values()):
         raise ValueError("expected whole numbers of observations")
     edges, counts = [0, *map(int, bounds)], [0, *(int(buckets[bound]) for bound in bounds)]
-    total, last = int(buckets.get(math.inf, counts[-1])), written_duration(edges[-1])
+    total, last = int(buckets.get(math.inf, counts[-1])), write_duration(edges[-1])
     if [*counts, total] != sorted([*counts, total]):
         raise ValueError("found a count below that of a lower bound, expected cumulative counts")
     if not total:
@@ -164,16 +164,16 @@ def from_buckets(buckets: Buckets, maximum_ns: int | None, notices: list[str]) -
     return Histogram(tuple(edges), tuple(counts))
 
 
-def written(histogram: Histogram) -> dict[str, Any]:
+def write(histogram: Histogram) -> dict[str, Any]:
     """Return a histogram in the syntax of a scenario."""
     buckets: dict[str, int] = {}
     for edge, count in zip(histogram.edges[1:], histogram.counts[1:], strict=True):
-        key = written_duration(edge)
+        key = write_duration(edge)
         buckets[UNBOUNDED if key in buckets else key] = count
     return {"histogram": {"buckets": buckets}}
 
 
-def schema() -> dict[str, Any]:
+def build_schema() -> dict[str, Any]:
     """Return the JSON Schema of the value of `histogram:`."""
     text = {"type": "string", "minLength": 1}
     keys = {
@@ -183,4 +183,4 @@ def schema() -> dict[str, Any]:
         "maximum": {"type": "string", "pattern": quantities.duration.pattern},
     }
     description = "A measured histogram: a file in Prometheus' text format, or cumulative counts by bound."
-    return {"anyOf": [text, mapping(keys, [])], "description": description}
+    return {"anyOf": [text, build_mapping_schema(keys, [])], "description": description}

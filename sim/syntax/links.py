@@ -21,10 +21,10 @@ from sim.syntax.base import (
     nearest,
     validation_error,
 )
-from sim.syntax.csv_tables import RoundTrips, round_trips
+from sim.syntax.csv_tables import RoundTrips, read_round_trips
 from sim.syntax.distributions import DurationDistribution
 from sim.syntax.quantities import Syntax
-from sim.syntax.selectors import FixedTargets, per_node
+from sim.syntax.selectors import FixedTargets, read_per_node
 
 
 class _Burst(Model):
@@ -42,7 +42,7 @@ class _BurstLoss(Model):
     burst: _Burst = Field(description="average rate and mean length")
 
 
-def _loss(loss: _BurstLoss | float, context: Context) -> Loss:
+def _read_loss(loss: _BurstLoss | float, context: Context) -> Loss:
     if not isinstance(loss, _BurstLoss):
         return Loss(loss)
     fraction, length = loss.burst.rate, loss.burst.length
@@ -54,7 +54,7 @@ def _loss(loss: _BurstLoss | float, context: Context) -> Loss:
     return Loss(fraction, float(length))
 
 
-LossField = Annotated[Loss, Read(either(Fraction, _BurstLoss), _loss)]
+LossField = Annotated[Loss, Read(either(Fraction, _BurstLoss), _read_loss)]
 
 
 class Reorder(Model):
@@ -66,13 +66,13 @@ class Reorder(Model):
     )
 
 
-def _reorder(reorder: Reorder | float, context: Context) -> Reorder:
+def _read_reorder(reorder: Reorder | float, context: Context) -> Reorder:
     if isinstance(reorder, Reorder):
         return reorder
     return Reorder.model_construct(probability=reorder, by=Uniform(0, 10_000_000))
 
 
-ReorderField = Annotated[Reorder, Read(either(Fraction, Reorder), _reorder)]
+ReorderField = Annotated[Reorder, Read(either(Fraction, Reorder), _read_reorder)]
 
 
 class LinkChanges(Model):
@@ -123,9 +123,9 @@ class Regions(NamedTuple):
     jitter: Distribution  # added to the one-way time
 
 
-def _matrix(written: Any, context: Context) -> RoundTrips:
+def _read_matrix(written: Any, context: Context) -> RoundTrips:
     if isinstance(written, str):
-        return round_trips(context.trust.file(written))
+        return read_round_trips(context.trust.file(written))
     if not isinstance(written, Mapping):
         raise ValueError("expected a CSV file, or a mapping such as {a: {b: 30ms}}")
     cells: dict[tuple[str, str], int] = {}
@@ -147,7 +147,7 @@ _MATRIX = {"anyOf": [{"type": "string"}, {"type": "object", "additionalPropertie
 class _Regions(Model):
     """Nodes in regions, with measured round-trip times between them."""
 
-    matrix: Annotated[RoundTrips, Syntax(_matrix, lambda: _MATRIX)] = Field(
+    matrix: Annotated[RoundTrips, Syntax(_read_matrix, lambda: _MATRIX)] = Field(
         description="round-trip times: a CSV file (from,to,rtt_ms, or a square), or {a: {b: 30ms}}"
     )
     place: dict[str, str] = Field(description="the region of each node, role, or `all`")
@@ -156,7 +156,7 @@ class _Regions(Model):
     )
 
 
-def _regions(written: _Regions, context: Context) -> Regions:
+def _read_regions(written: _Regions, context: Context) -> Regions:
     known = written.matrix.regions
 
     def read(region: str) -> str:
@@ -165,17 +165,17 @@ def _regions(written: _Regions, context: Context) -> Regions:
         return region
 
     with collect_errors() as at, at("place"):
-        place = per_node(written.place, context, read)
+        place = read_per_node(written.place, context, read)
     used = tuple(dict.fromkeys(place.values()))
     with collect_errors() as at, at("matrix"):
-        one_way = {(a, b): _one_way(written.matrix, a, b) for a in used for b in used}
+        one_way = {(a, b): _find_one_way_ns(written.matrix, a, b) for a in used for b in used}
     if context.names is not None:
         context.names = context.names._replace(regions=used)
         context.place = place
     return Regions(place, one_way, written.jitter)
 
 
-def _one_way(trips: RoundTrips, source: str, target: str) -> int:
+def _find_one_way_ns(trips: RoundTrips, source: str, target: str) -> int:
     """Return half the round-trip time. Within a region it is 0 unless the matrix has a value."""
     trip = trips.between(source, target)
     if trip is None and source != target:
@@ -186,7 +186,7 @@ def _one_way(trips: RoundTrips, source: str, target: str) -> int:
 class Network(LinkChanges):
     """The properties of all links, except where `links` or `regions` override them."""
 
-    regions: Annotated[Regions, Read(_Regions, _regions)] | None = Field(
+    regions: Annotated[Regions, Read(_Regions, _read_regions)] | None = Field(
         None, description="nodes in regions, with round-trip times between them"
     )
     links: tuple[LinkOverride, ...] = Field(

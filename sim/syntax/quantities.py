@@ -97,7 +97,7 @@ class Syntax:
 _WHOLE, _FLOAT = int.__floordiv__, int.__truediv__
 
 
-def mapping(
+def build_mapping_schema(
     properties: Mapping[str, Any], required: Iterable[str], description: str | None = ""
 ) -> dict[str, Any]:
     """Return the JSON Schema of a mapping that allows only the given keys."""
@@ -212,7 +212,7 @@ class Rate(NamedTuple):
     period_ns: int
 
 
-def _rate(events: int, decades: int) -> Rate:
+def _make_rate(events: int, decades: int) -> Rate:
     span_ns = DURATION_MAX_NS * decades
     return Rate(events * SECOND / span_ns, (2 * span_ns + events) // (2 * events))
 
@@ -235,7 +235,7 @@ positive_rate_error = Quantity(
     "rateBound", RATE_ERRORS, _WHOLE, "a rate error such as 5%", 0, 9 * 10**9, "more than the limit of 900%"
 )
 rate = Quantity(
-    "rate", RATES, _rate, "a rate such as 100/s, 6/min or 24/year", 1, 10**6 * DURATION_MAX_NS // SECOND,
+    "rate", RATES, _make_rate, "a rate such as 100/s, 6/min or 24/year", 1, 10**6 * DURATION_MAX_NS // SECOND,
     "expected a rate above zero, from once in 10 years to 1000000/s", per=7,
 )  # fmt: skip
 fraction = Quantity(
@@ -266,7 +266,7 @@ _COUNT = rf"([0-9]{{1,9}}) in ({NUMBER}) ({'|'.join(_PERIODS)})s?"
 _COUNT_EXPECTED = "a count such as 4 in 18 months"
 
 
-def _observed_count(value: Any, _: Any) -> ObservedCount:
+def _read_observed_count(value: Any, _: Any) -> ObservedCount:
     match = re.fullmatch(_COUNT, value) if isinstance(value, str) else None
     if match is None:
         raise ValueError(f"found {describe(value)}, expected {_COUNT_EXPECTED}")
@@ -284,7 +284,7 @@ def _observed_count(value: Any, _: Any) -> ObservedCount:
 ObservedCountField = Annotated[
     ObservedCount,
     Syntax(
-        _observed_count,
+        _read_observed_count,
         lambda: {"type": "string", "pattern": f"^{_COUNT}$", "description": _COUNT_EXPECTED},
         "observedCount",
     ),
@@ -307,13 +307,13 @@ def is_duration(value: object) -> bool:
     return True
 
 
-def written_duration(value_ns: float, unit: str | None = None, resolution_ns: int = 1) -> str:
+def write_duration(value_ns: float, unit: str | None = None, resolution_ns: int = 1) -> str:
     """Format a duration for a scenario file, rounded to a multiple of `resolution_ns`.
 
     The default unit is the largest one in which the duration is a whole number. An explicit `unit` must be
     "s" or smaller, so that the decimals are exact.
 
-    >>> written_duration(1_500_000_000), written_duration(31_234_567_891, "s", resolution_ns=1_000_000)
+    >>> write_duration(1_500_000_000), write_duration(31_234_567_891, "s", resolution_ns=1_000_000)
     ('1500ms', '31.235s')
     """
     rounded_ns = round(value_ns if resolution_ns == 1 else value_ns / resolution_ns) * resolution_ns
@@ -326,26 +326,26 @@ def written_duration(value_ns: float, unit: str | None = None, resolution_ns: in
     return f"{sign}{whole}{decimals}{unit}"
 
 
-def written_parameter(value: Any, unit: str) -> Any:
+def write_parameter(value: Any, unit: str) -> Any:
     """Convert the stored value of a parameter to its form in a scenario: 50_000_000, "duration" -> "50ms".
 
     `unit` is one of `protocols.api.Unit`. The result is a string, a number, a bool or a list of strings.
     """
     if unit == "duration_range":
-        return [written_duration(end) for end in value]
+        return [write_duration(end) for end in value]
     if unit == "file":
         return value or ""
     if unit == "rate":
         return f"{SECOND / value:g}/s"
-    return written_duration(value) if unit == "duration" else value
+    return write_duration(value) if unit == "duration" else value
 
 
-def flow_text(value: Any) -> str:
-    """Return a result of `written_parameter` in the flow style of YAML, as `--set` takes it.
+def write_flow_style(value: Any) -> str:
+    """Return a result of `write_parameter` in the flow style of YAML, as `--set` takes it.
 
-    >>> flow_text(["150ms", "300ms"]), flow_text(True)
+    >>> write_flow_style(["150ms", "300ms"]), write_flow_style(True)
     ('[150ms, 300ms]', 'true')
     """
     if isinstance(value, list):
-        return f"[{', '.join(map(flow_text, value))}]"
+        return f"[{', '.join(map(write_flow_style, value))}]"
     return str(value).lower() if isinstance(value, bool) else str(value) or '""'

@@ -132,7 +132,7 @@ ROLE_OF_WORD = {
 """The words that select only nodes of one role, and that role."""
 
 
-def _fixed_nodes(part: str, group: Group, regions: Mapping[str, str]) -> Nodes:
+def _resolve_fixed(part: str, group: Group, regions: Mapping[str, str]) -> Nodes:
     """Return the nodes of a role, of a region, of a node's name, or of `all`."""
     if part in ROLES:
         return tuple(getattr(group, part))
@@ -141,20 +141,20 @@ def _fixed_nodes(part: str, group: Group, regions: Mapping[str, str]) -> Nodes:
     return (*group.contenders, *group.servers) if part == "all" else (part,)
 
 
-def static_nodes(selector: Selector, group: Group, regions: Mapping[str, str]) -> Nodes | None:
+def resolve_static(selector: Selector, group: Group, regions: Mapping[str, str]) -> Nodes | None:
     """Return the nodes that a selector always matches, in order, or None if they depend on the run."""
     if any(part in WORDS and part != "all" for part in selector.parts):
         return None
-    nodes = (node for part in selector.parts for node in _fixed_nodes(part, group, regions))
+    nodes = (node for part in selector.parts for node in _resolve_fixed(part, group, regions))
     return tuple(dict.fromkeys(nodes))
 
 
-def candidates(selector: Selector, group: Group) -> Nodes:
+def list_candidates(selector: Selector, group: Group) -> Nodes:
     """Return the nodes that a selector may match in some run: those of its role, or else all members."""
     nodes: list[str] = []
     for part in selector.parts:
         widest = "all" if part in WORDS or part.startswith(_REGION) else part
-        nodes += _fixed_nodes(ROLE_OF_WORD.get(part, widest), group, {})
+        nodes += _resolve_fixed(ROLE_OF_WORD.get(part, widest), group, {})
     return tuple(nodes)
 
 
@@ -165,11 +165,11 @@ def resolve(selector: Selector, context: SelectorContext) -> Nodes:
         if part in WORDS:
             nodes += WORDS[part](context)
         else:
-            nodes += _fixed_nodes(part, context.world.group, context.world.regions)
+            nodes += _resolve_fixed(part, context.world.group, context.world.regions)
     return tuple(dict.fromkeys(nodes))
 
 
-def with_machines(nodes: Nodes, machines: Mapping[str, Nodes], is_hit: Callable[[str], bool]) -> Nodes:
+def spread_to_machines(nodes: Nodes, machines: Mapping[str, Nodes], is_hit: Callable[[str], bool]) -> Nodes:
     """Return some nodes, followed by those others on their machines for which `is_hit` is true."""
     others = (other for node in nodes for other in machines.get(node, ()) if is_hit(other))
     return tuple(dict.fromkeys((*nodes, *others)))
@@ -193,7 +193,7 @@ def resolve_all(
         due = [i for i, each in enumerate(selectors) if _RESOLVED_LAST.isdisjoint(each.parts) != is_late]
         found = {i: resolve(selectors[i], context) for i in due}
         selected.update(node for i in due if "all" not in selectors[i].parts for node in found[i])
-        groups |= {i: with_machines(nodes, world.machines, is_hit) for i, nodes in found.items()}
+        groups |= {i: spread_to_machines(nodes, world.machines, is_hit) for i, nodes in found.items()}
         context = replace(context, named=tuple(dict.fromkeys(chain(*groups.values()))))
     return tuple(groups[i] for i in range(len(selectors)))
 
@@ -210,18 +210,18 @@ NAME = re.compile(r"[A-Za-z][A-Za-z0-9]*(?:[._-][A-Za-z0-9]+)*")
 def parse(value: Any, names: Names | None, words: Iterable[str] = tuple(WORDS)) -> Selector:
     """Parse a selector. If `names` is None, node names, roles and regions are not checked."""
     if not isinstance(value, tuple):
-        return Selector((_part(value, names, tuple(words)),))
+        return Selector((_parse_part(value, names, tuple(words)),))
     if not value:
         raise ValueError("found an empty list, expected at least one node")
     parts: list[str] = []
     with collect_errors() as at:
         for index, item in enumerate(value):
             with at(index):
-                parts.append(_part(item, names, tuple(words)))
+                parts.append(_parse_part(item, names, tuple(words)))
     return Selector(tuple(parts))
 
 
-def _part(value: Any, names: Names | None, words: tuple[str, ...]) -> str:
+def _parse_part(value: Any, names: Names | None, words: tuple[str, ...]) -> str:
     if not isinstance(value, str):
         raise ValueError(f"found {describe(value)}, expected nodes such as leader, a follower, or n1")
     text = " ".join(value.split())
@@ -231,7 +231,7 @@ def _part(value: Any, names: Names | None, words: tuple[str, ...]) -> str:
     elif text.startswith(_REGION):
         _check_region(text.removeprefix(_REGION), names)
     elif text not in words:
-        return default_name(text, names, words)
+        return find_default_name(text, names, words)
     return text
 
 
@@ -241,7 +241,7 @@ def _check_region(name: str, names: Names | None) -> None:
         raise ValueError(f"found the region '{name}', in which no node is placed{hint}")
 
 
-def default_name(name: str, names: Names | None, words: tuple[str, ...] = ()) -> str:
+def find_default_name(name: str, names: Names | None, words: tuple[str, ...] = ()) -> str:
     """Return the default name of a node, or raise ValueError. `words` are suggested for a misspelt one."""
     if names is None and NAME.fullmatch(name) and name not in WORDS:
         return name
@@ -251,25 +251,25 @@ def default_name(name: str, names: Names | None, words: tuple[str, ...] = ()) ->
         if name in known:
             return known[name]
         if DEFAULT_NAME.fullmatch(name):
-            nodes = ", ".join((node_ranges(names), *names.given.values()))
+            nodes = ", ".join((describe_nodes(names), *names.given.values()))
             raise ValueError(f"found '{name}', expected one of the nodes {nodes}")
     near = nearest(name, (*words, *ROLES, *known)) or "; expected a name such as n1, or words such as leader"
     raise ValueError(f"found '{name}', which names no node{near}")
 
 
-def node_ranges(names: Names) -> str:
+def describe_nodes(names: Names) -> str:
     """Return the default names of the nodes in compact form, such as `n1..n5, c1`."""
     roles = [nodes for nodes in dict.fromkeys(getattr(names.group, role) for role in ROLES) if nodes]
     return ", ".join(nodes[0] if len(nodes) == 1 else f"{nodes[0]}..{nodes[-1]}" for nodes in roles)
 
 
-def _precedence(part: str) -> int:
+def _rank_part(part: str) -> int:
     if part == "all":
         return 1
     return 2 if part in ROLES or part.startswith(_REGION) else 3
 
 
-def per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any], T]) -> dict[str, T]:
+def read_per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any], T]) -> dict[str, T]:
     """Return the value for each node, from a mapping whose keys are nodes, roles, regions or `all`.
 
     A node's name takes precedence over a role or region, and these over `all`. Otherwise the later key wins.
@@ -278,9 +278,9 @@ def per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any],
     with collect_errors() as at:
         for key, part in written.items():
             with at(key):
-                value, target = read(part), _part(key, context.names, ("all",))
-                precedence = _precedence(target)
-                nodes = _fixed_nodes(target, context.names.group, context.place) if context.names else ()
+                value, target = read(part), _parse_part(key, context.names, ("all",))
+                precedence = _rank_part(target)
+                nodes = _resolve_fixed(target, context.names.group, context.place) if context.names else ()
                 for node in nodes:
                     if node not in chosen or chosen[node][0] <= precedence:
                         chosen[node] = (precedence, value)
@@ -293,7 +293,7 @@ class SelectorSyntax(Syntax):
 
     def __init__(self, name: str, words: tuple[str, ...]) -> None:
         super().__init__(
-            lambda value, context: parse(value, context.names, words), lambda: _schema(words), name
+            lambda value, context: parse(value, context.names, words), lambda: _build_schema(words), name
         )
 
 
@@ -307,7 +307,7 @@ FixedTargets = Annotated[Selector, SelectorSyntax("fixedNodes", ("all",))]
 """A selector that does not depend on the run: node names, roles, regions or `all`."""
 
 
-def _schema(words: tuple[str, ...]) -> dict[str, Any]:
+def _build_schema(words: tuple[str, ...]) -> dict[str, Any]:
     """Return the JSON Schema of a selector or a list of selectors."""
     single = [
         {"enum": [*words, *ROLES]},

@@ -21,19 +21,19 @@ _BETWEEN_WORDS = re.compile(r"""[\s=,'"\[\]{}]+""")
 _TARGET = re.compile(r"([\w.-]+):\w+")
 
 
-def words(arguments: Iterable[str]) -> frozenset[str]:
+def split_words(arguments: Iterable[str]) -> frozenset[str]:
     """Split arguments such as `path=value` into words, which include any module and file names.
 
-    >>> sorted(words(["faults.0.name=mine:Flood", "disk.fsync={empirical: /tmp/a.csv}"]))
+    >>> sorted(split_words(["faults.0.name=mine:Flood", "disk.fsync={empirical: /tmp/a.csv}"]))
     ['/tmp/a.csv', 'disk.fsync', 'empirical:', 'faults.0.name', 'mine:Flood']
     """
     return frozenset(word for argument in arguments for word in _BETWEEN_WORDS.split(argument) if word)
 
 
-def modules(named: Iterable[str]) -> frozenset[str]:
+def find_modules(named: Iterable[str]) -> frozenset[str]:
     r"""Return the module names of the words that have the form `module:Attribute`.
 
-    >>> modules(["mine:SPEC", r"C:\data\fsync.csv", "https://example.org"])
+    >>> find_modules(["mine:SPEC", r"C:\data\fsync.csv", "https://example.org"])
     frozenset({'mine'})
     """
     return frozenset(match[1] for match in map(_TARGET.fullmatch, named) if match)
@@ -63,7 +63,7 @@ class Trust:
     def check_module(self, target: str) -> None:
         """Raise ValueError unless the module of `module:Attribute` may be imported."""
         name = target.partition(":")[0].strip()
-        if name not in modules(self._listed):
+        if name not in find_modules(self._listed):
             self._require_trust(
                 f"'{target}' is code in a module, and a scenario runs code only if you trust it"
             )

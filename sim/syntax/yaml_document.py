@@ -101,55 +101,57 @@ def parse_value(text: str, document: Document, path: Path = ()) -> Any:
     dotted = ".".join(map(str, path))
     if len(text) > SIZE_MAX:
         message = f"found {len(text)} characters, more than the limit of {SIZE_MAX}"
-        raise _unreadable(document.name, "", message, dotted)
+        raise _make_error(document.name, "", message, dotted)
     match = _UNPRINTABLE.search(text, 1 if text.startswith("\ufeff") else 0)
     if match:
-        raise _unreadable(document.name, text[: match.start()], _character(match), dotted)
+        raise _make_error(document.name, text[: match.start()], _describe_character(match), dotted)
     try:
         return _Builder(document, yaml.parse(text, Loader=_Loader)).build(path)
     except yaml.MarkedYAMLError as error:
-        problem = _syntax_problem(error, text, document.name, dotted)
+        problem = _describe_syntax_error(error, text, document.name, dotted)
         raise ScenarioError([*document.problems, problem]) from None
 
 
-def _character(match: re.Match[str]) -> str:
+def _describe_character(match: re.Match[str]) -> str:
     return f"found the character U+{ord(match[0]):04X}, expected printable text"
 
 
 def decode(data: bytes, name: str) -> str:
     """Decode the content of a file; raise ScenarioError if it is too large or not UTF-8."""
     if len(data) > SIZE_MAX:
-        raise _unreadable(name, "", f"found {len(data)} bytes, more than the limit of {SIZE_MAX} (1 MiB)")
+        raise _make_error(name, "", f"found {len(data)} bytes, more than the limit of {SIZE_MAX} (1 MiB)")
     try:
         return data.decode("utf-8")
     except UnicodeDecodeError as error:
         message = f"found the byte 0x{data[error.start]:02x}, which is not UTF-8; expected text in UTF-8"
-        raise _unreadable(name, data[: error.start].decode("utf-8"), message) from None
+        raise _make_error(name, data[: error.start].decode("utf-8"), message) from None
 
 
 def of_mapping(values: Mapping[str, Any], name: str) -> Document:
     """Return a document for a Python mapping. All its positions are line 1, column 1."""
     document = Document(name, {})
-    document.values = _frozen(values, (), document)
+    document.values = _freeze(values, (), document)
     return document
 
 
-def _frozen(value: Any, path: Path, document: Document) -> Any:
+def _freeze(value: Any, path: Path, document: Document) -> Any:
     """Return a deep copy with string keys and with tuples for lists, and report unprintable text."""
     if len(path) > DEPTH_MAX:
         raise ScenarioError([Problem(document.name, 1, 1, ".".join(map(str, path)), _TOO_DEEP)])
-    value = _as_in_a_file(value)
+    value = _convert_python_value(value)
     if isinstance(value, Mapping):
-        return {str(key): _frozen(item, (*path, str(key)), document) for key, item in value.items()}
+        return {str(key): _freeze(item, (*path, str(key)), document) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return tuple(_frozen(item, (*path, index), document) for index, item in enumerate(value))
+        return tuple(_freeze(item, (*path, index), document) for index, item in enumerate(value))
     if isinstance(value, str) and (match := _UNPRINTABLE.search(value)):
         document.refused.add(path)
-        document.problems.append(Problem(document.name, 1, 1, ".".join(map(str, path)), _character(match)))
+        document.problems.append(
+            Problem(document.name, 1, 1, ".".join(map(str, path)), _describe_character(match))
+        )
     return value
 
 
-def _as_in_a_file(value: Any) -> Any:
+def _convert_python_value(value: Any) -> Any:
     """Convert a block such as `Crash(...)`, a path, or a numpy value. Return others unchanged."""
     if type(value) in (str, int, dict, tuple):  # nearly all values
         return value
@@ -171,13 +173,13 @@ def inline(value: Any) -> str:
         ) from None
 
 
-def _unreadable(name: str, before: str, message: str, path: str = "") -> ScenarioError:
+def _make_error(name: str, before: str, message: str, path: str = "") -> ScenarioError:
     """Return an error at the position that follows the text `before`."""
     lines = _LINE_BREAK.split(before)
     return ScenarioError([Problem(name, len(lines), len(lines[-1]) + 1, path, message)])
 
 
-def _syntax_problem(error: yaml.MarkedYAMLError, text: str, name: str, path: str) -> Problem:
+def _describe_syntax_error(error: yaml.MarkedYAMLError, text: str, name: str, path: str) -> Problem:
     mark = error.problem_mark or error.context_mark
     lines = _LINE_BREAK.split(text)
     line, column = (mark.line, mark.column) if mark else (0, 0)
@@ -209,7 +211,7 @@ _REFUSED = {
 }
 
 
-def plain(text: str) -> str | int | float | bool | None:
+def read_scalar(text: str) -> str | int | float | bool | None:
     """Return the value of an unquoted scalar.
 
     Raises:
@@ -301,11 +303,11 @@ class _Builder:
     def _scalar(self, event: Any, path: Path) -> Any:
         if unprintable := _UNPRINTABLE.search(event.value):  # written as an escape, such as "\x1b"
             self._document.refused.add(path)
-            return self._refuse(event, path, _character(unprintable))
+            return self._refuse(event, path, _describe_character(unprintable))
         if not event.implicit[0]:
             return str(event.value)
         try:
-            return plain(event.value)
+            return read_scalar(event.value)
         except ValueError as error:
             self._document.refused.add(path)
             return self._refuse(event, path, str(error))

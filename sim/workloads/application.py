@@ -18,7 +18,14 @@ from sim.rng.sampling import Sampler
 from sim.workloads.connection_pool import ConnectionPool
 from sim.workloads.fencing import Claim, OwnerQuery, OwnerReply
 from sim.workloads.registry import RESOURCE
-from sim.workloads.resource import Action, StoreRead, StoreReply, StoreWrite, on_the_way, report_pending_write
+from sim.workloads.resource import (
+    Action,
+    StoreRead,
+    StoreReply,
+    StoreWrite,
+    list_in_flight,
+    report_pending_write,
+)
 from sim.workloads.timer_queue import TimerQueue
 
 if TYPE_CHECKING:
@@ -216,7 +223,7 @@ class Applications:
             node = world.nodes[name]
             writes = {  # a write that was retried is on several connections
                 (peer, payload.number): payload
-                for peer, payload in on_the_way(world, name)
+                for peer, payload in list_in_flight(world, name)
                 if isinstance(payload, StoreWrite)
             }
             for (resource, _), write in writes.items():

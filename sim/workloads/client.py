@@ -71,7 +71,7 @@ def check_clients(parameters: ClientParameters) -> Iterable[str]:
         yield "attempt_timeout is longer than deadline"
 
 
-def client_names(parameters: ClientParameters) -> tuple[str, ...]:
+def name_clients(parameters: ClientParameters) -> tuple[str, ...]:
     """Return the names of the clients."""
     return tuple(f"c{number}" for number in range(1, parameters.clients + 1))
 
@@ -84,7 +84,7 @@ No two commands of a run get the same value, which `analysis.measures.linearizab
 OnAcknowledged = Callable[[NodeId, int], None]
 
 
-def clients(
+def create_clients(
     world: World,
     parameters: ClientParameters,
     draw: Draw,
@@ -93,7 +93,7 @@ def clients(
     """Return the client nodes. `on_acknowledged(client, serial)` is called for each successful command."""
     return {
         name: ExtraNode(lambda host, image: OpenLoopClient(host, world, parameters, draw, on_acknowledged))
-        for name in client_names(parameters)
+        for name in name_clients(parameters)
     }
 
 

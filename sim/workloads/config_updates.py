@@ -58,7 +58,7 @@ def check(parameters: Parameters) -> Iterable[str]:
         yield "work must be shorter than interval"
 
 
-def subscribers(parameters: Parameters) -> tuple[str, ...]:
+def name_subscribers(parameters: Parameters) -> tuple[str, ...]:
     """Return the names of the subscribers."""
     return tuple(f"c{number}" for number in range(1, parameters.subscribers + 1))
 
@@ -113,7 +113,7 @@ class Publisher(Application):
     def _push(self, term: int, configuration: Action, reply: StoreReply) -> None:
         """Push a configuration. If terms are unordered, the generation in `reply` is the fencing token."""
         generation = None if reply.standing is None else reply.standing.admitted.generation
-        for subscriber in subscribers(self._parameters):
+        for subscriber in name_subscribers(self._parameters):
             self.calls.write_once(term, configuration, subscriber, generation)
 
 
@@ -189,7 +189,7 @@ class ConfigurationChecker(AnomalyChecker):
     def __init__(self, world: World, parameters: Parameters) -> None:
         super().__init__(world, SPEC.anomalies)
         self._publishers: dict[int, tuple[NodeId, int]] = {}
-        self._newest_at = dict.fromkeys(subscribers(parameters), (0, 0))  # (number, arrival time)
+        self._newest_at = dict.fromkeys(name_subscribers(parameters), (0, 0))  # (number, arrival time)
         self._interval_ns = parameters.interval
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
@@ -228,7 +228,7 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     checker = ConfigurationChecker(world, parameters)
     Applications(world, lambda node: Publisher(node, world, parameters))
     nodes = {RESOURCE: Registry.on_node(RegistryImage(), parameters.fenced, checker)}
-    for name in subscribers(parameters):
+    for name in name_subscribers(parameters):
         nodes[name] = Subscriber.on_node(ConfigurationImage(), parameters.fenced, checker)
     return nodes
 
@@ -238,7 +238,7 @@ SPEC = WorkloadSpec(
     summary="the leader publishes configurations; anomalies: duplicate numbers, reordering, staleness",
     parameters=Parameters,
     check=check,
-    clients=subscribers,
+    clients=name_subscribers,
     attach=_attach,
     anomalies=BUILT_IN["config-updates"],
     needs_constant_leader=True,

@@ -19,7 +19,7 @@ from protocols.api import NodeId, ProtocolSpec, Request, parameter, record
 from sim.rng.distributions import Constant
 from sim.workloads import replicated_database
 from sim.workloads.application import Application, Applications
-from sim.workloads.client import ClientParameters, check_clients, client_names, clients
+from sim.workloads.client import ClientParameters, check_clients, create_clients, name_clients
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec, keeps_log
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 
@@ -76,12 +76,12 @@ def check(parameters: Parameters) -> Iterable[str]:
         yield "a loyal client never changes its server, so it cannot follow a health_check"
 
 
-def notices(parameters: Parameters, protocol: ProtocolSpec, settings: Any) -> Iterable[str]:
+def list_notices(parameters: Parameters, protocol: ProtocolSpec, settings: Any) -> Iterable[str]:
     """Yield a line for each setting that has no effect with the store that is used, or overloads it."""
     has_replicas = _has_replicas(parameters, protocol)
     store = "primary" if has_replicas else "log"
     for name in ("fenced", "work"):
-        if getattr(parameters, name) and not _resources(parameters, protocol):
+        if getattr(parameters, name) and not _name_resources(parameters, protocol):
             yield (
                 f"workload.{name} has no effect, because the {store} of "
                 f"{protocol.name} is the store; `external: true` uses a store outside the cluster"
@@ -91,16 +91,16 @@ def notices(parameters: Parameters, protocol: ProtocolSpec, settings: Any) -> It
     if parameters.health_check and not has_replicas:
         yield "workload.health_check has no effect, because there is no primary with replicas"
     load = parameters.work * (1 - parameters.reads) / (parameters.rate * parameters.keys)
-    if load >= _BUSY and _resources(parameters, protocol):
+    if load >= _BUSY and _name_resources(parameters, protocol):
         yield (
             f"workload.work: the writes to a key run one at a time and need {load:.0%} of the time, so they "
             "queue and may fail even without a fault; lower the rate or add keys"
         )
 
 
-def variant(parameters: Parameters, protocol: ProtocolSpec) -> str:
+def name_variant(parameters: Parameters, protocol: ProtocolSpec) -> str:
     """Name the store that the clients' writes go to with this protocol."""
-    if _resources(parameters, protocol):
+    if _name_resources(parameters, protocol):
         return "external store"
     return "stored by the primary" if protocol.replication else "stored in the log"
 
@@ -275,13 +275,13 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
         return ("get", key) if choices.chance(parameters.reads) else ("put", key, value)
 
     if _has_replicas(parameters, world.protocol):
-        return replicated_database.clients(world, parameters, _draw_write, parameters.health_check)
-    if not _resources(parameters, world.protocol):
-        return clients(world, parameters, draw)
+        return replicated_database.create_clients(world, parameters, _draw_write, parameters.health_check)
+    if not _name_resources(parameters, world.protocol):
+        return create_clients(world, parameters, draw)
     updates = UpdateChecker(world)
     Applications(world, lambda node: Primary(node, world, parameters))
     store = KeyValueStore.on_node(StoreImage(), parameters.fenced, updates)
-    return {RESOURCE: store, **clients(world, parameters, draw, updates.on_acknowledged)}
+    return {RESOURCE: store, **create_clients(world, parameters, draw, updates.on_acknowledged)}
 
 
 def _draw_write(choices: Stream, value: int) -> Action:
@@ -292,7 +292,7 @@ def _has_replicas(parameters: Parameters, protocol: ProtocolSpec) -> bool:
     return protocol.replication and not parameters.external
 
 
-def _resources(parameters: Parameters, protocol: ProtocolSpec) -> tuple[str, ...]:
+def _name_resources(parameters: Parameters, protocol: ProtocolSpec) -> tuple[str, ...]:
     is_internal = (keeps_log(protocol) or protocol.replication) and not parameters.external
     return () if is_internal else (RESOURCE,)
 
@@ -302,11 +302,11 @@ SPEC = WorkloadSpec(
     summary="clients read and write through the leader; anomalies: stale writes, lost updates",
     parameters=Parameters,
     check=check,
-    clients=client_names,
-    resources=_resources,
+    clients=name_clients,
+    resources=_name_resources,
     attach=_attach,
     anomalies=BUILT_IN["database-primary"],
     needs_constant_leader=True,
-    notices=notices,
-    variant=variant,
+    notices=list_notices,
+    variant=name_variant,
 )

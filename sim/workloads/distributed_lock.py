@@ -79,7 +79,7 @@ def check(parameters: Parameters) -> Iterable[str]:
         yield "notification_timeout must be longer than gap"
 
 
-def notices(parameters: Parameters, protocol: ProtocolSpec, settings: Any) -> Iterable[str]:
+def list_notices(parameters: Parameters, protocol: ProtocolSpec, settings: Any) -> Iterable[str]:
     """Yield a line if the protocol runs a scheduled job that can end inside the critical section."""
     if protocol.schedule is None:
         return
@@ -91,7 +91,7 @@ def notices(parameters: Parameters, protocol: ProtocolSpec, settings: Any) -> It
         )
 
 
-def variant(parameters: Parameters, protocol: ProtocolSpec) -> str:
+def name_variant(parameters: Parameters, protocol: ProtocolSpec) -> str:
     """Say that the holder keeps the lock, if it is meant to release it and cannot."""
     return "never released" if parameters.resign and not protocol.releases_lock else ""
 
@@ -273,6 +273,6 @@ SPEC = WorkloadSpec(
     check=check,
     attach=_attach,
     anomalies=BUILT_IN["distributed-lock"],
-    notices=notices,
-    variant=variant,
+    notices=list_notices,
+    variant=name_variant,
 )

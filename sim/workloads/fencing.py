@@ -94,7 +94,7 @@ class ByOwner(Fence):
         return admitted.token in (term, claim)
 
 
-def fence_for(fenced: bool, ordered: bool) -> Fence:
+def choose_fence(fenced: bool, ordered: bool) -> Fence:
     """Return the fencing rule of a resource. `ordered` is whether the leaders' tokens are ordered."""
     if not fenced:
         return Fence()

@@ -16,7 +16,7 @@ from sim.workloads.resource import (
     Resource,
     ResourceImage,
     StoreWrite,
-    on_the_way,
+    list_in_flight,
     report_pending_write,
     report_write,
 )
@@ -106,7 +106,7 @@ class WriteChecker(AnomalyChecker):
         """Report the requests of old leaders that are still on their way. Any of them may be a write."""
         world = self.world
         for node in world.contenders:
-            for server, payload in on_the_way(world, node):
+            for server, payload in list_in_flight(world, node):
                 origin = (
                     payload.action[0] if type(payload) is StoreWrite else getattr(payload, "origin", None)
                 )

@@ -16,7 +16,7 @@ from protocols.api import MS, NodeId, Request, parameter, record
 from sim.engine.clock import WALL_EPOCH_NS
 from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
-from sim.workloads.client import ClientParameters, check_clients, client_names, clients
+from sim.workloads.client import ClientParameters, check_clients, create_clients, name_clients
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 
@@ -193,7 +193,7 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     checker = WindowChecker(world, parameters)
     Applications(world, lambda node: Limiter(node, world, parameters, checker))
     backend = LimitedBackend.on_node(BackendImage(), parameters.fenced, checker)
-    return {RESOURCE: backend, **clients(world, parameters, lambda choices, value: ("admit",))}
+    return {RESOURCE: backend, **create_clients(world, parameters, lambda choices, value: ("admit",))}
 
 
 SPEC = WorkloadSpec(
@@ -201,7 +201,7 @@ SPEC = WorkloadSpec(
     summary="the leader admits requests up to a limit; anomalies: admitted over it, refused below it",
     parameters=Parameters,
     check=check,
-    clients=client_names,
+    clients=name_clients,
     attach=_attach,
     anomalies=BUILT_IN["rate-limiter"],
     needs_constant_leader=True,

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from protocols.api import MS, SECOND, Host, NodeId
 from protocols.common.replication import FindPrimary, Position, PrimaryIs
-from sim.workloads.client import ClientParameters, Command, Draw, OpenLoopClient, client_names
+from sim.workloads.client import ClientParameters, Command, Draw, OpenLoopClient, name_clients
 from sim.workloads.registry import LOST_WRITE_PERIOD, UPDATES_LOST, ExtraNode
 from sim.workloads.resource import AnomalyChecker
 
@@ -184,23 +184,23 @@ class HealthCheckedClient(DatabaseClient):
         """Stay with the target: only a health check changes it."""
 
 
-def _promoted(world: World, node: NodeId, term: int) -> None:
+def _on_served(world: World, node: NodeId, term: int) -> None:
     for name in world.group.clients:
         client = world.nodes[name].process
         if isinstance(client, DatabaseClient):
             client.wait_for(node)
 
 
-def clients(
+def create_clients(
     world: World, parameters: ClientParameters, draw: Draw, health_check_ns: int
 ) -> dict[str, ExtraNode]:
     """Return the client nodes. They use no health check if its interval is 0."""
     lost = LostWrites(world)
-    world.trace.listen("served", partial(_promoted, world))
+    world.trace.listen("served", partial(_on_served, world))
 
     def create(host: Host, image: Any) -> DatabaseClient:
         if health_check_ns:
             return HealthCheckedClient(host, world, parameters, draw, lost, health_check_ns)
         return DatabaseClient(host, world, parameters, draw, lost)
 
-    return {name: ExtraNode(create) for name in client_names(parameters)}
+    return {name: ExtraNode(create) for name in name_clients(parameters)}

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self
 from protocols.api import Handler, Host, NodeId, message, record
 from protocols.common.tcp import Connection, Connections
 from sim.trace.records import AnomalyDetected, AnomalyTotal, Led, WriteJudged, WritePending
-from sim.workloads.fencing import NONE_ADMITTED, Admitted, OwnerQuery, OwnerReply, fence_for
+from sim.workloads.fencing import NONE_ADMITTED, Admitted, OwnerQuery, OwnerReply, choose_fence
 from sim.workloads.registry import ExtraNode
 
 if TYPE_CHECKING:
@@ -190,7 +190,7 @@ class AnomalyChecker:
                 self.world.trace.add_event(AnomalyTotal(self.world.now, name, totals[name]))
 
 
-def on_the_way(world: World, node: NodeId) -> Iterator[tuple[NodeId, Any]]:
+def list_in_flight(world: World, node: NodeId) -> Iterator[tuple[NodeId, Any]]:
     """Yield the target and payload of each message that a machine's TCP may yet deliver, even for orphans."""
     for end in world.nodes[node].tcp.connections.values():
         other_end = world.nodes[end.peer].tcp.connections.get((node, end.id, not end.opener))
@@ -228,7 +228,7 @@ class Resource:
         self.image = image
         self.checker = checker
         ordered = checker.world.protocol.ordered_terms
-        self.fence = fence_for(fenced, ordered or self.ordered)
+        self.fence = choose_fence(fenced, ordered or self.ordered)
         # The highest term that has written or read. After a restart, it is recovered from the disk.
         self._highest_term = image.admitted.token if ordered else -1
         self.handlers: Mapping[type, Handler] = {Durable: self.on_durable}

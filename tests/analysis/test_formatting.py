@@ -7,7 +7,7 @@ import pytest
 from analysis.formatting import format_duration, format_value, three_digits
 from analysis.measures.metrics import format_metric
 from protocols.api import SECOND
-from sim.syntax.quantities import written_parameter
+from sim.syntax.quantities import write_parameter
 
 
 @pytest.mark.parametrize(
@@ -84,4 +84,4 @@ def test_metric_is_shown_in_its_unit(name: str, value: float | None, expected: s
 )
 def test_default_is_shown_as_a_scenario_writes_it(value: object, unit: str, expected: object) -> None:
     """It can be copied into a file."""
-    assert written_parameter(value, unit) == expected
+    assert write_parameter(value, unit) == expected

@@ -10,7 +10,7 @@ from pydantic import TypeAdapter
 
 from leadersim._cli.commands.show import show
 from protocols.registry import BUILT_IN, get
-from sim.accuracy import Condition, general, of_protocols
+from sim.accuracy import Condition, load_general_deviations, load_protocols
 from validation.conformance import page
 from validation.conformance.build import release
 from validation.conformance.combinations import LIBRARIES, Library
@@ -21,7 +21,7 @@ CONDITION = TypeAdapter(Condition)
 
 def test_every_protocol_and_preset_has_an_entry() -> None:
     """A new one needs an entry in sim/accuracy.yaml."""
-    entries = of_protocols()
+    entries = load_protocols()
 
     assert {name: set(entry.presets) for name, entry in entries.items()} == {
         name: {preset.name for preset in get(name).presets} for name in BUILT_IN
@@ -45,7 +45,7 @@ def test_the_claimed_agreement_is_the_one_that_is_tested(library: Library) -> No
     names = [str(combination) for combination in library.combinations()]
     agreeing = sum(name not in KNOWN for name in names)
 
-    claim = of_protocols()[library.model(library.defaults)["name"]].agreement
+    claim = load_protocols()[library.model(library.defaults)["name"]].agreement
 
     assert f"{release(library.module)} in {agreeing} of {len(names)} combinations" in claim
 
@@ -69,7 +69,7 @@ def test_show_prints_the_accuracy(arguments: str, phrase: str) -> None:
 def test_a_deviation_has_a_valid_condition_or_says_why_it_needs_none(name: str) -> None:
     """A misspelt kind or parameter would make a condition that no run meets."""
     spec = get(name)
-    for deviation in (*of_protocols()[name].deviations, *general()):
+    for deviation in (*load_protocols()[name].deviations, *load_general_deviations()):
         when = deviation.when
         assert bool(when) == bool(deviation.name) == bool(deviation.warning) != bool(deviation.no_warning)
         if when is None:

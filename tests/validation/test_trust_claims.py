@@ -11,7 +11,7 @@ import yaml
 
 import leadersim
 from protocols.api import MS, SECOND
-from sim.accuracy import of_protocols
+from sim.accuracy import load_protocols
 from tests.support.paths import ROOT
 from tests.support.scenarios import scenario_file
 from validation.calibration.measured import CONSUL, OWN, UNSEEN, Group, read, third
@@ -132,12 +132,12 @@ def test_readme_quotes_the_default_timeouts() -> None:
 
 def test_only_what_was_measured_is_said_to_be_compared_with_real_processes() -> None:
     """The claim needs data in validation/calibration."""
-    claimed = {name for name, each in of_protocols().items() if "real processes" in each.compared_with}
+    claimed = {name for name, each in load_protocols().items() if "real processes" in each.compared_with}
     sentence = re.search(r"Some models, such as ([^.]+) were never compared", prose(README))
 
     assert claimed == measured_protocols()
     assert sentence
-    assert set(re.findall(r"`(.+?)`", sentence[1])) <= of_protocols().keys() - claimed
+    assert set(re.findall(r"`(.+?)`", sentence[1])) <= load_protocols().keys() - claimed
 
 
 def test_nothing_tells_users_to_install_leadersim_by_name() -> None:

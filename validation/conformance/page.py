@@ -6,7 +6,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator
 
-from sim.accuracy import Deviation, general, of_protocols
+from sim.accuracy import Deviation, load_general_deviations, load_protocols
 from tests.support.paths import ROOT
 from validation.conformance.build import release
 from validation.conformance.combinations import LIBRARIES
@@ -37,7 +37,7 @@ def _item(deviation: Deviation) -> str:
 
 def models() -> Iterator[str]:
     """Yield the lines about each protocol and its presets. A deviation that several have is listed once."""
-    entries = {accuracy.names: accuracy for accuracy in of_protocols().values()}.values()
+    entries = {accuracy.names: accuracy for accuracy in load_protocols().values()}.values()
     owners: dict[str, list[tuple[str, ...]]] = defaultdict(list)
     for each in entries:
         for deviation in each.deviations:
@@ -56,7 +56,7 @@ def models() -> Iterator[str]:
             yield "- Those that it [shares with other models](#shared-deviations)."
         yield ""
     yield "### Shared deviations\n\nAll protocols:\n"
-    yield from map(_item, general())
+    yield from map(_item, load_general_deviations())
     shared: dict[str, list[str]] = defaultdict(list)
     for item, groups in owners.items():
         if len(groups) > 1:

@@ -186,7 +186,7 @@ def metrics(text: str, file: str) -> EtcdMetrics | None:
     """Return the latencies in a scrape of `/metrics`, which may be pasted into other text."""
     if histograms.ETCD_FSYNC not in text and histograms.ETCD_ROUND_TRIP not in text:
         return None
-    lines, notes = histograms.bucket_lines(text), list[str]()
+    lines, notes = histograms.find_bucket_lines(text), list[str]()
     peers: dict[str, list[str]] = {}
     for line in lines.get(histograms.ETCD_ROUND_TRIP, ()):
         if peer := re.search(r'To="([0-9a-f]{1,16})"', line):
@@ -196,7 +196,7 @@ def metrics(text: str, file: str) -> EtcdMetrics | None:
 
     def observed(name: str, samples: list[str], notices: list[str]) -> Histogram | None:
         try:
-            buckets = histograms.added_up(samples, name, file)
+            buckets = histograms.add_up_series(samples, name, file)
             return histograms.from_buckets(buckets, None, notices) if any(buckets.values()) else None
         except ValueError as error:
             problem = str(error).removeprefix(f"{file} ")

@@ -16,7 +16,7 @@ from sim.cluster.topology import Topology
 from sim.rng.distributions import Histogram
 from sim.scenario import Scenario
 from sim.syntax import histograms
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 from sim.trace.expectation import PERCENTILES
 
 Values = Mapping[str, int]
@@ -64,7 +64,7 @@ class FaultRow(NamedTuple):
     def sized(self, size_ns: int) -> dict[str, Any]:
         """Return the entry for a fault of this size."""
         if self.size_key:
-            return {**self.entry, self.size_key: written_duration(size_ns)}
+            return {**self.entry, self.size_key: write_duration(size_ns)}
         return dict(self.entry)
 
 
@@ -301,11 +301,11 @@ class System(ABC):
     def environment(self) -> dict[str, Any]:
         """Return the keys of a scenario that describe the cluster, its network and its disks."""
         if isinstance(self.fsync, int):
-            median, p99 = written_duration(max(1, self.fsync // 8)), written_duration(self.fsync)
+            median, p99 = write_duration(max(1, self.fsync // 8)), write_duration(self.fsync)
             fsync: dict[str, Any] = {"lognormal": {"median": median, "p99": p99}}
         else:
-            fsync = histograms.written(self.fsync)
-        latency = {"uniform": [written_duration(self.rtt_ns * percent // 100) for percent in (45, 55)]}
+            fsync = histograms.write(self.fsync)
+        latency = {"uniform": [write_duration(self.rtt_ns * percent // 100) for percent in (45, 55)]}
         values = {"protocol": self.block(), "network": {"latency": latency}, "disk": {"fsync": fsync}}
         return values | self.machines()
 
@@ -319,7 +319,7 @@ class System(ABC):
     def block(self) -> dict[str, Any]:
         """Return the `protocol:` of a scenario."""
         units = {field.name: field.metadata["unit"] for field in fields(self.spec.parameters)}
-        forms: dict[str, Any] = {"duration": written_duration, "flag": bool, "count": int}
+        forms: dict[str, Any] = {"duration": write_duration, "flag": bool, "count": int}
         preset = {"preset": self.variant} if self.variant else {}
         written = {key: forms[units[key]](value) for key, value in self.settings}
         return {"name": self.protocol, **preset, "nodes": self.members, **written}

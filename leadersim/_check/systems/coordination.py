@@ -7,7 +7,7 @@ from typing import Any, ClassVar
 
 from leadersim._check.systems.base import FaultCase, FaultRow, FigureName, LimitKind, System
 from protocols.api import SECOND
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 from sim.trace.expectation import PERCENTILES
 
 FAILOVER_RUNS = PERCENTILES["p99"][1]
@@ -89,15 +89,15 @@ class CoordinationSystem(System):
         first_ns, last_ns = (at_ns + 10 * self.rtt_ns + 4 * slow_ns for at_ns in self.window_ns)
         fault, values = FAULTS[case.fault].sized(case.size), self.environment()
         if "degrade" in fault:
-            fault["degrade"] = fault["degrade"] | {"latency": written_duration(case.size)}
+            fault["degrade"] = fault["degrade"] | {"latency": write_duration(case.size)}
         if "degrade" in fault or is_drift:
-            fault["for"] = written_duration(hold_ns)
+            fault["for"] = write_duration(hold_ns)
         if "when" in fault:
             rate = f"{4 * SECOND / self.timeout_ns:.3f}/s"
             values["workload"] = {"name": "database-primary", "rate": rate, "clients": 1}
             last_ns += 3 * self.timeout_ns
         else:
-            fault = {"at": f"{written_duration(first_ns)}..{written_duration(last_ns)}", **fault}
+            fault = {"at": f"{write_duration(first_ns)}..{write_duration(last_ns)}", **fault}
         if not FAULTS[case.fault].noun and not self.has_standby:
             fault["restart_after"] = "1s"
         if case.fault == "zone_partition":  # its groups already say which servers are with the leader
@@ -105,8 +105,8 @@ class CoordinationSystem(System):
         faults = [fault]
         if is_drift:
             clock = {"of": "leader", "rate": f"-{case.size}%"}
-            faults.append({"at": written_duration(first_ns), "clock": clock})
-        duration = written_duration(last_ns + max(case.size, hold_ns) + 3 * self.timeout_ns)
+            faults.append({"at": write_duration(first_ns), "clock": clock})
+        duration = write_duration(last_ns + max(case.size, hold_ns) + 3 * self.timeout_ns)
         return {"duration": duration, **values, "faults": faults}
 
     def early_end(self, case: FaultCase) -> dict[str, Any]:
@@ -120,7 +120,7 @@ class CoordinationSystem(System):
         return {
             # A paused leader learns of its loss long after its successor was elected.
             "stop_when": successor if case.fault == "pause" else {"event": "leader_lost"},
-            "stop_after_faults": written_duration(max(self.horizon_ns - lasts_ns, self.timeout_ns // 2)),
+            "stop_after_faults": write_duration(max(self.horizon_ns - lasts_ns, self.timeout_ns // 2)),
         }
 
 

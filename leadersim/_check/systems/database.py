@@ -12,7 +12,7 @@ from typing import Any
 
 from leadersim._check.systems.base import FaultCase, FaultRow, FigureName, System
 from protocols.api import MS, SECOND
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 from sim.workloads.replicated_database import MISSED_CHECKS
 
 CLIENTS, WRITES_PER_SECOND = 2, 10
@@ -89,15 +89,15 @@ class DatabaseSystem(System):
 
     def environment(self) -> dict[str, Any]:
         """Add the clients."""
-        patience = written_duration(self._patience_ns)
+        patience = write_duration(self._patience_ns)
         workload = {
             "name": "database-primary",
             "clients": CLIENTS,
             "rate": f"{WRITES_PER_SECOND}/s",
             "arrival": "steady",
-            "attempt_timeout": written_duration(self._attempt_ns),
+            "attempt_timeout": write_duration(self._attempt_ns),
             "deadline": patience,
-            "health_check": written_duration(self.health_check_ns),
+            "health_check": write_duration(self.health_check_ns),
         }
         return super().environment() | {"workload": workload, "client_timeout": patience}
 
@@ -105,16 +105,16 @@ class DatabaseSystem(System):
         """Return a scenario whose fault strikes at the instant with this number."""
         first_ns, last_ns = (at_ns + 50 * self.rtt_ns for at_ns in self.window_ns)
         at_ns = round(first_ns + (last_ns - first_ns) * (2 * number + 1) // (2 * self.runs(case)), -6)
-        faults = [{"at": written_duration(at_ns), **self.faults[case.fault].sized(case.size)}]
+        faults = [{"at": write_duration(at_ns), **self.faults[case.fault].sized(case.size)}]
         if case == LAGGING:
-            cut = {"cut": {"from": "leader", "to": "followers"}, "for": written_duration(case.size)}
-            faults.insert(0, {"at": written_duration(at_ns - case.size), **cut})
-        end: dict[str, Any] = {"duration": written_duration(at_ns + case.size + self.settling_ns)}
+            cut = {"cut": {"from": "leader", "to": "followers"}, "for": write_duration(case.size)}
+            faults.insert(0, {"at": write_duration(at_ns - case.size), **cut})
+        end: dict[str, Any] = {"duration": write_duration(at_ns + case.size + self.settling_ns)}
         if case.fault in FAILOVERS:
             # The outage goes on until the clients have found the new primary.
             finding_ns = 2 * self._patience_ns + (MISSED_CHECKS + 1) * self.health_check_ns
-            successor = {"event": "leader_serves", "nth": 2, "lasting": written_duration(finding_ns)}
-            end = {"duration": written_duration(at_ns + self.horizon_ns), "stop_when": successor}
+            successor = {"event": "leader_serves", "nth": 2, "lasting": write_duration(finding_ns)}
+            end = {"duration": write_duration(at_ns + self.horizon_ns), "stop_when": successor}
         # The primary shares its machine with each server in turn, and so also with their leader.
         return {**end, **self.environment(), **self.machines(shift=number), "faults": faults}
 

@@ -11,7 +11,7 @@ from leadersim._check.systems.base import Alternative, FaultCase, FaultRow, Figu
 from leadersim._check.systems.database import FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
 from protocols.api import SECOND
 from sim.errors import UserError, install_command
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 
 _TTL_MIN_NS = 20 * SECOND
 _REQUIRED = 2
@@ -237,7 +237,7 @@ class Patroni(DatabaseSystem):
             "nodes": self.members,
             "servers": self.servers,
             "store": self.coordinator.lower(),
-            **{name: written_duration(values[name]) for name in (*self.timers, "primary_start_timeout")},
+            **{name: write_duration(values[name]) for name in (*self.timers, "primary_start_timeout")},
             **{name: bool(values[name]) for name in ("failsafe_mode", "synchronous_mode_strict")},
             "synchronous_mode": ("false", "true", "quorum")[values["synchronous_mode"]],
             "maximum_lag_on_failover": values["maximum_lag_on_failover"],

@@ -16,7 +16,7 @@ from leadersim._check.systems.coordination import (
 )
 from protocols.api import MS, SECOND
 from protocols.zookeeper.parameters import CURATOR
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 
 CLIENTS = 2
 _TICK_STEP_NS = 100 * MS
@@ -24,7 +24,7 @@ _TICK_STEP_NS = 100 * MS
 
 def _staggered(system: System) -> dict[str, Any]:
     """Return keys that start the processes at different times, so that pings and ticks are not in phase."""
-    return {"nodes": {"start": {"uniform": ["0s", written_duration(system.values["tick_time"])]}}}
+    return {"nodes": {"start": {"uniform": ["0s", write_duration(system.values["tick_time"])]}}}
 
 
 class ZooKeeper(ConsensusSystem):

@@ -25,7 +25,7 @@ from leadersim._cli.output.console import (
     worst,
 )
 from leadersim._cli.output.progress import Line
-from sim.errors import UserError, user_places
+from sim.errors import UserError, list_user_places
 
 if TYPE_CHECKING:
     from leadersim._fuzz import FuzzResult
@@ -104,9 +104,9 @@ def fuzz(
     from leadersim._fuzz.fuzzer import FuzzCampaign, fuzz_target
     from leadersim._fuzz.search import SearchLimits, first_case
     from leadersim.errors import SweepLost
-    from sim.syntax.trust import modules
+    from sim.syntax.trust import find_modules
 
-    find_modules_here(modules([protocol]))
+    find_modules_here(find_modules([protocol]))
     target = fuzz_target(protocol, keep, ignore)
     campaign = FuzzCampaign(target, first_case(seed) if first is None else first, corpus, scenarios)
 
@@ -159,7 +159,7 @@ def _saved(result: FuzzResult, path: Path | None) -> FuzzResult:
 
 def _interrupted(interruption: KeyboardInterrupt, may_hang_elsewhere: bool) -> str:
     """Say which of the user's lines were running, because the watchdog does not notice every hang."""
-    if places := user_places(interruption):
+    if places := list_user_places(interruption):
         return f"interrupted at {', called from '.join(reversed(places))}"
     if may_hang_elsewhere:
         return "interrupted; if the search hung, interrupt it with --jobs 1 to see which line is running"

@@ -234,7 +234,7 @@ def _search(words: Sequence[str], verbose: bool, as_json: bool) -> None:
             does not repeat the words, which may be a log line with a secret.
     """
     from protocols.registry import no_model
-    from sim.syntax.base import synonyms
+    from sim.syntax.base import find_synonyms
 
     if len(" ".join(words)) > SEARCH_LENGTH_MAX:
         raise UserError(f"nothing matches; {LISTS_HINT}")
@@ -245,7 +245,7 @@ def _search(words: Sequence[str], verbose: bool, as_json: bool) -> None:
         return text.lower().replace("-", "").replace("_", "")
 
     index = [*_search_index()]
-    terms = [[*map(normalised, (word, *synonyms(word.lower())))] for word in " ".join(words).split()]
+    terms = [[*map(normalised, (word, *find_synonyms(word.lower())))] for word in " ".join(words).split()]
     matches = [
         (topic, name, text)
         for topic, name, text in index
@@ -313,9 +313,9 @@ def _one_line(text: str) -> str:
 
 def _yaml(value: Any) -> str:
     """Return a default in YAML flow style; None means that there is no default."""
-    from sim.syntax.quantities import flow_text
+    from sim.syntax.quantities import write_flow_style
 
-    return "required" if value is None else flow_text(value)
+    return "required" if value is None else write_flow_style(value)
 
 
 # Protocols and workloads ----------------------------------------------------------------------------
@@ -323,13 +323,13 @@ def _yaml(value: Any) -> str:
 
 def _protocols() -> list[Item]:
     from protocols import registry
-    from sim.accuracy import of_protocols
+    from sim.accuracy import load_protocols
 
     items = []
     for name in registry.names():
         spec = registry.get(name)
         item = _component(spec) | {"presets": [_preset(spec, preset) for preset in spec.presets]}
-        if accuracy := of_protocols().get(name):  # only built-in protocols have one
+        if accuracy := load_protocols().get(name):  # only built-in protocols have one
             item |= {"accuracy": str(accuracy), "deviations": [*map(str, accuracy.deviations)]}
             for preset in item["presets"]:
                 if of_preset := accuracy.presets.get(preset["name"]):
@@ -353,27 +353,27 @@ def _component(spec: Any) -> Item:
 
 
 def _parameter(field: Field[Any]) -> Item:
-    from sim.syntax.quantities import written_parameter
+    from sim.syntax.quantities import write_parameter
 
     unit, minimum = field.metadata["unit"], field.metadata["minimum"]
     minimum_unit = "duration" if unit == "duration_range" else unit  # it applies to both ends of a range
     return {
         "name": field.name,
         "unit": unit,
-        "default": None if field.default is MISSING else written_parameter(field.default, unit),
+        "default": None if field.default is MISSING else write_parameter(field.default, unit),
         "doc": field.metadata["doc"],
-        "minimum": None if minimum is None else written_parameter(minimum, minimum_unit),
+        "minimum": None if minimum is None else write_parameter(minimum, minimum_unit),
         "kind": field.metadata["kind"],
         "requires": field.metadata["requires"],
     }
 
 
 def _preset(spec: Any, preset: Any) -> Item:
-    from sim.syntax.quantities import written_parameter
+    from sim.syntax.quantities import write_parameter
 
     units = {field.name: field.metadata["unit"] for field in listed_fields(spec.parameters)}
     settings = [
-        {"name": name, "value": written_parameter(setting.value, units[name]), "source": setting.source}
+        {"name": name, "value": write_parameter(setting.value, units[name]), "source": setting.source}
         for name, setting in preset.settings.items()
         if name in units
     ]

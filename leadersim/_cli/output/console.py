@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 import click
 
 from sim.errors import SweepLost
-from sim.escaping import escape, without_ci_commands
+from sim.escaping import defuse_ci_commands, escape
 
 if TYPE_CHECKING:
     from analysis.render import Answer
@@ -133,10 +133,10 @@ def import_matplotlib() -> None:
 def known_metric(name: str) -> str:
     """Return `name` if it is a metric or a percentile of one; otherwise raise a usage error."""
     from analysis.measures.metrics import METRICS
-    from sim.scenario.expectations import figure
+    from sim.scenario.expectations import read_figure
 
     try:
-        figure(name, METRICS)
+        read_figure(name, METRICS)
     except ValueError as error:
         raise click.BadParameter(str(error)) from None
     return name
@@ -170,7 +170,7 @@ def say(*lines: str) -> None:
 
         say_answer(Answer(blocks=[Code(message)]))
     else:
-        _to_stderr(without_ci_commands(f"{message}\n"))
+        _to_stderr(defuse_ci_commands(f"{message}\n"))
 
 
 def _is_too_long(message: str) -> bool:

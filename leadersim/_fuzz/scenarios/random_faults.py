@@ -11,7 +11,7 @@ from typing import Any
 from protocols.api import Assumptions
 from sim.faults import FAULTS, Fault
 from sim.rng.streams import Stream
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 
 Fragment = dict[str, Any]
 """Some keys of a scenario file, such as an entry of `faults:` or a part of one."""
@@ -32,7 +32,7 @@ def log_uniform(rng: Stream, low: float, high: float) -> float:
 
 def us(ns: float) -> str:
     """Format nanoseconds as a scenario duration in whole microseconds, at least one."""
-    return written_duration(max(ns, US), "us", US)
+    return write_duration(max(ns, US), "us", US)
 
 
 def largest_drift_ppm(tolerates: Assumptions, if_unbounded: int) -> int:

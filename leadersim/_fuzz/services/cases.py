@@ -27,7 +27,7 @@ from protocols import registry
 from protocols.api import MS, SECOND, Assumptions
 from sim.faults.triggers import REQUEST_SENT, begins_like
 from sim.rng.streams import Seed, Stream
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 
 LATENCY_NS = 2 * MS
 RESTART_NS = 5 * SECOND
@@ -66,7 +66,7 @@ def whole_seconds(ns: float) -> int:
 class _Context(FaultContext):
     def duration(self, rng: Stream) -> str:
         """Return a twentieth of the lease to three leases, in whole milliseconds."""
-        return written_duration(ceil(self.timeouts[0] * log_uniform(rng, 0.05, 3) / MS) * MS)
+        return write_duration(ceil(self.timeouts[0] * log_uniform(rng, 0.05, 3) / MS) * MS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,9 +109,9 @@ class ServiceCases:
         nth = [each for each in recorded if begins_like(each.text, pattern)].index(request) + 1
         fault: Fragment = {"when": {"event": REQUEST_SENT, "request": pattern, "nth": nth}}
         if kind == "pause":
-            fault |= {"pause": "that node", "for": written_duration(duration_ns)}
+            fault |= {"pause": "that node", "for": write_duration(duration_ns)}
         elif duration_ns:
-            fault |= {"lose": kind, "isolate_for": written_duration(duration_ns)}
+            fault |= {"lose": kind, "isolate_for": write_duration(duration_ns)}
         else:
             fault |= {"lose": kind}
         earlier = [self._crash] if at_ns >= self.crash_ns else []
@@ -136,7 +136,7 @@ class ServiceCases:
         for _ in range(rng.choice((1, 1, 2, 3))):
             # Use a time range: the loader rejects faults at fixed times that contradict each other.
             at_ns = rng.randrange(0, span_ns // MS + 1) * MS
-            timing = {"at": f"{written_duration(at_ns)}..{written_duration(at_ns + MS)}"}
+            timing = {"at": f"{write_duration(at_ns)}..{write_duration(at_ns + MS)}"}
             faults.append(timing | any_fault(rng, context, rng.choice(TARGETS)))
         # After a long partition, TCP and clients have backed off.
         case = self._case(faults, span_ns + 2 * self.lease_ns + SECOND, patience=2, all_nodes=rng.chance(0.5))
@@ -154,9 +154,9 @@ class ServiceCases:
     @property
     def _crash(self) -> Fragment:
         return {
-            "at": written_duration(self.crash_ns),
+            "at": write_duration(self.crash_ns),
             "crash": "contenders",
-            "restart_after": written_duration(RESTART_NS),
+            "restart_after": write_duration(RESTART_NS),
         }
 
     def _case(
@@ -178,12 +178,11 @@ class ServiceCases:
             "schema": 2,
             "name": case_name(spec, is_shrunk=True),
             "seed": self.seed,
-            "duration": written_duration(sum(phases_ns.values()) + SECOND),
+            "duration": write_duration(sum(phases_ns.values()) + SECOND),
             "protocol": {"name": self.target.protocol, "nodes": nodes},
-            "network": {"latency": written_duration(LATENCY_NS)},
-            "nodes": {"restart": written_duration(RESTART_NS)},
+            "network": {"latency": write_duration(LATENCY_NS)},
+            "nodes": {"restart": write_duration(RESTART_NS)},
             "faults": faults,
-            "liveness": {key: written_duration(ns) for key, ns in phases_ns.items()}
-            | {"each_must_lead": True},
+            "liveness": {key: write_duration(ns) for key, ns in phases_ns.items()} | {"each_must_lead": True},
             "expect": only_guarantees(self.target.ignore),
         }

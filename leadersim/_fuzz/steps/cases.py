@@ -19,7 +19,7 @@ from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
 from sim.rng.streams import Seed
 from sim.run import quiet_collector
 from sim.steps.execution import Execution, Setup
-from sim.steps.file import takes_steps, written
+from sim.steps.file import takes_steps, write_step_file
 
 TURNS = (300, 1000, 2000)
 """The lengths of test cases. Short ones try more weights, and long ones reach deeper states."""
@@ -75,7 +75,7 @@ class StepCases:
 
     def written(self, execution: Execution) -> dict[str, Any]:
         """Return the values of the step file that repeats an execution."""
-        return written(
+        return write_step_file(
             execution, {"name": self._protocol, **self.sampler.to_settings(execution.setup.parameters)}
         )
 

@@ -25,7 +25,7 @@ from sim.rng.distributions import Constant, Exponential, Lognormal, Uniform
 from sim.rng.streams import Seed
 from sim.run import simulate
 from sim.scenario import Scenario
-from sim.syntax.quantities import written_duration
+from sim.syntax.quantities import write_duration
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.records import Led
 from tests.support.years import first_round_only
@@ -305,7 +305,7 @@ def test_numbers_are_written_as_people_say_them() -> None:
     assert [format_frequency(value) for value in (16, 1.0, 0.5, 0.01)] == [
         *("16 times a year", "once a year", "once in 2 years", "once in 100 years")
     ]
-    assert [written_duration(ns, "s", 1_000_000) for ns in (31_234_567_891, 5 * S, 1_000_000)] == [
+    assert [write_duration(ns, "s", 1_000_000) for ns in (31_234_567_891, 5 * S, 1_000_000)] == [
         "31.235s",
         "5s",
         "0.001s",

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from leadersim._run.loading import from_dict, loads
 from sim.errors import ScenarioError
 from sim.scenario import Scenario
-from sim.syntax.quantities import DURATIONS, duration, written_duration
+from sim.syntax.quantities import DURATIONS, duration, write_duration
 
 VALID = """\
 schema: 2
@@ -244,4 +244,4 @@ def test_durations_read_back(number: int, unit: str) -> None:
     """A duration that is written as a message would write it is the same duration."""
     read = duration(f"{number}{unit}") if number * DURATIONS[unit] <= 10**17 else 0
 
-    assert duration(written_duration(read)) == read
+    assert duration(write_duration(read)) == read

@@ -58,7 +58,7 @@ def test_the_fsync_metric_is_found_in_a_pasted_file(tmp_path: Path) -> None:
     )
     assert ["3 of the histogram's 2,000,000 observations exceed" in line for line in loaded.notices] == [True]
     assert from_dict(loaded.as_dict()).disk.fsync == loaded.disk.fsync
-    assert written(histograms.written(loaded.disk.fsync)["histogram"]).disk.fsync == loaded.disk.fsync
+    assert written(histograms.write(loaded.disk.fsync)["histogram"]).disk.fsync == loaded.disk.fsync
 
 
 def test_a_maximum_bounds_the_last_bucket() -> None:

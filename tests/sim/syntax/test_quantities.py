@@ -184,5 +184,5 @@ def test_factor_refuses(refused: object) -> None:
 )
 def test_written_duration_can_be_read_back(value_ns: int, expected: str) -> None:
     """Messages show a length as a scenario would write it."""
-    assert quantities.written_duration(value_ns) == expected
+    assert quantities.write_duration(value_ns) == expected
     assert quantities.duration(expected) == value_ns
