@@ -22,13 +22,20 @@ from analysis.measures.timeline import OutageReason
 from analysis.render.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
 from protocols.api import SECOND
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX
-from sim.trace.records import BoundMeasured, Logged, ProcessRaised, ProcessWaiting, Violated
+from sim.trace.records import (
+    BoundMeasured,
+    FaultStarted,
+    Logged,
+    Paused,
+    ProcessRaised,
+    ProcessWaiting,
+    Violated,
+)
 
 ANOMALY_CODES = {anomaly_metric(anomaly): code for anomaly, code in CODE_OF_ANOMALY.items()}
 """The metrics that count anomalies, the most severe first, each with the code of its finding."""
 _STUCK = ("convergence", "progress", "lasting_split")
 """The liveness properties that a hosted program violates by waiting forever."""
-_PAUSES = ("pause", "freeze")
 _BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
 
 
@@ -138,12 +145,16 @@ def _exceeded_assumptions(facts: Facts) -> Iterator[Finding]:
     if not faults or (facts.start.fenced and facts.start.resources):
         return
     is_relevant = {
-        "pause": any(fault is None or fault.custom or fault.action in _PAUSES for fault in faults),
-        "delay": any(fault is None or fault.action not in _PAUSES for fault in faults),
+        "pause": any(fault is None or _has_paused(facts, fault) for fault in faults),
+        "delay": any(fault is None or fault.category != "pause" for fault in faults),
     }
     for held in bounds(facts.of(BoundMeasured)):
         if held.exceeded_by and is_relevant.get(held.bound, True):  # a clock is wrong whatever else happens
             yield Finding("assumption-exceeded", bound_fields(facts.start.protocol, asdict(held)))
+
+
+def _has_paused(facts: Facts, fault: FaultStarted) -> bool:
+    return any(isinstance(hit.start, Paused) for hit in facts.interruptions_by(fault))
 
 
 def bound_fields(protocol: str, row: Row) -> dict[str, str]:

@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from functools import cached_property
 
+from analysis.grouping import group_by
 from analysis.measures import linearizability
 from analysis.measures.election_time import LeaderChange, leader_changes
+from analysis.measures.interruptions import Interruption
 from analysis.measures.leaderships import Leadership, leaderships
 from analysis.measures.outages import Outage, outages
 from analysis.measures.split_brain import SplitBrain, is_split, split_brain
@@ -86,6 +88,14 @@ class Facts:
     def has_workload(self) -> bool:
         """Whether requests or writes show how clients fare. Otherwise only leadership is measured."""
         return bool(self.start.clients or self.start.resources)
+
+    def interruptions_by(self, fault: FaultStarted | None) -> list[Interruption]:
+        """Return the crashes and pauses that one occurrence of a fault made, or with None that none made."""
+        return self._interruptions.get(id(fault), [])
+
+    @cached_property
+    def _interruptions(self) -> dict[int, list[Interruption]]:
+        return group_by(self.timeline.interruptions, lambda interruption: id(interruption.fault))
 
     @property
     def unseen_faults(self) -> list[FaultSpan]:

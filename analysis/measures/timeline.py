@@ -23,6 +23,7 @@ from itertools import pairwise
 from operator import attrgetter, itemgetter
 from typing import NamedTuple
 
+from analysis.measures.interruptions import Interruption
 from analysis.measures.state_history import instants, started
 from analysis.measures.succession import (
     Impairments,
@@ -89,21 +90,6 @@ class Moment(NamedTuple):
     reason: OutageReason | None = None
 
 
-@dataclass(slots=True)
-class Interruption:
-    """A crash or a pause that no built-in fault describes.
-
-    `fault` is a custom one, or None for the crash of the liveness check. `to_ns` is None if the node was
-    still down or paused when the run ended.
-    """
-
-    node: str
-    is_crash: bool
-    fault: FaultStarted | None
-    from_ns: int
-    to_ns: int | None = None
-
-
 @dataclass
 class Timeline:
     """The state of one run over time.
@@ -114,7 +100,7 @@ class Timeline:
         releases: The times that a lock was released on purpose.
         impairments: When each contender was impaired.
         harmful_faults: The faults that directly left more clients unserved, each with its time.
-        interruptions: The crashes and pauses that no built-in fault describes.
+        interruptions: The crashes and pauses that faults and the liveness check made.
         paused_leaders: The leaders that are paused at the end, if they can act alone when they resume.
         blocked_reason: Why nobody can be elected at the end, if the settings are responsible, or else "".
     """
@@ -299,13 +285,13 @@ class _Scan:
         return self._cluster.apply(record)
 
     def _note_interruption(self, record: Crashed | Paused | Started | Resumed) -> None:
-        """End the node's interruption, and begin one if a custom fault or the liveness check has hit it."""
-        if ended := self._interrupted.pop(record.node, None):
-            ended.to_ns = record.at_ns
-        is_custom = isinstance(record, Crashed | Paused) and self._cause is not None and self._cause.custom
-        is_of_liveness = isinstance(record, Crashed) and record.cause == "crash" and self._cause is None
-        if is_custom or is_of_liveness:
-            interruption = Interruption(record.node, isinstance(record, Crashed), self._cause, record.at_ns)
+        """End the node's interruption, and begin one if a fault or the liveness check has hit it."""
+        if not isinstance(record, Paused) and record.node in self._interrupted:
+            self._interrupted.pop(record.node).end = record
+        if isinstance(record, Started | Resumed):
+            return
+        if isinstance(record, Paused) or record.cause == "crash" or self._cause is not None:
+            interruption = Interruption(record, self._cause)
             self._interrupted[record.node] = interruption
             self._line.interruptions.append(interruption)
 

@@ -19,15 +19,15 @@ from analysis.formatting import (
 from analysis.grouping import group_by
 from analysis.measures.election_time import LeaderChange
 from analysis.measures.facts import Facts
+from analysis.measures.interruptions import Interruption, is_told_by
 from analysis.measures.outages import Outage
 from analysis.measures.state_history import FaultSpan
-from analysis.measures.timeline import Interruption
 from analysis.render import Block, Column, Paragraph, Table
 from analysis.render.downtime import downtime_of, remarks_on
 from analysis.render.finding import violation_code
 from analysis.render.lanes import first_anomalies
 from protocols.api import SECOND
-from sim.trace.records import AnomalyDetected, Exited, Led, Logged, MembersChanged, Violated
+from sim.trace.records import AnomalyDetected, Crashed, Exited, Led, Logged, MembersChanged, Violated
 
 _NEGLIGIBLE = 0.2
 """Times that differ by less than this fraction are not both shown."""
@@ -74,7 +74,7 @@ def events(facts: Facts, brief: bool = False) -> list[Event]:
     """
     untold = {outage.from_ns: outage for outage in facts.outages}
     by_fault: dict[int, list[Event]] = {id(span.start): [] for span in facts.faults}
-    interruptions = {(each.node, each.from_ns): each for each in facts.timeline.interruptions}
+    interruptions = {(hit.node, hit.from_ns): hit for hit in _find_separate_interruptions(facts)}
     found = []
     for change in facts.leader_changes:
         during = (each for each in _outages_during(change, facts) if each.leader_change)
@@ -114,26 +114,46 @@ def _outages_during(change: LeaderChange, facts: Facts) -> list[Outage]:
     return facts.outages[first : bisect_right(facts.outages, change.to_ns, key=attrgetter("from_ns"))]
 
 
+def _find_separate_interruptions(facts: Facts) -> Iterator[Interruption]:
+    """Yield the crashes and pauses that the event of their fault does not tell."""
+    yield from facts.interruptions_by(None)
+    for span in facts.faults:
+        interruptions = facts.interruptions_by(span.start)
+        if not is_told_by(span.start, interruptions):
+            yield from interruptions
+
+
 def _interruption(interruption: Interruption) -> Event:
-    node, from_ns, to_ns = interruption.node, interruption.from_ns, interruption.to_ns
-    if to_ns is None:
-        return Event(from_ns, f"{node} crashed" if interruption.is_crash else f"{node} was paused")
-    duration = format_duration(to_ns - from_ns)
-    if interruption.is_crash:
-        return Event(from_ns, f"{node} crashed, back after {duration}")
-    return Event(from_ns, f"{node} was paused for {duration}")
+    verb = "crashed" if isinstance(interruption.start, Crashed) else "was paused"
+    ending = _describe_end(interruption, interruption.from_ns)
+    return Event(interruption.from_ns, f"{interruption.node} {verb}{ending}")
+
+
+def _describe_end(interruption: Interruption, since_ns: int) -> str:
+    """Return the end of a clause, such as ", back after 2.0 s", or "" if the interruption never ended."""
+    if interruption.to_ns is None:
+        return ""
+    duration = format_duration(interruption.to_ns - since_ns)
+    return f", back after {duration}" if isinstance(interruption.start, Crashed) else f" for {duration}"
+
+
+def _describe_fault(span: FaultSpan, facts: Facts) -> str:
+    """Return what a fault did, and for how long."""
+    fault, interruptions = span.start, facts.interruptions_by(span.start)
+    if is_told_by(fault, interruptions):
+        return fault.event + _describe_end(interruptions[0], fault.at_ns)
+    # The span of `lose` includes the wait for the reply, and its event states the isolation.
+    if fault.missed or fault.action == "lose":
+        return fault.event
+    if fault.category in ("crash", "pause"):  # its duration would be taken for that of the interruptions
+        return fault.event if interruptions else f"{fault.event} (no running process was interrupted)"
+    if fault.at_ns < span.to_ns < facts.duration_ns:
+        return f"{fault.event} for {format_duration(span.to_ns - fault.at_ns)}"
+    return fault.event
 
 
 def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
-    fault, what = span.start, span.start.event
-    # The span of `lose` includes the wait for the reply, and its event states the isolation.
-    has_duration = not (fault.at_once or fault.missed or fault.action == "lose")
-    if has_duration and fault.at_ns < span.to_ns < facts.duration_ns:
-        duration = format_duration(span.to_ns - fault.at_ns)
-        if fault.category == "crash" and not fault.custom:
-            what = f"{what}, back after {duration}"
-        else:
-            what = f"{what} for {duration}"
+    fault, what = span.start, _describe_fault(span, facts)
     if fault.description:
         what = f"{fault.description}: {what}"
     effects = tuple(effect for event in caused for effect in event.effects)

@@ -8,12 +8,13 @@ from dataclasses import replace
 
 from analysis.formatting import listed
 from analysis.measures.facts import Facts
+from analysis.measures.interruptions import Interruption, is_told_by
 from analysis.measures.state_history import FaultSpan, instants
 from leadersim._explain.step import ChainStep, chain_step
 from leadersim._explain.traffic import between
 from protocols.api import SECOND
 from sim.trace.cluster_state import State
-from sim.trace.records import Crashed, FaultContinued, FaultEnded, FaultStarted, LinksCut, Resumed, Started
+from sim.trace.records import Crashed, FaultContinued, FaultStarted, LinksCut, Resumed, Started
 
 MAX_OCCURRENCES = 2
 """How many occurrences of one entry of `faults:` are shown. They are the latest ones."""
@@ -53,7 +54,7 @@ def fault_steps(
             )
             yield chain_step(first.at_ns, "chain-fault-recurred", sentence, name=name, count=len(earlier))
         for span in shown:
-            later = [*_interruptions(facts, span.start, from_ns, to_ns), *_fault_ended(facts, span)]
+            later = _tell_effects(facts, span, from_ns, to_ns)
             position = facts.run.records.index(span.start)  # so its end comes first in a later instant
             for step in (_fault_started(span.start), *later):
                 if step.at_ns <= to_ns:
@@ -71,47 +72,46 @@ def _node_step(at_ns: int, event: str, node: str) -> ChainStep:
     return chain_step(at_ns, f"chain-{event}", _EVENTS[event], node=node)
 
 
-def _interruptions(facts: Facts, fault: FaultStarted, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
-    """Yield the crashes and pauses that a custom fault made in a period, or else its last one before it."""
-    made = [each for each in facts.timeline.interruptions if each.fault == fault and each.from_ns <= to_ns]
-    during = [each for each in made if each.to_ns is None or each.to_ns >= from_ns]
-    for each in during or made[-1:]:
-        yield _node_step(each.from_ns, "crashed" if each.is_crash else "paused", each.node)
-        if each.to_ns is not None:
-            yield _node_step(each.to_ns, "restarted" if each.is_crash else "resumed", each.node)
+def _tell_effects(facts: Facts, span: FaultSpan, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
+    """Yield a fault's end, and its crashes and pauses in a period, or else its last one before it."""
+    interruptions = facts.interruptions_by(span.start)
+    if is_told_by(span.start, interruptions):
+        yield from _tell_return(interruptions[0], listed(span.start.targets))
+        return
+    begun = [hit for hit in interruptions if hit.from_ns <= to_ns]
+    during = [hit for hit in begun if hit.to_ns is None or hit.to_ns >= from_ns]
+    for hit in during or begun[-1:]:
+        event = _CRASHES.get(hit.start.cause, "crashed") if isinstance(hit.start, Crashed) else "paused"
+        yield _node_step(hit.from_ns, event, hit.node)
+        yield from _tell_return(hit, hit.node)
+    if span.was_undone:
+        yield _tell_end(span)
 
 
-def _fault_ended(facts: Facts, span: FaultSpan) -> Iterator[ChainStep]:
+def _tell_return(interruption: Interruption, nodes: str) -> Iterator[ChainStep]:
+    match interruption.end:
+        case Started(at_ns=at_ns):
+            yield _node_step(at_ns, "restarted", nodes)
+        case Resumed(at_ns=at_ns):
+            yield _node_step(at_ns, "resumed", nodes)
+
+
+def _tell_end(span: FaultSpan) -> ChainStep:
     fault, at_ns = span.start, span.to_ns
-    if fault.category == "crash" and not fault.custom:
-        restarted: defaultdict[int, list[str]] = defaultdict(list)
-        for node in fault.targets:
-            starts = (each for each in facts.of(Started) if each.node == node and each.incarnation)
-            if restart := next((each for each in starts if each.at_ns >= fault.at_ns), None):
-                restarted[restart.at_ns].append(node)
-        for restart_ns, nodes in restarted.items():
-            yield _node_step(restart_ns, "restarted", listed(nodes))
-    elif fault.category == "pause" and not fault.custom:
-        for resumed in between(facts.of(Resumed), at_ns, at_ns):
-            if resumed.node in fault.targets:
-                yield _node_step(at_ns, "resumed", resumed.node)
-    elif FaultEnded(at_ns, fault.fault, fault.action, fault.targets) in facts.of(FaultEnded):
-        if fault.description:
-            fields = {"noun": fault.noun, "description": fault.description}
-            yield chain_step(
-                at_ns, "chain-described-fault-ended", "the {noun} ended ({description})", **fields
-            )
-        else:
-            duration = (at_ns - fault.at_ns) / SECOND
-            sentence = "the {noun} ended after {duration:seconds}"
-            yield chain_step(at_ns, "chain-fault-ended", sentence, noun=fault.noun, duration=duration)
+    if fault.description:
+        fields = {"noun": fault.noun, "description": fault.description}
+        return chain_step(at_ns, "chain-described-fault-ended", "the {noun} ended ({description})", **fields)
+    duration = (at_ns - fault.at_ns) / SECOND
+    sentence = "the {noun} ended after {duration:seconds}"
+    return chain_step(at_ns, "chain-fault-ended", sentence, noun=fault.noun, duration=duration)
 
 
 def unlisted_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
     """Yield the crashes and cuts that no entry of `faults:` made, such as those of the liveness check."""
     listed_ns = {record.at_ns for kind in (FaultStarted, FaultContinued) for record in facts.of(kind)}
+    by_faults = {(hit.node, hit.from_ns) for hit in facts.timeline.interruptions if hit.fault}
     for crash in between(facts.of(Crashed), from_ns, to_ns):
-        if crash.cause in _CRASHES and crash.at_ns not in listed_ns:
+        if crash.cause in _CRASHES and (crash.node, crash.at_ns) not in by_faults:
             step = _node_step(crash.at_ns, _CRASHES[crash.cause], crash.node)
             yield replace(step, position=facts.run.records.index(crash))
     for cut in between(facts.of(LinksCut), from_ns, to_ns):

@@ -18,6 +18,7 @@ from leadersim._cases.editing import Case, put, walk, without, without_faults
 from sim.faults import Fault, fault_type
 from sim.syntax.quantities import duration, write_duration
 from sim.syntax.yaml_document import Path
+from sim.trace.records import FaultCategory
 
 SPEEDUP = 20
 
@@ -37,7 +38,7 @@ class FaultClass:
     remove: Callable[[Case], Case]
 
 
-def _isolate_instead(category: str, mode: str, case: Case) -> Case:
+def _isolate_instead(category: FaultCategory, mode: str, case: Case) -> Case:
     """Replace each fault of a category that has a duration by an isolation of the same nodes."""
     common = {field.alias or name for name, field in Fault.model_fields.items()}
     for index, fault in enumerate(case.get("faults", ())):

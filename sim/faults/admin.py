@@ -49,7 +49,9 @@ class Transfer(Fault):
     """Ask a leader to hand its leadership over to another node."""
 
     example = "{at: 10s, transfer: leader, to: a follower}"
-    noun, category, planned = "handover", "admin", True
+    noun = "handover"
+    category = "admin"
+    planned = True
     at_once, command = True, api.TransferLeadership
     hint = " (Raft: leadership_transfer)"
     transfer: Targets = Field(description="node that hands over: leader, or service leader")
@@ -98,7 +100,9 @@ class Members(Fault):
     """Ask a leader to add, promote or remove members."""
 
     example = "{at: 10s, members: {remove: a follower}}"
-    noun, category, planned = "membership change", "admin", True
+    noun = "membership change"
+    category = "admin"
+    planned = True
     at_once, command = True, api.ChangeMembers
     hint = " (Raft: membership)"
     members: _Membership = Field(description="the change")

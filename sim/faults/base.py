@@ -19,7 +19,7 @@ from sim.syntax.distributions import FaultDuration
 from sim.syntax.quantities import ObservedCountField, Rate, Syntax
 from sim.syntax.selectors import EACH, Nodes, Selector, SelectorSyntax
 from sim.syntax.times import TIME_PATTERN, Time, is_time_of_day, read_time
-from sim.trace.records import FaultStarted, kind_of
+from sim.trace.records import FaultCategory, FaultStarted, kind_of
 
 if TYPE_CHECKING:
     from protocols.api import Assumptions, Group
@@ -99,9 +99,9 @@ class Fault(Model):
         name: The key in `faults:` and the name in traces. It is always derived from the class name:
             `RollingRestart` gives "rolling_restart", and `DiskFault` gives "disk".
         noun: How a sentence names the fault, such as "isolation". Default: the words of the class name.
-        category: The kind of effect. `explain` tries isolation in place of the categories "crash" and
-            "pause", unless `begin` is a generator, and disables "clock".
-            Default: that of the parent class, or else `name`.
+        category: The kind of effect, such as "crash", "pause", "partition", "degrade", "disk" or "clock".
+            `explain` tries isolation in place of "crash" and "pause", unless `begin` is a generator, and
+            disables "clock". Default: "other".
         planned: Whether it asks a leader to step down, so that the failover counts as planned.
         acts_on: What it changes, such as "process". A scenario is rejected if two faults with the same
             value certainly overlap on the same node or link. Default: it conflicts with nothing.
@@ -162,7 +162,7 @@ class Fault(Model):
 
     name: ClassVar[str]
     noun: ClassVar[str]
-    category: ClassVar[str] = ""
+    category: ClassVar[FaultCategory] = "other"
     planned: ClassVar[bool] = False
     acts_on: ClassVar[str] = ""
     hits_machine: ClassVar[bool] = False
@@ -176,7 +176,9 @@ class Fault(Model):
         super().__init_subclass__(**kwargs)
         cls.name = kind_of(cls).removesuffix("_fault")
         cls.noun = vars(cls).get("noun", kind_of(cls).replace("_", " "))
-        cls.category = cls.category or cls.name
+        if cls.category not in get_args(FaultCategory):
+            known = ", ".join(get_args(FaultCategory))
+            raise TypeError(f"{cls.__name__} has the category {cls.category!r}; expected one of {known}")
 
     @field_validator("description")
     @classmethod
@@ -279,9 +281,20 @@ class Fault(Model):
             event: What happened, as `describe_event` returns it.
             description: The user's name for the fault.
         """
-        traits = cls.noun, event, cls.category, cls.planned, cls.at_once
-        is_custom = not cls._is_built_in()
-        return FaultStarted(at_ns, index, cls.name, targets, description, *traits, custom=is_custom)
+        return FaultStarted(
+            at_ns,
+            index,
+            cls.name,
+            targets,
+            description,
+            noun=cls.noun,
+            event=event,
+            category=cls.category,
+            planned=cls.planned,
+            at_once=cls.at_once,
+            custom=not cls._is_built_in(),
+            generic=cls.describe_event is Fault.describe_event,
+        )
 
     def record(self, on: ActiveFault) -> FaultStarted:
         """Return the trace event for this occurrence. Override it if its traits depend on the targets.

@@ -77,6 +77,7 @@ class DiskFault(Fault):
     """Make a disk stall, sync slowly, fill up, lie about fsync, corrupt data or tear writes."""
 
     example = "{at: 10s, disk: {of: leader, stall: true}, for: 5s}"
+    category = "disk"
     hits_machine = True
     disk: _ToDisks = Field(description="the nodes and the kind of fault")
 
@@ -161,7 +162,9 @@ class ClockFault(Fault):
     """Step a node's wall clock, change the rate of its clocks, or freeze them."""
 
     example = "{at: 10s, clock: {of: leader, step: -5s}}"
-    acts_on, hits_machine = "rate", True
+    category = "clock"
+    acts_on = "rate"
+    hits_machine = True
     clock: _ToClocks = Field(description="the nodes and the kind of fault")
 
     @model_validator(mode="after")

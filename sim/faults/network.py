@@ -33,7 +33,10 @@ class Partition(Fault):
     """
 
     example = "{at: 10s, partition: [[leader], [others]], for: 5s}"
-    acts_on, heals, hits_machine = NETWORK, True, True
+    category = "partition"
+    acts_on = NETWORK
+    heals = True
+    hits_machine = True
     partition: Annotated[tuple[Targets, ...], Field(min_length=2)] = Field(
         description="the groups, such as [[leader], [others]]"
     )
@@ -80,8 +83,11 @@ class Cut(Fault):
     """Cut links in one direction only (an asymmetric partition)."""
 
     example = "{at: 10s, cut: {from: leader, to: a follower}, for: 5s}"
-    noun, category = "link cut", "partition"
-    acts_on, heals, hits_machine = "cut", True, True
+    noun = "link cut"
+    category = "partition"
+    acts_on = "cut"
+    heals = True
+    hits_machine = True
     cut: _FromTo = Field(description="the links to cut")
     mode: Mode = "drop"
 
@@ -115,8 +121,11 @@ class Isolate(Fault):
     """Isolate nodes from all other nodes, and from each other."""
 
     example = "{at: 10s, isolate: leader, for: 5s}"
-    noun, category = "isolation", "partition"
-    acts_on, heals, hits_machine = "isolation", True, True
+    noun = "isolation"
+    category = "partition"
+    acts_on = "isolation"
+    heals = True
+    hits_machine = True
     isolate: Targets = Field(description="nodes that are isolated")
     direction: Literal["both", "in", "out"] = Field(
         "both", description="in: they receive nothing; out: nothing that they send arrives"
@@ -172,8 +181,11 @@ class Bridge(Fault):
     """Partition the servers into two halves. Only the bridge nodes can reach both."""
 
     example = "{at: 10s, bridge: a follower, for: 5s}"
-    noun, category = "bridge partition", "partition"
-    acts_on, heals, hits_machine = NETWORK, True, True
+    noun = "bridge partition"
+    category = "partition"
+    acts_on = NETWORK
+    heals = True
+    hits_machine = True
     bridge: Targets = Field(description="nodes that reach both halves")
     mode: Mode = "drop"
 
@@ -220,8 +232,10 @@ class Ring(Fault):
     """
 
     example = "{at: 10s, ring: true, for: 5s}"
-    noun, category = "ring partition", "partition"
-    acts_on, heals = NETWORK, True
+    noun = "ring partition"
+    category = "partition"
+    acts_on = NETWORK
+    heals = True
     ring: Literal[True] = Field(description="true")
     mode: Mode = "drop"
 
@@ -261,8 +275,11 @@ class Flap(Fault):
     """Cut and restore links alternately."""
 
     example = "{at: 10s, flap: {between: [leader, others], up: 1s, down: 1s}, for: 5s}"
-    noun, category = "flapping link", "partition"
-    acts_on, heals, hits_machine = "flapping", True, True
+    noun = "flapping link"
+    category = "partition"
+    acts_on = "flapping"
+    heals = True
+    hits_machine = True
     flap: _Flapping = Field(description="the links, and their up and down times")
     mode: Mode = "drop"
     for_: RequiredDuration
@@ -356,7 +373,10 @@ class Degrade(Fault):
 
     example = "{at: 10s, degrade: {loss: 20%, latency: 50ms}, for: 5s}"
     noun = "network degradation"
-    acts_on, heals, hits_machine = "degradation", True, True
+    category = "degrade"
+    acts_on = "degradation"
+    heals = True
+    hits_machine = True
     degrade: _Degrading = Field(description="the links and their new properties")
     for_: RequiredDuration
 
@@ -427,7 +447,8 @@ class ResetConnections(Fault):
     """
 
     example = "{at: 10s, reset_connections: leader}"
-    noun, category = "connection reset", "partition"
+    noun = "connection reset"
+    category = "partition"
     at_once = True
     reset_connections: Targets = Field(description="nodes whose connections are reset")
     to: Targets | None = Field(None, description="only the connections with these nodes (default: all)")
@@ -489,6 +510,7 @@ class Heal(Fault):
 
     example = "{at: 10s, heal: true}"
     noun = "network repair"
+    category = "heal"
     at_once = True
     heal: Literal[True] = Field(description="true")
 

@@ -106,7 +106,8 @@ class Crash(ProcessFault):
     """
 
     example = "{at: 10s, crash: leader, restart_after: 5s}"
-    noun, category = "process crash", "crash"
+    noun = "process crash"
+    category = "crash"
     acts_on = "process"
     crash: Targets = Field(description="nodes whose process is killed")
     restart_after: RestartAfter = None
@@ -133,8 +134,10 @@ class PowerOff(Fault):
     """
 
     example = "{at: 10s, power_off: leader, restart_after: 5s}"
-    noun, category = "machine failure", "crash"
-    acts_on, hits_machine = "process", True
+    noun = "machine failure"
+    category = "crash"
+    acts_on = "process"
+    hits_machine = True
     power_off: Targets = Field(description="nodes whose machine dies")
     restart_after: RestartAfter = None
 
@@ -170,7 +173,9 @@ class Stop(ProcessFault):
     """
 
     example = "{at: 10s, stop: leader, restart_after: 5s}"
-    noun, category, planned = "graceful stop", "crash", True
+    noun = "graceful stop"
+    category = "crash"
+    planned = True
     acts_on = "process"
     stop: Targets = Field(description="nodes whose process is stopped")
     restart_after: RestartAfter = None
@@ -232,7 +237,9 @@ class Restart(Fault):
     """Restart a process that is down. If its machine is off, all nodes on that machine start."""
 
     example = "{at: 10s, restart: n1}"
-    acts_on, at_once = "process", True
+    category = "restart"
+    acts_on = "process"
+    at_once = True
     restart: Targets = Field(description="nodes whose process is restarted")
 
     def describe_event(self, on: ActiveFault) -> str:
@@ -265,7 +272,8 @@ class Pause(ProcessFault):
     """
 
     example = "{at: 10s, pause: leader, for: 5s}"
-    noun, category = "process pause", "pause"
+    noun = "process pause"
+    category = "pause"
     acts_on = "process"
     pause: Targets = Field(description="nodes whose process is paused")
     for_: RequiredDuration
@@ -290,8 +298,10 @@ class Freeze(Fault):
     """
 
     example = "{at: 10s, freeze: leader, for: 5s}"
-    noun, category = "machine freeze", "pause"
-    acts_on, hits_machine = "process", True
+    noun = "machine freeze"
+    category = "pause"
+    acts_on = "process"
+    hits_machine = True
     freeze: Targets = Field(description="nodes whose machine is frozen")
     for_: RequiredDuration
 
@@ -326,6 +336,7 @@ class Slow(Fault):
 
     example = "{at: 10s, slow: leader, factor: 10x, for: 5s}"
     noun = "slowdown"
+    category = "slow"
     acts_on = "speed"
     slow: Targets = Field(description="nodes that are slowed down")
     factor: Factor = Field(description="the factor on the time per message, such as 10x")

@@ -27,7 +27,8 @@ class Lose(Fault):
     """
 
     example = "{when: {event: request_sent, request: SET leader, nth: 2}, lose: reply}"
-    noun, category = "loss of a request or reply", "partition"
+    noun = "loss of a request or reply"
+    category = "partition"
     heals = True
     lose: Literal["request", "reply"] = Field(
         description="request: it never reaches the server; reply: the server executes it, and answers in vain"

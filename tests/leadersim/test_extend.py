@@ -71,7 +71,7 @@ def test_the_events_tell_what_a_custom_fault_did(scenario: str) -> None:
     result = run({"duration": "5s", "protocol": {"name": "raft", "nodes": 3}, "faults": [fault]})
 
     assert [(event.at_ns // S, event.what) for event in events(Facts(result)) if event.at_ns % S == 0] == [
-        (1, 'n1, n2 and n3 were targeted by the fault "one at a time" for 3.0 s'),
+        (1, 'n1, n2 and n3 were targeted by the fault "one at a time"'),
         (1, "n1 crashed, back after 2.0 s"),
         (3, "n2 was paused for 1.0 s"),
         (4, "n3 crashed"),

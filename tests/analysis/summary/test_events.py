@@ -1,0 +1,86 @@
+"""The events say for how long each process was really down or paused, whatever its fault was meant to do."""
+
+from __future__ import annotations
+
+import pytest
+
+import leadersim
+from analysis.measures.facts import Facts
+from analysis.summary.events import events
+from leadersim._explain.circumstances import fault_steps
+from leadersim.faults import ActiveFault, Fault, Targets
+from protocols.api import SECOND
+from sim.engine.kernel import Steps
+from sim.faults import FAULTS
+
+
+class RollingRestart(Fault):
+    """Take each target down for two seconds, with two seconds in between."""
+
+    category = "crash"
+    rolling_restart: Targets
+
+    def begin(self, on: ActiveFault) -> Steps:
+        for node in on.nodes:
+            node.crash()
+            yield on.env.timeout(2 * SECOND)
+            node.start()
+            yield on.env.timeout(2 * SECOND)
+
+
+def simulate(*faults: dict[str, object]) -> Facts:
+    scenario = {"duration": "20s", "protocol": {"name": "raft", "nodes": 3}, "faults": list(faults)}
+    return leadersim.run(scenario).metrics.facts
+
+
+def tell(*faults: dict[str, object]) -> list[str]:
+    """Return the events at full seconds, which is when these faults act."""
+    return [event.what for event in events(simulate(*faults)) if event.at_ns % SECOND == 0]
+
+
+@pytest.mark.parametrize("module", ["sim.faults.process", __name__], ids=["built in", "custom"])
+@pytest.mark.parametrize("nodes", [["n1"], ["n1", "n2", "n3"]])
+def test_a_rolling_restart_gives_each_node_its_own_time_down(
+    module: str, nodes: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(FAULTS, "rolling_restart", RollingRestart)
+    monkeypatch.setattr(RollingRestart, "__module__", module)
+
+    fault, *crashes = tell({"at": "2s", "rolling_restart": nodes})
+
+    assert "back after" not in fault
+    assert crashes == [f"{node} crashed, back after 2.0 s" for node in nodes]
+
+
+def test_an_early_restart_shortens_the_time_down() -> None:
+    told = tell({"at": "2s", "crash": "n1", "restart_after": "9s"}, {"at": "5s", "restart": "n1"})
+
+    assert told[0] == "n1 crashed, back after 3.0 s"
+
+
+def test_targets_that_return_at_different_times_are_told_apart() -> None:
+    told = tell({"at": "2s", "crash": ["n1", "n2"], "restart_after": "9s"}, {"at": "5s", "restart": "n1"})
+
+    assert {"n1 crashed, back after 3.0 s", "n2 crashed, back after 9.0 s"} <= set(told)
+
+
+def test_a_node_that_cannot_start_is_not_said_to_be_back() -> None:
+    told = tell(
+        {"at": "2s", "crash": "n1", "restart_after": "3s"}, {"at": "3s", "disk": {"of": "n1", "full": True}}
+    )
+
+    assert told[0] == "n1 crashed"
+
+
+def test_a_pause_that_a_crash_ends_is_shorter_and_has_no_resumption() -> None:
+    pause: dict[str, object] = {"at": "2s", "pause": "n1", "for": "9s"}
+    crash: dict[str, object] = {"when": {"event": "paused"}, "delay": "3s", "crash": "n1"}
+    steps = fault_steps(simulate(pause, crash), (), 0, 0, 20 * SECOND)
+
+    assert tell(pause, crash) == ["n1 was paused for 3.0 s", "n1 crashed"]
+    assert [step.at_ns for step in steps] == [2 * SECOND, 5 * SECOND]
+
+
+def test_a_misspelt_category_is_refused() -> None:
+    with pytest.raises(TypeError, match="crash"):
+        type("Oom", (Fault,), {"category": "kill"})
