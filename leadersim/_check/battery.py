@@ -21,7 +21,7 @@ from analysis.measures.metrics import Metrics
 from leadersim._check.systems.base import Deviations, FaultCase, LimitKind, System
 from leadersim._run.loading import from_dict
 from sim.errors import UserError
-from sim.run import simulate, simulate_branches
+from sim.run import simulate
 from sim.scenario import Scenario
 from sim.trace.records import FaultStarted
 
@@ -122,12 +122,7 @@ class Trials:
 
     def run(self) -> list[TrialResult]:
         """Return the outcomes of the valid runs."""
-        system = self.system
-        if system.spec.hosting is None:
-            runs = (trial(system, self.case, number) for number in self.numbers)
-        else:  # the runs of a real program have one seed, so they can share their start
-            scenarios = [_scenario(system, self.case, number) for number in self.numbers]
-            runs = (Metrics(run) for run in simulate_branches(scenarios, system.seed(0)))
+        runs = (trial(self.system, self.case, number) for number in self.numbers)
         return [
             _outcome(number, run) for number, run in zip(self.numbers, runs, strict=True) if is_valid(run)
         ]

@@ -32,7 +32,6 @@ from protocols import registry
 from protocols.api import ProtocolSpec
 from sim import accuracy
 from sim.engine import run_limits
-from sim.engine.forks import die_with
 from sim.engine.run_limits import OutOfTime
 from sim.engine.watchdog import EndlessLoop, Watchdog
 from sim.errors import BusyLoop, NotSimulated, SimulatorError, UserError, install_command, is_our_module
@@ -40,6 +39,7 @@ from sim.run import simulate
 from sim.scenario import Scenario
 
 T = TypeVar("T")
+_PR_SET_PDEATHSIG = 1
 FIXED_ADDRESSES = 0x0040000
 """ADDR_NO_RANDOMIZE of personality(2), since functions hash by address. Some containers forbid it."""
 inside = False
@@ -224,7 +224,7 @@ def serve() -> None:
     while status != EXIT_DISCONNECTED and select.select([channel], [], []):
         child = os.fork()  # the fork reads the request, so that the server's memory never changes
         if not child:
-            die_with(server)
+            _die_with(server)
             _run_once(channel)
         status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
         if status not in (0, EXIT_DISCONNECTED):
@@ -351,3 +351,10 @@ def _start_watchdog() -> None:
     Watchdog.patience_s, Watchdog.abort = LOOP_PATIENCE_S, refuse_loop
     signal.signal(signal.SIGALRM, check_progress)
     signal.setitimer(signal.ITIMER_REAL, HANG_TIMEOUT_S / 2, HANG_TIMEOUT_S / 2)
+
+
+def _die_with(parent: int) -> None:
+    """Have this process killed when its parent, which has this process id, ends; see prctl(2)."""
+    ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL))
+    if os.getppid() != parent:  # it has ended already
+        os._exit(1)

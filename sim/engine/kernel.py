@@ -11,7 +11,7 @@ disks can push events directly, because a method call per event costs 15 %.
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from heapq import heappop, heappush
 from itertools import count, islice, repeat
 from sys import maxsize
@@ -95,15 +95,6 @@ class Kernel(Environment):
             function(argument)
 
         queue_next()
-
-    @contextmanager
-    def withheld(self) -> Iterator[list[tuple[int, int, Call, Any]]]:
-        """Yield a list that receives the calls of `call_at` and `call_each` in place of the queue."""
-        queue, self.queue = self.queue, []
-        try:
-            yield self.queue
-        finally:
-            self.queue = queue
 
     def task(self, steps: Steps) -> Task:
         """Start a SimPy process immediately, and return it."""
