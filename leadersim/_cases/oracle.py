@@ -24,10 +24,10 @@ from analysis.measures.metrics import LIVENESS
 from analysis.render import Finding
 from leadersim._cases.editing import Case
 from leadersim._run.loading import from_dict
+from sim.attempt import EXCEPTION, Attempt, attempt, attempt_twice, not_deterministic
 from sim.cluster.cluster import Cluster
 from sim.cluster.end_of_run import longest_timer
 from sim.engine.run_limits import EVENTS_MAX
-from sim.run import EXCEPTION, Attempt, attempt, attempt_twice, not_deterministic
 from sim.scenario.expectations import SAFETY, SAFETY_CONDITIONS
 from sim.syntax.quantities import duration, write_duration
 from sim.syntax.times import read_time_in
@@ -89,7 +89,7 @@ class CaseFinding:
 
 
 def run_case(case: Case, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **options: Any) -> Attempt:
-    """Run a test case until its first violation or for `steps` steps. `sim.run.attempt` has the options."""
+    """Run a test case until its first violation or for `steps` steps. `sim.attempt` has the options."""
     return attempt(from_dict(case), case["seed"], steps, tuple(listen), **options)
 
 

@@ -22,7 +22,7 @@ from leadersim._explain.raw_steps import late_messages, leading_to
 from leadersim._explain.step import ChainStep, chain_step
 from leadersim._explain.traffic import Traffic, between
 from protocols.api import SECOND
-from sim.run import EXCEPTION
+from sim.attempt import EXCEPTION
 from sim.trace import records
 from sim.trace.records import AnomalyDetected, Violated, WriteJudged
 from sim.trace.run_data import Run

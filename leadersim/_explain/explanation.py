@@ -31,10 +31,10 @@ from leadersim._run import replay_command
 from leadersim._run.loading import from_dict, load
 from leadersim._run.single import run
 from leadersim._sweep.pools import pool_for
+from sim.attempt import EXCEPTION, attempt_twice, not_deterministic
 from sim.engine.run_limits import EVENTS_MAX, work_s
 from sim.errors import UserError
 from sim.invariants import PROPERTIES
-from sim.run import EXCEPTION, attempt_twice, not_deterministic
 from sim.scenario import Scenario
 from sim.syntax.trust import Trusted
 from sim.syntax.yaml_document import to_yaml

@@ -19,10 +19,10 @@ from leadersim._cases.oracle import CaseFinding, first_finding, run_case
 from leadersim._run.loading import from_dict
 from leadersim._run.single import simulate
 from protocols.api import SECOND
+from sim.attempt import EXCEPTION, Attempt
 from sim.errors import BusyLoop
 from sim.faults import NAME
 from sim.invariants import PROPERTIES
-from sim.run import EXCEPTION, Attempt
 from sim.scenario import Scenario
 from sim.trace.expectation import VIOLATION_PREFIX, Condition
 from sim.trace.records import Violated

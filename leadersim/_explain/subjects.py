@@ -10,8 +10,8 @@ from analysis.measures.election_time import TIMES
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import HEADLINE_ANOMALIES, anomaly_metric
 from leadersim._explain.chain import Subject
+from sim.attempt import EXCEPTION
 from sim.invariants import PROPERTIES
-from sim.run import EXCEPTION
 from sim.trace.expectation import VIOLATION_PREFIX
 from sim.trace.records import AnomalyDetected, Violated
 

@@ -44,12 +44,12 @@ from leadersim._run.single import run
 from leadersim._steps.replay import Replayer, load_steps, replay
 from leadersim._sweep.pools import pool_for
 from protocols import registry
+from sim.attempt import EXCEPTION, not_deterministic
 from sim.engine.run_limits import OutOfTime, time_left_s, time_limit, work_s
 from sim.engine.watchdog import remembering
 from sim.errors import UserError
 from sim.invariants import PROPERTIES
 from sim.invariants.registry import OF_LOGS
-from sim.run import EXCEPTION, not_deterministic
 from sim.steps.execution import Execution
 from sim.steps.file import has_steps
 from sim.syntax.base import nearest

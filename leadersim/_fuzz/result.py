@@ -31,8 +31,8 @@ from leadersim._fuzz.services.screen import covered, failure_sections, not_failu
 from leadersim._fuzz.services.search import Coverage, Failure
 from leadersim._run.replay_command import quoted
 from leadersim._steps.replay import Replay
+from sim.attempt import EXCEPTION
 from sim.errors import UserError
-from sim.run import EXCEPTION
 from sim.steps.file import has_steps
 from sim.syntax.yaml_document import to_yaml
 from sim.untrusted.files import read_file, write_text

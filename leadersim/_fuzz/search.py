@@ -37,10 +37,10 @@ from leadersim._fuzz.steps.cases import StepCases, explore, groups_per_scenario_
 from leadersim._steps.replay import Replayer, load_steps
 from leadersim._sweep.pools import Pool
 from protocols import registry
+from sim.attempt import EXCEPTION, Attempt
 from sim.engine.run_limits import OutOfTime, cpu_s, time_limit
 from sim.errors import UserError
 from sim.rng.streams import Seed
-from sim.run import EXCEPTION, Attempt
 from sim.steps.file import has_steps
 from sim.trace.records import Led, ServiceLed
 

@@ -14,8 +14,9 @@ from typing import TYPE_CHECKING
 from leadersim._hosted.describe import describe, is_complete, may_answer
 from protocols.common.tcp import Connection
 from sim.cluster.promises import tolerated_by
+from sim.engine.collector import quiet_collector
 from sim.faults.triggers import REQUEST_SENT, Request
-from sim.run import build, execute, quiet_collector, run_data, topology_of
+from sim.run import build, execute, extract_run, topology_of
 from sim.trace.run_data import Run
 
 if TYPE_CHECKING:
@@ -102,7 +103,7 @@ def _record_requests(scenario: Scenario, seed: int) -> tuple[Run, list[RecordedR
     cluster.trace.listen(REQUEST_SENT, note)
     cluster.run()
     requests = [RecordedRequest(r.node, r.text, r.sent_ns, r.answered_ns, *more) for r, more in sent]
-    return run_data(cluster), requests
+    return extract_run(cluster), requests
 
 
 def _role(cluster: Cluster, node: str) -> str:

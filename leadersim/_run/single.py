@@ -15,6 +15,7 @@ from leadersim._run.loading import load, notices_of
 from leadersim._run.notebook_progress import progress
 from sim import run as simulation
 from sim.engine.recorder import Level
+from sim.excerpt import excerpt
 from sim.scenario import Scenario
 from sim.trace.records import as_dict
 from sim.trace.run_data import Run
@@ -62,7 +63,7 @@ def run(
         expect=resolved.expect,
         replay=replay_command.command(resolved, run_seed),
         scenario=resolved,
-        excerpt=partial(simulation.excerpt, resolved, run_seed),
+        excerpt=partial(excerpt, resolved, run_seed),
         notices=notices_of(resolved),
     )
 

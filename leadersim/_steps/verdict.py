@@ -6,9 +6,9 @@ from collections.abc import Callable
 
 from analysis.measures import linearizability
 from leadersim._cases.oracle import CaseFinding
+from sim.attempt import EXCEPTION, describe_error
 from sim.engine.kernel import Livelock
 from sim.engine.watchdog import EndlessLoop, watched
-from sim.run import EXCEPTION, described
 from sim.steps.execution import Execution, Preempted, TooManyTimers
 
 
@@ -23,7 +23,7 @@ def judged(execution: Execution, drive: Callable[[], None]) -> CaseFinding | Non
         return None
     except (Exception, EndlessLoop, SystemExit) as error:
         raised = CaseFinding(
-            EXCEPTION, described(error), execution.now_ns, isinstance(error, Livelock | EndlessLoop)
+            EXCEPTION, describe_error(error), execution.now_ns, isinstance(error, Livelock | EndlessLoop)
         )
     decision = linearizability.check(execution.operations.values())
     if isinstance(decision, linearizability.Conflict):

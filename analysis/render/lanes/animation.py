@@ -61,7 +61,7 @@ def animation(
 
     Args:
         records: The trace events of the whole run.
-        details: The details of a full trace, or the result of `sim.run.excerpt` for these times.
+        details: The details of a full trace, or the result of `sim.excerpt` for these times.
         from_us: The start of the window.
         to_us: Its end.
         max_messages: The window shrinks if it would have more messages than this.

@@ -18,10 +18,11 @@ from leadersim._run.loading import from_dict
 from protocols.api import ChangeMembers, TransferLeadership
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
+from sim.engine.collector import quiet_collector
 from sim.engine.watchdog import EndlessLoop, watched
 from sim.errors import CannotBeFenced
 from sim.faults.triggers import EVENTS, REQUEST_SENT
-from sim.run import build, quiet_collector
+from sim.run import build
 from sim.trace.records import Led
 
 STEPS = 3000

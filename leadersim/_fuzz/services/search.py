@@ -27,10 +27,11 @@ from leadersim._run.loading import from_dict
 from leadersim._sweep.pools import Pool
 from protocols import registry
 from protocols.api import SECOND
+from sim.attempt import not_deterministic
 from sim.engine.run_limits import OutOfTime, cpu_s, time_limit
 from sim.errors import UserError
 from sim.faults.triggers import begins_like
-from sim.run import not_deterministic, simulate
+from sim.run import simulate
 from sim.trace.expectation import VIOLATION_PREFIX
 from sim.trace.records import Crashed, FaultStarted, Led, ProcessRaised, ProcessWaiting, Record, Violated
 

@@ -16,8 +16,8 @@ from protocols import registry
 from protocols.api import ProtocolSpec
 from protocols.testing import group_of
 from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
+from sim.engine.collector import quiet_collector
 from sim.rng.streams import Seed
-from sim.run import quiet_collector
 from sim.steps.execution import Execution, Setup
 from sim.steps.file import takes_steps, write_step_file
 

@@ -22,8 +22,8 @@ from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._fuzz.steps.scheduler import take_possible
 from leadersim._steps.verdict import judged
 from protocols.api import ChangeMembers, NodeId
+from sim.engine.collector import quiet_collector
 from sim.rng.streams import Seed
-from sim.run import quiet_collector
 from sim.steps.execution import STEP_NS, Execution, Impossible, Setup, Step
 
 EVENTS = 600_000

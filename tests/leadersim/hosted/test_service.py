@@ -12,7 +12,8 @@ import leadersim
 from leadersim._hosted import fork_server
 from leadersim._run.loading import from_dict
 from sim.errors import UserError
-from sim.run import excerpt, simulate
+from sim.excerpt import excerpt
+from sim.run import simulate
 from sim.trace.records import AnomalyDetected, Exited
 from tests.leadersim.hosted.lock import paying
 from tests.leadersim.hosted.test_locks import CUT, scenario

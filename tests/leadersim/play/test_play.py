@@ -21,7 +21,8 @@ from leadersim._play.server import PlayServer
 from leadersim._run.loading import from_dict, load, loads
 from protocols.api import MS
 from sim.errors import UserError
-from sim.run import excerpt, simulate
+from sim.excerpt import excerpt
+from sim.run import simulate
 from sim.scenario import find
 from sim.trace.records import TimerSet
 
