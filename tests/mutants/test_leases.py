@@ -42,7 +42,7 @@ def test_a_fence_by_tokens_without_an_order_is_none(monkeypatch: pytest.MonkeyPa
     right = outcome(plan)
     assert (right.locked_out, right.violated) == (0, frozenset({"exclusive_leadership"}))
 
-    monkeypatch.setattr(resource, "fence_for", lambda fenced, ordered: AsNumbers())
+    monkeypatch.setattr(resource, "choose_fence", lambda fenced, ordered: AsNumbers())
     assert outcome(plan).locked_out > 0
 
 
