@@ -40,7 +40,7 @@ from sim.trace.records import (
     WriteJudged,
 )
 from sim.trace.run_data import Run
-from sim.untrusted.file_kinds import FileKind, mismatch
+from sim.untrusted.file_kinds import TRACE_FILE, FileKind, mismatch
 from sim.untrusted.files import open_file, write_text
 
 if TYPE_CHECKING:
@@ -48,7 +48,6 @@ if TYPE_CHECKING:
 
     from sim.scenario import Scenario
 
-TRACES = ("trace.jsonl", "trace.parquet")
 _DEPTH_MAX = 64
 CLOSE_UP = "close-up.json"
 EVENTS_MAX = 10
@@ -343,8 +342,8 @@ class Result(Run, Displayed):
     def write(self, directory: Path | str) -> None:
         """Save the result so that `leadersim.read` can load it. Each file is replaced atomically.
 
-        The trace is written as both `trace.jsonl` and `trace.parquet`. `result.json` has the contents of
-        `as_dict` and the totals that are not in the trace. `close-up.json` is for the timeline viewer.
+        `trace.jsonl` has the trace. `result.json` has the contents of `as_dict` and the totals that are not
+        in the trace. `close-up.json` is for the timeline viewer.
 
         Args:
             directory: Where to write the files. It is created if necessary.
@@ -352,7 +351,7 @@ class Result(Run, Displayed):
         Raises:
             UserError: A file cannot be written.
         """
-        from sim.trace.files import write_jsonl, write_parquet
+        from sim.trace.files import write_jsonl
 
         directory = Path(directory)
         saved = {
@@ -374,8 +373,7 @@ class Result(Run, Displayed):
         records = [*self.records, *self.details]
         write_text(directory / "result.json", json.dumps(saved, indent=2, allow_nan=False) + "\n")
         write_text(directory / CLOSE_UP, json.dumps(self.close_up, default=str) + "\n")
-        write_jsonl(directory / "trace.jsonl", records)
-        write_parquet(directory / "trace.parquet", records)
+        write_jsonl(directory / TRACE_FILE, records)
 
 
 def usual_remedy(result: Result) -> str:
@@ -430,19 +428,18 @@ def read_run(path: Path, leave_out: Collection[str] = ()) -> Result:
 
     if wrong := mismatch(path, FileKind.RESULT):
         raise TraceError(f"{path}: {wrong}")
-    traces = [path / name for name in TRACES] if path.is_dir() else [path]
-    traces = [trace for trace in traces if os.path.lexists(trace)]
-    if not traces:
-        raise TraceError(f"{path}: neither a trace file nor a directory with {' or '.join(TRACES)}")
-    trace = read_records(traces[0], leave_out)
+    file = path / TRACE_FILE if path.is_dir() else path
+    if not os.path.lexists(file):
+        raise TraceError(f"{path}: neither a trace file nor a directory with {TRACE_FILE}")
+    trace = read_records(file, leave_out)
     if type(trace[0]) is not RunStarted:
-        raise TraceError(f"{traces[0]}: the first record is not run_started")
+        raise TraceError(f"{file}: the first record is not run_started")
     records: list[Record] = []
     details: list[Record] = []
     for record in trace:
         (records if _is_always_recorded(record) else details).append(record)
-    result = _with_sums(traces[0].with_name("result.json"), records, details)
-    match _read_json(traces[0].with_name(CLOSE_UP)):
+    result = _with_sums(file.with_name("result.json"), records, details)
+    match _read_json(file.with_name(CLOSE_UP)):
         # Earlier versions saved another format. A full trace has all that the file does.
         case {"excerpts": [] | [[int(), list()]], "animation": dict()} as saved:
             if not any(type(record) is Message for record in details):

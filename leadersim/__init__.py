@@ -39,7 +39,6 @@ if TYPE_CHECKING:
     from analysis.sweep import Sweep as Sweep
     from analysis.tables import anomalies as anomalies
     from analysis.tables import availability as availability
-    from analysis.tables import differences as differences
     from analysis.tables import distributions as distributions
     from analysis.tables import durations as durations
     from analysis.tables import events as events
@@ -47,7 +46,6 @@ if TYPE_CHECKING:
     from analysis.tables import leader_changes as leader_changes
     from analysis.tables import leaderships as leaderships
     from analysis.tables import messages as messages
-    from analysis.tables import nines as nines
     from analysis.tables import operations as operations
     from analysis.tables import outages as outages
     from analysis.tables import phases as phases
@@ -120,7 +118,6 @@ _EXPORTS = {
     "leadersim._analysis.measures.metrics": ("Metrics",),
     "leadersim._analysis.tables": (
         "availability",
-        "differences",
         "distributions",
         "anomalies",
         "events",
@@ -129,7 +126,6 @@ _EXPORTS = {
         "durations",
         "leader_changes",
         "messages",
-        "nines",
         "operations",
         "outages",
         "phases",

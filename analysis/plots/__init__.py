@@ -3,10 +3,10 @@
 Each plot is a function that draws on the axes that it is given, or on new ones, and returns the axes.
 """
 
-from analysis.plots.failovers import cdf, failover_cdf, failover_phases, failover_tail
+from analysis.plots.failovers import cdf, failover_cdf, failover_phases
 from analysis.plots.kinds import KINDS, draw
 from analysis.plots.leadership import lanes
-from analysis.plots.messages import latency_matrix, message_cost
+from analysis.plots.messages import message_cost
 from analysis.plots.metrics import heat_map
 from analysis.plots.over_time import availability_over_time, split_brain
 from analysis.plots.style import save
@@ -20,10 +20,8 @@ __all__ = [
     "draw",
     "failover_cdf",
     "failover_phases",
-    "failover_tail",
     "heat_map",
     "lanes",
-    "latency_matrix",
     "message_cost",
     "save",
     "split_brain",

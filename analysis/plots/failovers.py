@@ -74,40 +74,6 @@ def failover_cdf(
         >>> ax.get_legend().get_texts()[0].get_text()
         'raft: median 0.28 s, max > 5.0 s, 1 of 2 not recovered'
     """
-    return _plot_times(source, metric, by, ax, tail=False)
-
-
-@styled
-def failover_tail(
-    source: Source, metric: str = "failover_time", by: By = None, ax: Axes | None = None
-) -> Axes:
-    """Plot the fraction of failovers that took longer than each duration, on a logarithmic scale.
-
-    This is the complement of `failover_cdf`, with the same data and legend. It shows the rare slow
-    failovers.
-
-    Args:
-        source: As for `failover_cdf`.
-        metric: As for `failover_cdf`.
-        by: As for `failover_cdf`.
-        ax: The axes to draw on. By default a new figure is created.
-
-    Returns:
-        The axes.
-
-    Raises:
-        UserError: `metric` is not one of the three, or there is no such column.
-        TraceError: A file is missing, corrupt or from another version.
-
-    Example:
-        >>> from leadersim import examples, plots
-        >>> plots.failover_tail(examples.three_elections()).get_yscale()
-        'log'
-    """
-    return _plot_times(source, metric, by, ax, tail=True)
-
-
-def _plot_times(source: Source, metric: str, by: By, ax: Axes | None, tail: bool) -> Axes:
     captions = Captions(source)
     changes = tables.leader_changes(captions.source)
     table = tables.durations(changes, metric)
@@ -138,19 +104,15 @@ def _plot_times(source: Source, metric: str, by: By, ax: Axes | None, tail: bool
         )
     if curves:
         curves |= {name: Distribution(metric, "seconds") for name in absent}
-    ax = cdf(curves, metric.replace("_", " "), ax, tail)
+    ax = cdf(curves, metric.replace("_", " "), ax)
     return footnote(ax, captions.left_out(runs, metric) if has_runs else ())
 
 
 @styled
 def cdf(
-    curves: Mapping[str, Distribution],
-    quantity: str,
-    ax: Axes | None = None,
-    tail: bool = False,
-    notes: Sequence[str] = (),
+    curves: Mapping[str, Distribution], quantity: str, ax: Axes | None = None, notes: Sequence[str] = ()
 ) -> Axes:
-    """Draw the CDF, or its complement, of each distribution of durations. The keys are their labels.
+    """Draw the CDF of each distribution of durations. The keys are their labels.
 
     The `notes` are added to the legend.
     """
@@ -174,18 +136,13 @@ def cdf(
             else f" (n = {count:,})"
         )
         text = f"{name}: median {median}, max {most}{counted}"
-        ax.step([left, *values, right], 1 - y if tail else y, where="post", label=text, **line_style(number))
+        ax.step([left, *values, right], y, where="post", label=text, **line_style(number))
     for note in notes:
         ax.plot([], [], " ", label=note)
-    if tail:
-        ax.set(yscale="log", ylim=(0.5 / max(len(row.observations) for row in curves.values()), 1.2))
-        ax.yaxis.set_major_formatter(lambda p, _: "all" if p >= 1 else f"1 in {1 / p:,.0f}")
-        ax.yaxis.set_minor_formatter("")
-    else:
-        ax.set_ylim(-0.03, 1.03)
-        ax.yaxis.set_major_formatter(PercentFormatter(1))
+    ax.set_ylim(-0.03, 1.03)
+    ax.yaxis.set_major_formatter(PercentFormatter(1))
     ax.set(xscale="log" if is_log else "linear", xlim=(left, right), xlabel=f"{quantity} (s)")
-    ax.set_ylabel("fraction that took longer" if tail else "cumulative fraction")
+    ax.set_ylabel("cumulative fraction")
     ax.xaxis.set_major_formatter("{x:g}")
     if not longest:
         ax.set_xticks([])

@@ -8,9 +8,9 @@ from typing import Any
 
 from matplotlib.axes import Axes
 
-from analysis.plots.failovers import failover_cdf, failover_phases, failover_tail
+from analysis.plots.failovers import failover_cdf, failover_phases
 from analysis.plots.leadership import lanes
-from analysis.plots.messages import latency_matrix, message_cost
+from analysis.plots.messages import message_cost
 from analysis.plots.metrics import heat_map
 from analysis.plots.over_time import availability_over_time, split_brain
 from analysis.plots.three_results import comparison
@@ -19,14 +19,12 @@ from sim.errors import UserError
 KINDS: dict[str, Callable[..., Axes]] = {
     "lanes": lanes,
     "cdf": failover_cdf,
-    "tail": failover_tail,
     "phases": failover_phases,
     "availability": availability_over_time,
     "split-brain": split_brain,
     "messages": message_cost,
     "heatmap": heat_map,
     "comparison": comparison,
-    "latency": latency_matrix,
 }
 """The plots by their names in `leadersim report --kind`."""
 

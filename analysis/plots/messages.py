@@ -1,4 +1,4 @@
-"""Plots of the number and the latency of messages."""
+"""The plot of the number of messages."""
 
 from __future__ import annotations
 
@@ -12,7 +12,6 @@ from analysis.plots.style import (
     annotate_row,
     axes_or_new,
     bar,
-    draw_heat_map,
     footnote,
     label_rows,
     legend_below,
@@ -82,41 +81,3 @@ def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     ax.set_xlabel("messages per simulated second")
     legend_below(ax, [swatch(str(kind), *style) for kind, style in styles.items()], 3)
     return footnote(ax, notes)
-
-
-@styled
-def latency_matrix(source: Source, ax: Axes | None = None) -> Axes:
-    """Plot the median latency of delivered messages, with senders as rows and receivers as columns.
-
-    Args:
-        source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
-        ax: The axes to draw on. By default a new figure is created.
-
-    Returns:
-        The axes.
-
-    Raises:
-        UserError: A run does not have trace level `full`.
-        TraceError: A file is missing, corrupt or from another version.
-
-    Example:
-        >>> from leadersim import examples, plots
-        >>> ax = plots.latency_matrix(examples.split_brain())
-        >>> ax.get_ylabel(), ax.get_xlabel()
-        ('sender', 'receiver')
-    """
-    sent = tables.messages(source)
-    arrived = sent[sent["outcome"] == "delivered"]
-    if not len(arrived):
-        return placeholder(axes_or_new(ax), "no messages were delivered")
-    table = arrived.pivot_table(index="source", columns="target", values="latency_s", aggfunc="median")
-    nodes = sorted({*table.index, *table.columns}, key=_natural_sort_key)
-    ax = axes_or_new(ax, 1.2 + 0.42 * len(nodes))
-    draw_heat_map(ax, table.reindex(index=nodes, columns=nodes), "seconds", "median latency")
-    ax.set(xlabel="receiver", ylabel="sender")
-    return ax
-
-
-def _natural_sort_key(name: str) -> tuple[str, int]:
-    digits = name[len(name.rstrip("0123456789")) :]
-    return name.removesuffix(digits), int(digits or 0)

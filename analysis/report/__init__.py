@@ -1,4 +1,4 @@
-"""Results as files for other programs: the HTML report (`page`) and traces for Perfetto (`perfetto`)."""
+"""The report on a run or a sweep, as a self-contained page."""
 
 from analysis.report.page import of_only_run, report
 

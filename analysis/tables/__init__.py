@@ -9,10 +9,8 @@ empty table has the same columns and types as a full one.
 from __future__ import annotations
 
 from analysis.tables.across_runs import availability as availability
-from analysis.tables.across_runs import differences as differences
 from analysis.tables.across_runs import distributions as distributions
 from analysis.tables.across_runs import durations as durations
-from analysis.tables.across_runs import nines as nines
 from analysis.tables.per_run import anomalies as anomalies
 from analysis.tables.per_run import events as events
 from analysis.tables.per_run import leader_changes as leader_changes

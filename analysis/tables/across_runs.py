@@ -1,4 +1,4 @@
-"""Statistics over many runs: failover times, availability, and paired differences."""
+"""Statistics over many runs: failover times and availability."""
 
 from __future__ import annotations
 
@@ -8,10 +8,9 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from analysis.confidence import Estimate, difference, mean
+from analysis.confidence import mean
 from analysis.measures.columns import AT_LEAST, Row, with_columns
 from analysis.measures.election_time import TIMES
-from analysis.measures.metrics import METRICS
 from analysis.summary.summary import Summary
 from analysis.tables.per_run import Source, of_summaries, require, run_columns, runs, table
 from sim.errors import UserError
@@ -69,6 +68,11 @@ def by_group(
 def empty(columns: dict[str, str]) -> pd.DataFrame:
     """Return an empty table with these columns and dtypes."""
     return pd.DataFrame({name: pd.Series(dtype=kind) for name, kind in columns.items()})
+
+
+def is_censored(rows: pd.DataFrame, metric: str) -> pd.Series[bool]:
+    """Return for each run whether it has only a lower bound of a metric."""
+    return rows.filter([metric + AT_LEAST]).notna().any(axis=1)
 
 
 # Failover times ----------------------------------------------------------------------------------
@@ -194,7 +198,8 @@ def availability(source: Source, by: By = None) -> pd.DataFrame:
         - `availability` (fraction): mean availability.
         - `low`, `high` (fraction): its 95 % confidence interval; NaN for fewer than 100 runs, or if all runs
           have the same value.
-        - `nines`, `nines_low`, `nines_high` (float): the three previous columns as numbers of nines.
+        - `nines`, `nines_low`, `nines_high` (float): the three previous columns as numbers of nines, which
+          is -log10(1 - fraction).
         - `downtime_s` (seconds): mean downtime per run.
         - `split_brain_runs` (integer), `split_brain_s` (seconds): the runs with split brain, and its mean
           time per run. Like downtime, it counts only until the run ends. A client that reaches either leader
@@ -214,45 +219,16 @@ def availability(source: Source, by: By = None) -> pd.DataFrame:
     """
     rows = runs(source)
     require(rows, ("availability", "downtime", "period_s", "split_brain_time", "lost_writes"))
-    return by_group(rows.dropna(subset="availability"), by, _AVAILABILITY, _available)
+    return by_group(rows.dropna(subset="availability"), by, _AVAILABILITY, _availability_rows)
 
 
-def nines(fraction: float) -> float:
-    """Convert an availability to a number of nines.
-
-    Args:
-        fraction: The availability, from 0 to 1.
-
-    Returns:
-        -log10(1 - fraction), which is infinite for 1.
-
-    Raises:
-        UserError: `fraction` is not a number.
-
-    Example:
-        >>> import leadersim
-        >>> round(leadersim.nines(0.999), 6)
-        3.0
-    """
-    if not isinstance(fraction, float | int):
-        raise UserError(f"expected an availability such as 0.999, found {type(fraction).__name__}")
-    return float("inf") if fraction >= 1 else float(-np.log10(1 - fraction))
-
-
-def _limits(estimate: Estimate | None) -> tuple[float, float]:
-    """Return the confidence limits of an estimate, with NaN for an unknown limit."""
-    limits = (None, None) if estimate is None else (estimate.low, estimate.high)
-    low, high = (float("nan") if limit is None else limit for limit in limits)
-    return low, high
-
-
-def _available(rows: pd.DataFrame) -> list[dict[str, Any]]:
+def _availability_rows(rows: pd.DataFrame) -> list[Row]:
     estimate = mean(rows["availability"].tolist())
-    fraction, (low, high) = estimate.value, _limits(estimate)
     return [{
         "runs": len(rows), "period_s": rows["period_s"].mean(),
-        "availability": fraction, "low": low, "high": high,
-        "nines": nines(fraction), "nines_low": nines(low), "nines_high": nines(high),
+        "availability": estimate.value, "low": estimate.low, "high": estimate.high,
+        "nines": _count_nines(estimate.value),
+        "nines_low": _count_nines(estimate.low), "nines_high": _count_nines(estimate.high),
         "downtime_s": rows["downtime"].mean(),
         "split_brain_runs": (rows["split_brain_time"] > 0).sum(),
         "split_brain_s": rows["split_brain_time"].mean(),
@@ -260,136 +236,7 @@ def _available(rows: pd.DataFrame) -> list[dict[str, Any]]:
     }]  # fmt: skip
 
 
-# Differences -------------------------------------------------------------------------------------
-
-COMPARED = (
-    "downtime",
-    "failover_time",
-    "split_brain_time",
-    "stale_writes",
-    "failed_writes",
-    "messages_per_second",
-)
-_DIFFERENCES = (
-    dict.fromkeys(("metric", "unit", "other", "baseline", "within"), "string")
-    | dict.fromkeys(("pairs", "unpaired", "censored"), "int64")
-    | dict.fromkeys(("baseline_mean", "other_mean", "difference", "low", "high"), "float64")
-    | dict.fromkeys(("ratio", "lower_fraction"), "float64")
-)
-
-
-def differences(
-    source: Source,
-    by: str | None = None,
-    baseline: str | float | None = None,
-    metrics: Sequence[str] = COMPARED,
-) -> pd.DataFrame:
-    """Compare metrics between protocols or settings, pairing the runs that have the same seed.
-
-    Two runs form a pair if they agree in scenario, protocol, seed and all varied settings, except in `by`.
-    The confidence interval is computed as in `availability`.
-
-    Args:
-        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `runs`.
-        by: The column whose values are compared, such as "protocol" or "vary.network.loss". The default
-            is the last column in which the configurations differ.
-        baseline: The value of that column with which the others are compared. The default is the first one.
-        metrics: The names of the metrics to compare.
-
-    Returns:
-        A DataFrame with one row per metric and value other than the baseline, and these columns:
-
-        - `metric`, `unit` (string): the metric and its unit.
-        - `other`, `baseline` (string): the two values of `by`.
-        - `within` (string): the other columns that vary, as name=value. Each combination has its own rows.
-        - `pairs` (integer): pairs in which both runs measured the metric.
-        - `unpaired` (integer): pairs in which only one did.
-        - `censored` (integer): pairs in which a run ended before the measured duration did. If there are
-          any, the following columns are NaN, because means of the other pairs would omit the worst runs.
-        - `baseline_mean`, `other_mean` (in `unit`): means over the pairs.
-        - `difference` (in `unit`): other_mean - baseline_mean.
-        - `low`, `high` (in `unit`): its 95 % confidence interval; NaN for fewer than 100 pairs.
-        - `ratio` (float): other_mean / baseline_mean.
-        - `lower_fraction` (fraction): pairs in which `other` is lower, with ties counted as half, so that 0.5
-          means no effect.
-
-    Raises:
-        UserError: There is no such column, value or metric, or the runs cannot be paired unambiguously.
-        TraceError: A file is missing, corrupt or from another version.
-
-    Example:
-        >>> import leadersim
-        >>> import pandas as pd
-        >>> runs = pd.DataFrame({"protocol": ["a", "a", "b", "b"], "seed": [1, 2, 1, 2]})
-        >>> runs["availability"] = [0.90, 0.80, 0.95, 0.87]
-        >>> table = leadersim.differences(runs, metrics=["availability"])
-        >>> table[["other", "pairs", "difference", "lower_fraction"]].round(3)
-          other  pairs  difference  lower_fraction
-        0     b      2        0.06             0.0
-    """
-    rows = runs(source, details=True)
-    by = ["protocol", *configuration_columns(rows)][-1] if by is None else by
-    metrics = group_columns(rows, metrics)
-    require(rows, [by])
-    if by == "seed":
-        raise UserError("runs are paired by seed, so they cannot be compared by it")
-    require(rows.select_dtypes("number"), metrics)
-    values = [str(value) for value in rows[by].unique()]
-    first = next(iter(values), "")
-    if baseline is not None:
-        matches = [str(value) for value in rows[by].unique() if baseline in (value, str(value))]
-        if not matches:
-            raise UserError(f"baseline {baseline!r} is not one of {', '.join(values)}")
-        first = matches[0]
-    shared = [name for name in run_columns(rows) if name != by]
-    differences = []
-    others = [name for name in configuration_columns(rows) if name != by]
-    for key, group in grouped(rows, others):
-        pairs = zip(others, key, strict=True)
-        within = ", ".join(f"{name.removeprefix('vary.')}={cell}" for name, cell in pairs)
-        sides = {value: _side(group, by, value, shared) for value in values}
-        differences += [
-            {"other": other, "baseline": first, "within": within}
-            | _difference(sides[first], sides[other], metric)
-            for other in values
-            if other != first
-            for metric in metrics
-        ]
-    if not differences:
-        return empty(_DIFFERENCES)
-    return pd.DataFrame(differences)[[*_DIFFERENCES]].astype(_DIFFERENCES)
-
-
-def _side(rows: pd.DataFrame, by: str, value: str, shared: list[str]) -> pd.DataFrame:
-    """Return the runs with one value of `by`, indexed by the columns on which runs are paired."""
-    side = rows[rows[by].astype("string") == value].set_index(shared)
-    if not side.index.is_unique:
-        alike = f"the same {', '.join(shared)}, so they cannot be paired"
-        raise UserError(f"several runs have {by} {value}, and {alike}")
-    return side
-
-
-def is_censored(rows: pd.DataFrame, metric: str) -> pd.Series[bool]:
-    """Return for each run whether it has only a lower bound of a metric."""
-    return rows.filter([metric + AT_LEAST]).notna().any(axis=1)
-
-
-def _difference(first: pd.DataFrame, other: pd.DataFrame, metric: str) -> dict[str, Any]:
-    both = pd.DataFrame({"first": first[metric].astype("float64"), "other": other[metric].astype("float64")})
-    unfinished = {run for side in (first, other) for run in side.index[is_censored(side, metric)]}
-    censored = len(unfinished.intersection(first.index, other.index))
-    pairs = both.iloc[:0] if censored else both.dropna()
-    estimate = difference(pairs["other"].tolist(), pairs["first"].tolist()) if len(pairs) else None
-    low, high = _limits(estimate)
-    lower = (pairs["other"] < pairs["first"]).mean() + (pairs["other"] == pairs["first"]).mean() / 2
-    means = pairs.mean()
-    return {
-        "metric": metric, "unit": METRICS[metric].unit if metric in METRICS else "",
-        "pairs": len(both.dropna()), "censored": censored,
-        "unpaired": int((both["first"].isna() != both["other"].isna()).sum()),
-        "baseline_mean": means["first"], "other_mean": means["other"],
-        "difference": float("nan") if estimate is None else estimate.value,
-        "low": low, "high": high,
-        "ratio": means["other"] / means["first"] if means["first"] else float("nan"),
-        "lower_fraction": lower,
-    }  # fmt: skip
+def _count_nines(fraction: float | None) -> float | None:
+    if fraction is None:
+        return None
+    return np.inf if fraction >= 1 else float(-np.log10(1 - fraction))

@@ -40,7 +40,7 @@ COMMANDS = {
     },
     "Look up and share": {
         "show": "Look up examples, protocols, faults, metrics and log messages.",
-        "report": "Export results as HTML, a plot, CSV or a Perfetto trace.",
+        "report": "Export results as HTML, Markdown, a plot or CSV.",
     },
 }
 _NAMES = [name for section in COMMANDS.values() for name in section]

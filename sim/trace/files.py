@@ -1,8 +1,7 @@
-"""Reading and writing trace files, as versioned JSON lines or as Parquet.
+"""Reading and writing trace files, which are versioned JSON lines.
 
-In JSON lines, a header with format and version is followed by one record per line, with its `kind` and the
-fields of `sim.trace.records`. The last record is `run_ended`, which reveals truncation. Parquet holds the
-same records in four columns: at_ns, kind, node ("" if there is none) and record (the JSON).
+A header with the format and the version is followed by one record per line: first its `kind`, and then the
+fields of its class in `sim.trace.records`. The last record is `run_ended`, which reveals truncation.
 """
 
 from __future__ import annotations
@@ -26,7 +25,6 @@ from sim.untrusted.files import open_file, write_atomically
 FORMAT = "leadersim-trace"
 VERSION = 5
 _BATCH = 512
-_ROWS = 50_000
 _CONTROL = re.compile(rb"(?<!\\)(?:\\\\)*\\u00(?:[01]|7[fF]|[89])")  # as JSON writes it
 
 
@@ -49,35 +47,8 @@ def write_jsonl(path: Path, records: Iterable[Record]) -> None:
     write_atomically(path, write)
 
 
-def write_parquet(path: Path, records: Iterable[Record]) -> None:
-    """Write a trace as one Parquet table; UserError if the file cannot be written."""
-    import pyarrow as pa
-    import pyarrow.parquet as pq
-
-    word = pa.dictionary(pa.int32(), pa.string())
-    schema = pa.schema(
-        [("at_ns", pa.int64()), ("kind", word), ("node", word), ("record", pa.string())],
-        metadata={"format": FORMAT, "version": str(VERSION)},
-    )
-
-    def write(file: BinaryIO) -> None:
-        ordered = in_order(records)
-        with pq.ParquetWriter(file, schema, compression="zstd") as writer:
-            for start in range(0, len(ordered), _ROWS):  # batches avoid doubling the memory
-                rows = [as_dict(record) for record in ordered[start : start + _ROWS]]
-                columns = [
-                    pa.array([row["at_ns"] for row in rows], pa.int64()),
-                    pa.array([row["kind"] for row in rows], pa.string()).dictionary_encode(),
-                    pa.array([row.get("node", "") for row in rows], pa.string()).dictionary_encode(),
-                    pa.array([_text(row) for row in rows], pa.string()),
-                ]
-                writer.write_table(pa.table(columns, schema=schema))
-
-    write_atomically(path, write)
-
-
 def read(path: Path, leave_out: Collection[str] = ()) -> list[Record]:
-    """Return the records of a trace file. The suffix `.parquet` selects Parquet.
+    """Return the records of a trace file.
 
     Args:
         path: The file.
@@ -86,10 +57,9 @@ def read(path: Path, leave_out: Collection[str] = ()) -> list[Record]:
     Raises:
         TraceError: The file is not a trace, is corrupt or truncated, or has another version.
     """
-    rows_of = _parquet_rows if path.suffix == ".parquet" else _json_rows
     try:
         with without_collector():
-            rows = list(rows_of(path, leave_out))
+            rows = list(_json_rows(path, leave_out))
             records = [_record(path, number, row) for number, row in rows]
     except OSError as error:
         raise TraceError(f"cannot read {path}: {error.strerror or error}") from error
@@ -130,30 +100,6 @@ def _parsed(path: Path, batch: list[tuple[int, bytes]]) -> Iterator[tuple[int, A
     if len(rows) != len(batch):
         rows = [_parse(path, number, line) for number, line in batch]
     yield from zip((number for number, _ in batch), rows, strict=True)
-
-
-def _parquet_rows(path: Path, leave_out: Collection[str]) -> Iterator[tuple[int, Any]]:
-    import pyarrow as pa
-    import pyarrow.parquet as pq
-
-    try:
-        with open_file(path) as file:
-            table = pq.read_table(file)
-    except pa.ArrowException as error:
-        raise TraceError(f"{path}: not a Parquet file: {one_line(error)}") from error
-    metadata = {
-        k.decode(errors="replace"): v.decode(errors="replace")
-        for k, v in (table.schema.metadata or {}).items()
-    }
-    _check_header(path, {"format": metadata.get("format"), "version": metadata.get("version")})
-    for name in ("record", "kind") if leave_out else ("record",):
-        if name not in table.column_names:
-            raise TraceError(f"{path}:1: no column `{name}`")
-    kinds = table.column("kind").to_pylist() if leave_out else [""] * len(table)
-    texts = table.column("record").to_pylist()
-    for number, (kind, text) in enumerate(zip(kinds, texts, strict=True), start=1):
-        if not leave_out or kind not in leave_out:
-            yield number, _parse(path, number, text)
 
 
 def _parse(path: Path, number: int, text: str | bytes) -> Any:

@@ -53,7 +53,7 @@ _ADVICE_OF_FUZZ = {
     FileKind.PYTHON: "if it defines a protocol SPEC, use: leadersim fuzz {module}:SPEC",
 }
 _SIZE_MAX = 1 << 20
-_TRACES = ("trace.jsonl", "trace.parquet")
+TRACE_FILE = "trace.jsonl"
 _PARTS = ("result.json", "sweep.json", "close-up.json")
 OWN_FORMAT = re.compile(r'\s*\{\s*"format":\s*"leadersim-(\w+)"')
 _SCENARIO_KEY = re.compile(r"""^["']?(schema|duration|protocol|faults|workload|expect)["']?:""", re.MULTILINE)
@@ -109,7 +109,7 @@ def kind_of(path: Path) -> FileKind | None:
     if os.path.isfile(path if path.name == "year.json" else path / "year.json"):
         return FileKind.YEAR
     if is_folder(path):
-        is_saved = any(os.path.isfile(path / name) for name in (*_TRACES, *_PARTS))
+        is_saved = any(os.path.isfile(path / name) for name in (TRACE_FILE, *_PARTS))
         return FileKind.RESULT if is_saved or run_folders(path) else None
     try:
         text = text_of(read_file(path, _SIZE_MAX))
@@ -135,9 +135,9 @@ def _of_output(path: Path, text: str) -> FileKind | None:
             "sweep": FileKind.PART_OF_RESULT,
         }
         return kinds.get(own[1])
-    if path.name in _TRACES:
+    if path.name == TRACE_FILE:
         return FileKind.RESULT
-    if path.name in _PARTS and any(os.path.isfile(path.with_name(name)) for name in _TRACES):
+    if path.name in _PARTS and os.path.isfile(path.with_name(TRACE_FILE)):
         return FileKind.PART_OF_RESULT
     if _JSON_OUTPUT.match(text):
         return FileKind.JSON_OUTPUT

@@ -42,7 +42,7 @@ def test_every_public_function_has_an_example(name: str) -> None:
     assert ">>>" in (getattr(tables, name).__doc__ or "")
 
 
-@pytest.mark.parametrize("name", [name for name in TABLES if name != "nines"])
+@pytest.mark.parametrize("name", TABLES)
 def test_table_function_documents_every_column(name: str) -> None:
     """The columns are those of a real table, so a new one cannot stay undocumented."""
     function = getattr(tables, name)

@@ -81,7 +81,7 @@ def test_tables_in_a_list_are_kept_apart_too() -> None:
 def test_the_table_of_runs_knows_that_split_brain_is_unfinished() -> None:
     runs = sweep(ENDLESS_SPLIT, vary={"duration": ["4s", "5s"]}).runs
 
-    assert tables.differences(runs, metrics=["split_brain_time"])["censored"].tolist() == [2]
+    assert runs["split_brain_time.at_least"].notna().all()
 
 
 def test_a_heat_map_names_the_setting_that_it_averages_over() -> None:
@@ -111,9 +111,3 @@ def test_a_heat_map_has_the_sweep_that_did_not_vary_the_setting() -> None:
     ax = plots.heat_map([sweep(CRASH, vary={"protocol.nodes": [4, 5]}), sweep(CRASH)], "availability")
 
     assert [label.get_text() for label in ax.get_xticklabels()] == ["4", "5", "not varied"]
-
-
-def test_a_run_without_a_partner_is_no_censored_pair() -> None:
-    table = tables.differences([sweep(CRASH, 2), sweep(ENDLESS_SPLIT, 3)], metrics=["split_brain_time"])
-
-    assert table["censored"].tolist() == [2]

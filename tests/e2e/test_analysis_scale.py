@@ -33,7 +33,7 @@ tables = [getattr(frames, name)(sys.argv[1]) for name in names]
 runs, changes = tables[:2]
 frames.durations(changes)
 frames.phases(frames.failover_phases(changes))
-frames.availability(runs), frames.differences(runs)
+frames.availability(runs)
 used = resource.getrusage(resource.RUSAGE_SELF)
 print(sum(map(len, tables)), time.process_time() - begun, used.ru_maxrss / 1e6)
 """

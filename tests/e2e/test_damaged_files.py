@@ -126,7 +126,6 @@ def _cases(folder: Path) -> list[tuple[int, Case]]:
         (160, ("x.yaml", scenarios, _scenarios)),
         (12, ("x.csv", tables, table)),
         (8, ("x.jsonl", [(made / "trace.jsonl").read_bytes()], _results)),
-        (2, ("x.parquet", [(made / "trace.parquet").read_bytes()], _results)),
         (3, ("x.part", [next((folder / "sweep/runs").iterdir()).read_bytes()], part)),
         (2, ("x.json", [Path("made.json").read_bytes()], _with("run", "--seeds", "1", "--baseline"))),
     ]  # fmt: skip

@@ -132,7 +132,7 @@ def test_an_interrupted_comparison_is_not_ranked(tmp_path: Path) -> None:
     assert isinstance(read(tmp_path).summary, leadersim.Summary)
 
 
-@pytest.mark.parametrize("name", sorted({*plots.__all__} - {"save", "latency_matrix"}))
+@pytest.mark.parametrize("name", sorted({*plots.__all__} - {"save"}))
 def test_every_plot_accepts_a_sweep(name: str) -> None:
     """The exception needs messages, which a sweep does not keep."""
     vary = {} if name == "lanes" else {"protocol.nodes": [3, 5]}

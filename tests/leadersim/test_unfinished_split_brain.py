@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import math
 from pathlib import Path
 
 import pytest
 
 import leadersim
-from analysis import tables
 from leadersim._play.playground import Playground
 from leadersim._sweep import baseline
 from tests.support.screens import command
@@ -24,14 +22,6 @@ def file(tmp_path: Path) -> Path:
 
 def test_an_unfinished_split_brain_has_no_mean(file: Path) -> None:
     assert leadersim.run(file).summary.mean("split_brain_time") is None
-
-
-def test_an_unfinished_split_brain_has_no_mean_difference(file: Path) -> None:
-    sweep = leadersim.sweep(file, seeds=2, vary={"protocol.nodes": [3, 4]}, jobs=1)
-    (row,) = tables.differences(sweep, metrics=["split_brain_time"]).to_dict("records")
-
-    assert row["censored"] == 2
-    assert math.isnan(row["difference"])
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""`leadersim report`: export saved results as a page, Markdown, a plot, a CSV table or a Perfetto trace."""
+"""`leadersim report`: export saved results as a page, Markdown, a plot or a CSV table."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -15,18 +15,20 @@ from leadersim._cli.output.console import (
     Exit,
     color_option,
     find_modules_here,
-    read_duration,
     say,
 )
 from leadersim._cli.output.documents import DOCUMENTS, PLOTS, write_document, write_plot
 from sim.errors import LeadersimError, UserError, one_line
 from sim.untrusted.files import write_text
 
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from analysis.result import Result
+    from analysis.sweep import Sweep
+
 # Duplicated from `analysis.plots`, so that --help does not import matplotlib. A test keeps them equal.
-KINDS = (
-    "lanes", "cdf", "tail", "phases", "availability", "split-brain", "messages", "heatmap", "comparison",
-    "latency",
-)  # fmt: skip
+KINDS = ("lanes", "cdf", "phases", "availability", "split-brain", "messages", "heatmap", "comparison")
 _FORMULA = r"^(?=[=@]|[+-].*[(|!])"
 
 
@@ -34,30 +36,20 @@ _FORMULA = r"^(?=[=@]|[+-].*[(|!])"
 @click.argument("results", metavar="RESULT...", nargs=-1, required=True, type=click.Path(path_type=Path))
 @click.option(
     "--out", "-o", metavar="FILE", default="report.html", show_default=True, type=click.Path(path_type=Path),
-    help="Output file: .html, .md, .png, .svg, .pdf, .csv, or .json for ui.perfetto.dev.",
+    help="Output file: .html, .md, .png, .svg, .pdf or .csv.",
 )  # fmt: skip
 @click.option(
     "--kind", metavar="NAME",
     help=f"The plot: {', '.join(KINDS)}. For .csv, the table: runs, details, leader_changes ...",
 )  # fmt: skip
 @click.option("--by", metavar="COLUMN", help="Draw a curve or bar per value of this column.")
-@click.option("--metric", metavar="NAME", help="The metric of a heatmap, or the duration for cdf and tail.")
+@click.option("--metric", metavar="NAME", help="The metric of a heatmap, or the duration for cdf.")
 @click.option("--x", metavar="COLUMN", help="The horizontal axis of a heatmap or a comparison.")
 @click.option("--y", metavar="COLUMN", help="The vertical axis of a heatmap.")
-@click.option("--from", "from_ns", metavar="TIME", type=read_duration, help="Start time of a .json trace.")
-@click.option("--to", "to_ns", metavar="TIME", type=read_duration, help="End time of a .json trace.")
 @click.option("--trust", is_flag=True, help="Allow a saved scenario to import code, to show its worst run.")
 @color_option
-def report(
-    results: tuple[Path, ...],
-    out: Path,
-    kind: str | None,
-    from_ns: int | None,
-    to_ns: int | None,
-    trust: bool,
-    **draw: Any,
-) -> Exit:
-    """Export saved results as a page, Markdown, a plot, a CSV table or a Perfetto trace.
+def report(results: tuple[Path, ...], out: Path, kind: str | None, trust: bool, **draw: str | None) -> Exit:
+    """Export saved results as a page, Markdown, a plot or a CSV table.
 
     RESULT is a directory written by --out, or a trace file. The extension of -o selects the format.
 
@@ -69,11 +61,9 @@ def report(
                                           for several configurations, their
                                           three results
     leadersim report out -o runs.csv      a row per run
-    leadersim report out -o trace.json    for ui.perfetto.dev (messages need
-                                          --trace full)
     """
     suffix = out.suffix.lower()
-    _refuse_unused_options(out, {"kind": kind, "from": from_ns, "to": to_ns, **draw})
+    _refuse_unused_options(out, {"kind": kind, **draw})
     for path in results:
         _refuse_scenario(path, out)
     try:
@@ -82,8 +72,6 @@ def report(
             write_document(out, sources)
         elif suffix == ".csv":
             _write_table(sources, out, kind or "runs")
-        elif suffix == ".json":
-            _write_trace(sources, out, from_ns or 0, to_ns)
         else:
             _draw(sources, out, kind, draw)
     except LeadersimError:
@@ -99,10 +87,10 @@ def report(
     return Exit.PASS
 
 
-def _refuse_unused_options(out: Path, options: Mapping[str, Any]) -> None:
+def _refuse_unused_options(out: Path, options: Mapping[str, str | None]) -> None:
     """Raise UserError for an unknown format, or for an option that has no effect on it."""
-    accepted: dict[str, Collection[str]] = dict.fromkeys(PLOTS, options.keys() - {"from", "to"})
-    accepted |= {".csv": ["kind"], ".json": ["from", "to"], **dict.fromkeys(DOCUMENTS, ())}
+    accepted: dict[str, Collection[str]] = dict.fromkeys(PLOTS, options.keys())
+    accepted |= {".csv": ["kind"], **dict.fromkeys(DOCUMENTS, ())}
     suffix = out.suffix.lower()
     if suffix not in accepted:
         raise UserError(f"-o {out}: expected a name that ends in {', '.join(sorted(accepted))}")
@@ -130,12 +118,12 @@ def _refuse_scenario(path: Path, out: Path) -> None:
     raise UserError(f"{path} is a scenario, not a saved result; use: {lines}")
 
 
-def _write_table(sources: Sequence[Any], out: Path, name: str) -> None:
+def _write_table(sources: Sequence[Result | Sweep], out: Path, name: str) -> None:
     from analysis.measures.columns import TABLES
     from analysis.tables import distributions, runs
     from analysis.tables.per_run import table
 
-    tables: dict[str, Callable[..., Any]] = {each: partial(table, name=each) for each in TABLES}
+    tables: dict[str, Callable[..., pd.DataFrame]] = {kind: partial(table, name=kind) for kind in TABLES}
     tables |= {"runs": runs, "details": partial(runs, details=True), "distributions": distributions}
     if name not in tables:
         raise UserError(f"--kind {name}: expected one of {', '.join(tables)}")
@@ -146,19 +134,9 @@ def _write_table(sources: Sequence[Any], out: Path, name: str) -> None:
     write_text(out, frame.to_csv(index=False, lineterminator="\n"))
 
 
-def _write_trace(sources: Sequence[Any], out: Path, from_ns: int, to_ns: int | None) -> None:
-    from analysis.result import Result
-
-    if to_ns is not None and to_ns < from_ns:
-        raise UserError("--to comes before --from")
-    if len(sources) != 1 or not isinstance(sources[0], Result):
-        raise UserError(f"-o {out}: expected the directory of one run; run one seed with --out")
-    from analysis.report.perfetto import perfetto
-
-    write_text(out, perfetto(sources[0], from_ns, to_ns))
-
-
-def _draw(sources: Sequence[Any], out: Path, kind: str | None, options: Mapping[str, Any]) -> None:
+def _draw(
+    sources: Sequence[Result | Sweep], out: Path, kind: str | None, options: Mapping[str, str | None]
+) -> None:
     from analysis.result import Result
     from analysis.sweep import Sweep
 
@@ -173,7 +151,7 @@ def _draw(sources: Sequence[Any], out: Path, kind: str | None, options: Mapping[
     write_plot(out, kind or default, source, **options)
 
 
-def _read(paths: Sequence[Path], leave_out: Collection[str], trusted: bool) -> list[Any]:
+def _read(paths: Sequence[Path], leave_out: Collection[str], trusted: bool) -> list[Result | Sweep]:
     from leadersim._reporting import read
     from sim.trace.files import without_collector
 

@@ -334,7 +334,7 @@ class SingleRuns:
             warn(f"{request.document} was not written")
         if self.saved:
             folders = f"{request.out}/*/" if len(self.scenarios) > 1 else f"{request.out}/"
-            request.say_written(f"result.json, trace.jsonl, trace.parquet: {folders}")
+            request.say_written(f"result.json, trace.jsonl: {folders}")
 
     def _run(self, scenario: leadersim.Scenario, seed: int, progress: Progress) -> None:
         try:

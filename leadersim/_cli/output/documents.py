@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 
 DOCUMENTS = (".html", ".md")
 PLOTS = (".png", ".svg", ".pdf")
-_EXPORTS = (*PLOTS, ".csv", ".json")
+_EXPORTS = (*PLOTS, ".csv")
 _OTHER_FILES = (
-    ".htm", ".markdown", ".txt", ".log", ".rst", ".xml", ".yaml", ".yml", ".toml", ".jsonl", ".parquet",
-    ".tsv", ".xlsx", ".docx", ".ipynb", ".jpg", ".jpeg", ".gif", ".zip", ".gz",
+    ".htm", ".markdown", ".txt", ".log", ".rst", ".xml", ".yaml", ".yml", ".toml", ".json", ".jsonl",
+    ".parquet", ".tsv", ".xlsx", ".docx", ".ipynb", ".jpg", ".jpeg", ".gif", ".zip", ".gz",
 )  # fmt: skip
 
 

@@ -126,14 +126,6 @@ def test_cdf_does_not_complete_a_failover_that_did_not_end() -> None:
     assert len(plots.failover_cdf(three_elections()).get_lines()) == 2  # faults are not pooled by default
 
 
-def test_tail_is_logarithmic() -> None:
-    """Half of the failovers take longer than the first."""
-    ax = plots.failover_tail(three_elections(), by="protocol")
-
-    assert ax.get_yscale() == "log"
-    assert line(ax)[1][:2] == [1, 0.5]
-
-
 def test_failover_phases_has_a_bar_per_phase_and_counts_those_not_recovered() -> None:
     """200 ms detection, 50 ms votes, 30 ms first service, 20 ms client discovery; one has not recovered."""
     ax = plots.failover_phases(three_elections(), by="protocol")
@@ -174,11 +166,6 @@ def test_messages_by_type_or_at_least_in_total() -> None:
     assert {"2/s (n = 1)", "AppendEntries"} <= {text.strip() for text in texts(plots.message_cost(full))}
     without = texts(plots.message_cost(table(messages_per_second=3.0), by="protocol"))
     assert [text.strip() for text in without if "/s" in text] == ["3/s (n = 4)"] * 2
-
-
-def test_latency_matrix_has_medians() -> None:
-    """5 ms from n2 to n1; no message the other way."""
-    assert "5ms" in texts(plots.latency_matrix(split_brain()))
 
 
 def test_heat_map_finds_what_was_varied() -> None:
@@ -349,11 +336,11 @@ def words(ax: Axes) -> str:
     return " ".join(" ".join(texts(ax)).split())
 
 
-@pytest.mark.parametrize("kind", sorted({*plots.KINDS} - {"lanes", "latency"}))
+@pytest.mark.parametrize("kind", sorted({*plots.KINDS} - {"lanes"}))
 def test_plots_of_a_sweep_name_its_setting_and_count_what_they_leave_out(kind: str, pauses: Any) -> None:
     """Only a plot of failovers leaves out the runs whose leader survives."""
     shown = words(plots.draw(kind, pauses))
-    has_failovers = kind in ("cdf", "tail", "phases", "heatmap")
+    has_failovers = kind in ("cdf", "phases", "heatmap")
 
     assert "pause duration" in shown
     assert "1 of 5 runs, which ended with an error" in shown

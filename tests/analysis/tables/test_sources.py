@@ -69,10 +69,9 @@ def test_tables_are_alike_whatever_they_come_from(
         pandas.testing.assert_frame_equal(*detailed)
 
 
-@pytest.mark.parametrize("ending", ["jsonl", "parquet"])
-def test_trace_file_alone_is_enough(ending: str, results: list[Result], folder: Path, tmp_path: Path) -> None:
+def test_trace_file_alone_is_enough(results: list[Result], folder: Path, tmp_path: Path) -> None:
     """Without result.json the sums over operations are made from the operations themselves."""
-    copy = tmp_path / f"trace.{ending}"
+    copy = tmp_path / "trace.jsonl"
     copy.write_bytes((folder / "leader-crash-raft-1" / copy.name).read_bytes())
 
     for name in (*TABLES, "operations", "messages", "events"):
@@ -217,16 +216,6 @@ def test_nothing_gives_an_empty_table_with_the_right_columns(name: str, results:
     assert dict(nothing.dtypes.astype(str)) == dict(some.dtypes.astype(str))
 
 
-def test_equal_runs_do_not_differ(results: list[Result]) -> None:
-    """`differences` takes a table of runs, with missing values in the columns that it does not compare."""
-    table = pd.concat([tables.runs(results), tables.runs(results).assign(protocol="other")])
-    found = tables.differences(table, metrics=["availability", "failover_time"])
-
-    assert found["difference"].tolist() == [0, 0]
-    assert found["lower_fraction"].tolist() == [0.5, 0.5]
-    assert found["low"].isna().all()
-
-
 def test_runs_have_the_main_metrics_unless_details_are_asked_for() -> None:
     sweep = leadersim.sweep({"duration": "1s", "protocol": "raft"}, seeds=1, jobs=1)
     main, detailed = tables.runs(sweep), tables.runs(sweep, details=True)
@@ -235,12 +224,6 @@ def test_runs_have_the_main_metrics_unless_details_are_asked_for() -> None:
     assert {name for name in main if name in METRICS} == {n for n in METRICS if not n.startswith("detail.")}
     assert set(detailed) >= METRICS.keys()
     assert {"findings", "acts_alone", "health_check_s", "timeout_s"}.isdisjoint(detailed)
-
-
-def test_detailed_metrics_can_be_compared() -> None:
-    sweep = leadersim.compare({"duration": "1s", "protocol": "raft"}, ["raft", "bully"], seeds=1, jobs=1)
-
-    assert tables.differences(sweep, metrics=["detail.leaderships"])["pairs"].tolist() == [1]
 
 
 def test_expectations_and_the_causes_of_distributions_are_tables() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import shlex
 from pathlib import Path
 
@@ -42,29 +41,15 @@ def test_table_has_a_row_for_each_run(folder: Path, tmp_path: Path) -> None:
     assert "ended_by" in out.read_text().splitlines()[0]
 
 
-def test_perfetto_trace_may_be_a_window(folder: Path, tmp_path: Path, capsys: Capture) -> None:
-    """The window ends before the whole run does."""
-    out, part = tmp_path / "trace.json", tmp_path / "part.json"
-
-    assert status(["report", str(folder), "-o", str(out)]) == 0
-    assert capsys.readouterr() == ("", f"wrote {out}\n")
-    assert status(["report", str(folder), "-o", str(part), "--to", "100ms"]) == 0
-    whole, found = (json.loads(path.read_text())["traceEvents"] for path in (out, part))
-    assert 0 < len(found) < len(whole)
-
-
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
-        (["-o", "x.gif"], "-o x.gif: expected a name that ends in .csv, .html, .json, .md, .pdf, .png, .svg"),
+        (["-o", "x.gif"], "-o x.gif: expected a name that ends in .csv, .html, .md, .pdf, .png, .svg"),
         (["-o", "x.png", "--kind", "lanse"], "--kind lanse: expected one of lanes, "),
         (["-o", "x.png", "--by", "seed"], "lanes takes no options, not --by"),
         (["-o", "x.png", "--kind", "cdf", "--by", "nodes"], "the table has no column 'nodes'; choose from"),
-        (["-o", "x.png", "--kind", "latency"], "messages are kept at trace level full, not summary"),
         (["-o", "x.csv", "--kind", "lanes"], "--kind lanes: expected one of leader_changes, "),
         (["-o", "x.html", "--by", "seed"], "--by has no effect on a .html file"),
-        (["-o", "x.json", "--from", "5"], "Invalid value for '--from': found '5'"),
-        (["-o", "x.json", "--from", "2s", "--to", "1s"], "--to comes before --from"),
     ],
 )
 def test_what_cannot_be_saved_is_refused_in_a_line(
@@ -83,7 +68,7 @@ def test_result_that_is_not_there_is_named(tmp_path: Path, capsys: Capture) -> N
     """The message names the files that were looked for."""
     assert status(["report", str(tmp_path), "-o", "x.png"]) == 2
     assert capsys.readouterr().err == (
-        f"leadersim: {tmp_path}: neither a trace file nor a directory with trace.jsonl or trace.parquet\n"
+        f"leadersim: {tmp_path}: neither a trace file nor a directory with trace.jsonl\n"
     )
 
 

@@ -130,7 +130,6 @@ def test_cells_of_tables_are_no_formulas(tmp_path: Path) -> None:
     result = run(TOY)
     result.write(tmp_path / "a")
     trace, told = tmp_path / "a" / "trace.jsonl", tmp_path / "a" / "result.json"
-    (tmp_path / "a" / "trace.parquet").unlink(missing_ok=True)
     for file in (trace, told):
         file.write_text(file.read_text("utf-8").replace('"raft"', '"=cmd()"'), encoding="utf-8")
 

@@ -21,7 +21,6 @@ RIGHT = {
     "zoo.cfg": "leadersim check zoo.cfg",
     "out": "leadersim report out",
     "out/trace.jsonl": "leadersim report out/trace.jsonl",
-    "out/trace.parquet": "leadersim report out/trace.parquet",
     "out/result.json": "leadersim report out",
     "baseline.json": "leadersim run --baseline baseline.json",
     "mine.py": "--protocol mine:SPEC",
@@ -38,7 +37,7 @@ ACCEPTED = {
     "year {}": SCENARIO,
     "play {} --no-browser": SCENARIO,
     "check {}": ("deploy.yaml", "zoo.cfg"),
-    "report {}": (*SCENARIO, "out", "out/trace.jsonl", "out/trace.parquet"),
+    "report {}": (*SCENARIO, "out", "out/trace.jsonl"),
     "run --baseline {}": ("baseline.json",),
 }
 

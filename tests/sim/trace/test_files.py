@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from sim.errors import TraceError, UserError
-from sim.trace.files import FORMAT, VERSION, in_order, read, write_jsonl, write_parquet
+from sim.trace.files import FORMAT, VERSION, in_order, read, write_jsonl
 from sim.trace.records import (
     BY_KIND,
     AnomalyDetected,
@@ -109,9 +108,6 @@ SAMPLE: list[Record] = [
     RunEnded(23, "duration"),
 ]  # fmt: skip
 
-Writer = Callable[[Path, list[Record]], None]
-WRITERS: dict[str, Writer] = {"trace.jsonl": write_jsonl, "trace.parquet": write_parquet}
-
 
 @pytest.fixture
 def written(tmp_path: Path) -> Path:
@@ -129,23 +125,21 @@ def test_the_sample_has_every_kind() -> None:
     assert set(BY_KIND.values()) == {type(record) for record in SAMPLE}
 
 
-@pytest.mark.parametrize("name", WRITERS)
-def test_every_kind_of_record_comes_back_as_it_was(tmp_path: Path, name: str) -> None:
+def test_every_kind_of_record_comes_back_as_it_was(tmp_path: Path) -> None:
     """Equal records, tuples as tuples, numbers to the last digit."""
-    path = tmp_path / "new" / "directory" / name
-    WRITERS[name](path, SAMPLE)
+    path = tmp_path / "new" / "directory" / "trace.jsonl"
+    write_jsonl(path, SAMPLE)
 
     assert read(path) == SAMPLE
-    assert [name] == [entry.name for entry in path.parent.iterdir()]
+    assert list(path.parent.iterdir()) == [path]
 
 
-@pytest.mark.parametrize("name", WRITERS)
-def test_records_are_written_in_order_of_time(tmp_path: Path, name: str) -> None:
+def test_records_are_written_in_order_of_time(tmp_path: Path) -> None:
     """`run_started` first and `run_ended` last, simultaneous ones in the order given."""
     first, *middle, last = SAMPLE
-    WRITERS[name](tmp_path / name, [last, *middle[10:], *middle[:10], first])
+    write_jsonl(tmp_path / "trace.jsonl", [last, *middle[10:], *middle[:10], first])
 
-    records = read(tmp_path / name)
+    records = read(tmp_path / "trace.jsonl")
     assert sorted(records, key=lambda record: record.at_ns) == records
     assert in_order([last, *middle, first]) == records
     assert (type(records[0]), type(records[-1])) == (RunStarted, RunEnded)
@@ -159,20 +153,6 @@ def test_the_first_line_says_what_the_file_is_and_each_record_has_its_kind(writt
     kinds = [json.loads(line)["kind"] for line in lines]
     assert sorted(BY_KIND) == sorted(set(kinds))
     assert "links_cut" in kinds
-
-
-def test_parquet_has_columns_for_tools_that_read_tables(tmp_path: Path) -> None:
-    """Time, kind, node ("" where there is none) and the record as JSON."""
-    import pyarrow.parquet as pq
-
-    write_parquet(tmp_path / "t.parquet", SAMPLE)
-    table = pq.read_table(tmp_path / "t.parquet")
-
-    assert table.column_names == ["at_ns", "kind", "node", "record"]
-    rows = table.to_pylist()
-    assert [record.at_ns for record in SAMPLE] == [row["at_ns"] for row in rows]
-    assert [getattr(record, "node", "") for record in SAMPLE] == [row["node"] for row in rows]
-    assert [row["kind"] for row in rows] == [json.loads(row["record"])["kind"] for row in rows]
 
 
 # Corruption --------------------------------------------------------------------------------------
@@ -275,67 +255,22 @@ def test_a_malformed_pair_in_a_record_is_refused(tmp_path: Path, pair: Any) -> N
     assert _error(path).startswith(f"{path}:3: RunEnded")
 
 
-@pytest.mark.parametrize("name", ["none.jsonl", "none.parquet"])
-def test_a_file_that_is_not_there_is_a_user_error(tmp_path: Path, name: str) -> None:
-    assert "No such file" in _error(tmp_path / name)
-
-
-def _parquet(path: Path, metadata: dict[str, str] | None, **columns: list[Any]) -> None:
-    import pyarrow as pa
-    import pyarrow.parquet as pq
-
-    pq.write_table(pa.table(columns, metadata=metadata), path)
-
-
-@pytest.mark.parametrize(
-    ("metadata", "columns", "message"),
-    [
-        (None, {"x": [1]}, ":1: not a leadersim trace"),
-        (
-            {"format": FORMAT, "version": "1"},
-            {"record": ["{}"]},
-            ":1: trace version 1; this leadersim reads version 5. Run the",
-        ),
-        ({"format": FORMAT, "version": "two"}, {"record": ["{}"]}, ":1: trace version two"),
-        ({"format": FORMAT, "version": b"5"}, {"x": [1]}, ":1: no column `record`"),
-        ({"format": FORMAT, "version": b"5"}, {"record": ["{}", "{"]}, ":2: not a record: "),
-        ({"format": FORMAT, "version": b"5"}, {"record": [None, "{}"]}, ":1: not a record: "),
-        ({"format": FORMAT, "version": b"5"}, {"record": ["{}"]}, ":1: unknown kind of record"),
-    ],
-)
-def test_a_parquet_file_that_is_no_trace_is_refused(
-    tmp_path: Path, metadata: dict[str, str] | None, columns: dict[str, list[Any]], message: str
-) -> None:
-    """The error is as for JSON lines, with the number of the record as its line."""
-    path = tmp_path / "x.parquet"
-    _parquet(path, metadata, **columns)
-
-    assert _error(path).startswith(f"{path}{message}")
-
-
-@pytest.mark.parametrize("kept", [0, 3, 100, -10])
-def test_a_truncated_parquet_file_is_refused(tmp_path: Path, kept: int) -> None:
-    """One line which names the file."""
-    path = tmp_path / "x.parquet"
-    write_parquet(path, SAMPLE)
-    path.write_bytes(path.read_bytes()[:kept])
-
-    assert str(path) in _error(path)
+def test_a_file_that_is_not_there_is_a_user_error(tmp_path: Path) -> None:
+    assert "No such file" in _error(tmp_path / "trace.jsonl")
 
 
 # Writing -----------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("name", WRITERS)
 @pytest.mark.parametrize("below", ["", "deeper"])
-def test_a_directory_that_cannot_be_written_is_one_user_error(tmp_path: Path, name: str, below: str) -> None:
+def test_a_directory_that_cannot_be_written_is_one_user_error(tmp_path: Path, below: str) -> None:
     """The path of the directory is taken by a file."""
     file = tmp_path / "file"
     file.write_text("I am not a directory")
-    path = file / below / name
+    path = file / below / "trace.jsonl"
 
     with pytest.raises(UserError) as caught:
-        WRITERS[name](path, SAMPLE)
+        write_jsonl(path, SAMPLE)
     assert str(caught.value).startswith(f"cannot write {path}: ")
     assert "\n" not in str(caught.value)
 
