@@ -184,25 +184,23 @@ def test_a_file_that_ends_within_a_line_names_it(written: Path, lost: int) -> No
     assert _error(written).startswith(f"{written}:{len(SAMPLE) + 1}: not a record: ")
 
 
+NO_KIND = "it does not begin with a known kind"
 CORRUPTIONS = {
-    "no JSON": (b"{at_ns: 1}", "not a record: "),
-    "no UTF-8": (b'{"at_ns":1,"node":"\xff\xfe","kind":"paused"}', "not a record: "),
-    "a bomb": (b"[" * 100_000, "not a record: "),
-    "no object": (b"[1, 2]", "unknown kind of record"),
-    "an unknown kind": (b'{"kind":"exploded","at_ns":1}', "unknown kind of record"),
-    "a kind that is no text": (b'{"kind":["paused"],"at_ns":1}', "unknown kind of record"),
-    "no kind": (b'{"at_ns":1,"node":"n1"}', "unknown kind of record"),
-    "a field missing": (
-        b'{"kind":"paused","at_ns":1}',
-        "Paused has fields ['at_ns', 'frozen', 'node'], found ['at_ns']",
+    "no JSON": (b'{"kind":"paused",at_ns: 1}', "paused: Invalid JSON"),
+    "no UTF-8": (b'{"kind":"paused","at_ns":1,"node":"\xff\xfe"}', "paused: Invalid JSON"),
+    "a bomb": (b'{"kind":"noted","values":' + b"[" * 100_000, "noted: Invalid JSON"),
+    "no object": (b"[1, 2]", NO_KIND),
+    "an unknown kind": (b'{"kind":"exploded","at_ns":1}', NO_KIND),
+    "a kind that is no text": (b'{"kind":["paused"],"at_ns":1}', NO_KIND),
+    "no kind": (b'{"at_ns":1,"node":"n1"}', NO_KIND),
+    "a field missing": (b'{"kind":"paused","at_ns":1}', "paused.node: "),
+    "a wrong type": (b'{"kind":"paused","at_ns":"1","node":"n1"}', "paused.at_ns: "),
+    "a wrong type in a list": (b'{"kind":"links_cut","at_ns":1,"links":[["n1",2]]}', "links_cut.links.0.1: "),
+    "an unknown choice": (
+        b'{"kind":"election_assessed","at_ns":1,"blocked":"x","explanation":""}',
+        "election_assessed.blocked: ",
     ),
-    "a wrong type": (b'{"kind":"paused","at_ns":"1","node":"n1"}', "Paused: at_ns is str"),
-    "a wrong type in a list": (b'{"kind":"links_cut","at_ns":1,"links":[["n1",2]]}', "LinksCut: found int"),
-    "a field too many": (
-        b'{"kind":"run_ended","at_ns":1,"reason":"x","so":1}',
-        "RunEnded has fields ['at_ns', 'checked', 'deviations', 'notes', 'reason', 'skipped'], "
-        "found ['at_ns', 'reason', 'so']",
-    ),
+    "a field too many": (b'{"kind":"run_ended","at_ns":1,"reason":"x","so":1}', "run_ended.so: "),
 }
 
 
@@ -222,14 +220,14 @@ def test_a_corrupt_line_is_named(written: Path, corruption: str) -> None:
     lines[6] = line + b"\n"
     written.write_bytes(b"".join(lines))
 
-    assert _error(written).startswith(f"{written}:7: {message}")
+    assert _error(written).startswith(f"{written}:7: not a record: {message}")
 
 
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        (b"", ":1: not a record: "),
-        (b"PK\x03\x04\xff\xff\n", ":1: not a record: "),
+        (b"", ":1: not a leadersim trace"),
+        (b"PK\x03\x04\xff\xff\n", ":1: not a leadersim trace"),
         (b"[]\n", ":1: not a leadersim trace"),
         (b'{"kind":"run_started"}\n', ":1: not a leadersim trace"),
         (
@@ -252,7 +250,7 @@ def test_a_malformed_pair_in_a_record_is_refused(tmp_path: Path, pair: Any) -> N
     path = tmp_path / "x.jsonl"
     write_jsonl(path, [SAMPLE[0], RunEnded(1, "duration", deviations=(pair,))])
 
-    assert _error(path).startswith(f"{path}:3: RunEnded")
+    assert _error(path).startswith(f"{path}:3: not a record: run_ended.deviations.0")
 
 
 def test_a_file_that_is_not_there_is_a_user_error(tmp_path: Path) -> None:
