@@ -293,7 +293,11 @@ def _total(widths: Sequence[int]) -> int:
 
 
 def _widths(table: Table, width: int) -> list[int]:
-    """Return the width of each column. The widest columns of text give way until the table fits."""
+    """Return the width of each column. The widest columns of text give way until the table fits.
+
+    rich can size columns too, but on a narrow screen it cuts off text or breaks names, and its ellipsis is
+    not ASCII.
+    """
     indexes = range(len(table.columns))
     widths = [_natural_width(table, index) for index in indexes]
     least = [_least_width(table, index) for index in indexes]

@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
-from typing import BinaryIO
+from typing import Any, BinaryIO
 
 from pydantic import ConfigDict, TypeAdapter, ValidationError
 
@@ -103,7 +103,8 @@ def _parse_records(path: Path, lines: Iterable[bytes], leave_out: Collection[str
 @cache
 def _build_validator(kind: str) -> TypeAdapter[Record]:
     # pydantic accepts a configuration for a plain dataclass only if that is part of another type.
-    return TypeAdapter(BY_KIND[kind] | None, config=ConfigDict(strict=True, extra="forbid"))
+    annotation: Any = BY_KIND[kind] | None
+    return TypeAdapter(annotation, config=ConfigDict(strict=True, extra="forbid"))
 
 
 @contextmanager

@@ -128,7 +128,6 @@ def _write_table(sources: Sequence[Result | Sweep], out: Path, name: str) -> Non
     if name not in tables:
         raise UserError(f"--kind {name}: expected one of {', '.join(tables)}")
     frame = tables[name](sources)
-    column: str
     for column in frame.select_dtypes(["string", "category"]):  # a spreadsheet would run formulas
         frame[column] = frame[column].astype("string").str.replace(_FORMULA, "'", regex=True)
     write_text(out, frame.to_csv(index=False, lineterminator="\n"))

@@ -206,14 +206,12 @@ def test_faults_without_an_end_last_to_the_end() -> None:
 
 EMPTY: dict[str, tuple[Callable[[], Any], str]] = {
     "cdf": (lambda: [], "no failover time was measured"),
-    "tail": (lambda: nothing_happened(), "no failover time was measured"),
     "phases": (lambda: nothing_happened(), "no leader changes"),
     "availability": (lambda: [], "no runs"),
     "split-brain": (lambda: [], "no runs"),
     "messages": (lambda: [], "no runs"),
     "heatmap": (lambda: [], "no runs"),
     "comparison": (lambda: [], "no runs"),
-    "latency": (lambda: [], "no messages were delivered"),
 }
 
 
@@ -233,8 +231,8 @@ def test_kinds_are_those_of_the_command() -> None:
 
 def test_options_of_another_kind_are_refused() -> None:
     """A plot refuses the options of other plots, and a plot of one run refuses several configurations."""
-    with pytest.raises(UserError, match="latency takes no options, not --by"):
-        plots.draw("latency", split_brain(), by="seed")
+    with pytest.raises(UserError, match="lanes takes no options, not --by"):
+        plots.draw("lanes", split_brain(), by="seed")
     with pytest.raises(UserError, match="cdf takes --metric, --by, not --x"):
         plots.draw("cdf", [], x="y")
     with pytest.raises(UserError, match="lanes shows one run"):
