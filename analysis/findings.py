@@ -48,15 +48,15 @@ def findings_of(
     yield from _exceptions(facts)
     yield from _anomalies(metrics)
     yield from _split_brain(metrics)
-    yield from _exceeded_assumptions(facts)
+    yield from _find_exceeded_assumptions(facts)
     yield from _recovery(metrics)
-    yield from _untested(metrics)
+    yield from _find_untested(metrics)
     for outcome in preconditions:
         if not outcome.ok:
             yield Finding("precondition-failed", _fields_of(outcome))
     for outcome in expectations:
         if not outcome.ok:
-            yield unmet(outcome)
+            yield report_unmet(outcome)
     if any(change.new and change.new.node == change.old.node for change in facts.leader_changes):
         yield Finding("same-leader-again")
     yield from _caveats(facts)
@@ -67,7 +67,7 @@ def findings_of(
 
 def _violations(metrics: Metrics) -> Iterator[Finding]:
     """Yield a finding for each violated property. Violations within the protocol's assumptions come first."""
-    ordered = sorted(metrics.facts.of(Violated), key=lambda each: bool(each.broken_assumption))
+    ordered = sorted(metrics.facts.of(Violated), key=lambda violation: bool(violation.broken_assumption))
     for name, (violation, *_) in group_by(ordered, attrgetter("property")).items():
         code, metric = violation_code(violation), VIOLATION_PREFIX + name
         if code == "simulation-failed":
@@ -80,7 +80,7 @@ def _violations(metrics: Metrics) -> Iterator[Finding]:
                 "evidence": violation.evidence,
                 "assumption": violation.broken_assumption,
             }
-            detail = _waiting(metrics.facts) if name in _STUCK else ""
+            detail = _describe_waits(metrics.facts) if name in _STUCK else ""
             yield Finding(code, fields, metric=metric, detail=detail)
 
 
@@ -135,7 +135,7 @@ def _split_brain(metrics: Metrics) -> Iterator[Finding]:
         yield Finding("split-brain-at-end")
 
 
-def _exceeded_assumptions(facts: Facts) -> Iterator[Finding]:
+def _find_exceeded_assumptions(facts: Facts) -> Iterator[Finding]:
     """Yield the limits of the protocol that the run exceeded, if they can explain its stale leaders."""
     writers = {(write.node, write.term) for write in facts.stale_writes}
     faults = [
@@ -179,22 +179,24 @@ def _recovery(metrics: Metrics) -> Iterator[Finding]:
     facts, is_down = metrics.facts, metrics["not_recovered"]
     if metrics["recovery_timeouts"]:
         fields = {"bound": facts.start.recovery_bound_ns / SECOND}
-        yield Finding("recovery-overdue", fields, metric="recovery_timeouts", detail=_waiting(facts))
+        yield Finding("recovery-overdue", fields, metric="recovery_timeouts", detail=_describe_waits(facts))
     first_ns = facts.first_leader_ns
     was_late = first_ns is not None and first_ns > facts.start.duration_ns
     if was_late or (is_down and first_ns is None):
-        yield Finding("no-leader", metric="not_recovered" if is_down else "", detail=_waiting(facts))
+        yield Finding("no-leader", metric="not_recovered" if is_down else "", detail=_describe_waits(facts))
         if facts.leaderships and not was_late:
             yield Finding("leader-never-served")
     elif is_down:
-        yield Finding("not-recovered", metric="not_recovered", detail=_waiting(facts))
+        yield Finding("not-recovered", metric="not_recovered", detail=_describe_waits(facts))
         if any(not outage.recovered and outage.reason is OutageReason.NO_QUORUM for outage in facts.outages):
             yield Finding("quorum-lost")
-    if (was_late or is_down) and (reason := facts.timeline.blocked_reason or _not_promoted(facts)):
+    if (was_late or is_down) and (
+        reason := facts.timeline.blocked_reason or _describe_missing_promotion(facts)
+    ):
         yield Finding("failover-impossible", {"reason": reason})
 
 
-def _not_promoted(facts: Facts) -> str:
+def _describe_missing_promotion(facts: Facts) -> str:
     """Return a sentence if a run ends without a primary although a replica runs, with its reason.
 
     Whether a replica is eligible also depends on its data, such as its lag, which the timeline does not see.
@@ -210,7 +212,7 @@ def _not_promoted(facts: Facts) -> str:
     return "No replica was promoted."
 
 
-def _waiting(facts: Facts) -> str:
+def _describe_waits(facts: Facts) -> str:
     """Return the lines at which the threads and tasks of hosted programs wait at the end, or ""."""
     nodes: dict[str, list[str]] = {}
     for record in facts.of(ProcessWaiting):
@@ -223,7 +225,7 @@ def _waiting(facts: Facts) -> str:
 # What the scenario asks for -------------------------------------------------------------------------
 
 
-def _untested(metrics: Metrics) -> Iterator[Finding]:
+def _find_untested(metrics: Metrics) -> Iterator[Finding]:
     """Yield the faults and the checks that did not take place."""
     facts = metrics.facts
     if all(violation.property != "exception" for violation in facts.of(Violated)):  # or it got no further
@@ -244,7 +246,7 @@ def _caveats(facts: Facts) -> Iterator[Finding]:
     for note in facts.end.notes:
         yield Finding("fault-effect", {"notice": note})
     if facts.may_miss_outages:
-        names = {each.fault: each.name for each in facts.listed_faults}
+        names = {fault.fault: fault.name for fault in facts.listed_faults}
         causes = [names[span.start.fault] for span in facts.unseen_faults]
         if facts.start.background_faults:
             causes.append("the scenario's lossy or slow network or machines")
@@ -257,7 +259,7 @@ def model_limit(deviation: tuple[str, str]) -> Finding:
     return Finding(MODEL_LIMIT, {"name": name, "notice": warning})
 
 
-def unmet(outcome: ConditionOutcome) -> Finding:
+def report_unmet(outcome: ConditionOutcome) -> Finding:
     """Return the finding for an expectation that does not hold, or that cannot be decided."""
     condition, fields = outcome.condition, _fields_of(outcome)
     needed = PERCENTILES[condition.percentile or "max"][1]

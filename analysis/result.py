@@ -141,7 +141,7 @@ class Result(Run, Displayed):
             self.name,
             self.protocol,
             # The verdict of a single run has judged the percentiles already.
-            expect=[each for each in self.expect or () if not each.percentile],
+            expect=[condition for condition in self.expect or () if not condition.percentile],
             replay=self.replay,
             title=start.title,
             description=start.description,
@@ -454,7 +454,7 @@ def _is_always_recorded(record: Record) -> bool:
 
 
 def _with_sums(path: Path, records: list[Record], details: list[Record]) -> Result:
-    saved = _saved_result(path, records)
+    saved = _read_saved_result(path, records)
     if not saved:
         accepted = sum(type(record) is WriteJudged and record.accepted for record in (*records, *details))
         tally = tally_of(records, details)
@@ -483,14 +483,14 @@ def scenario_values(saved: Any) -> dict[str, Any]:
     values = dict(saved)
     level: list[Any] = [values]
     for _ in range(_DEPTH_MAX):
-        lists = [[*each.values()] if isinstance(each, dict) else each for each in level]
-        level = [item for each in lists if isinstance(each, list) for item in each]
+        lists = [[*value.values()] if isinstance(value, dict) else value for value in level]
+        level = [item for children in lists if isinstance(children, list) for item in children]
     if level:
         raise ValueError("the scenario is nested too deeply")
     return values
 
 
-def _saved_result(path: Path, records: Sequence[Record]) -> dict[str, Any]:
+def _read_saved_result(path: Path, records: Sequence[Record]) -> dict[str, Any]:
     """Return the contents of a `result.json`, or {} if it is missing or belongs to another run."""
     saved = _read_json(path)
     start = started(records)

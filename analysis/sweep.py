@@ -14,7 +14,7 @@ from analysis import sweep_files
 from analysis.compare.comparison import Comparison, Purpose
 from analysis.formatting import setting_name
 from analysis.grouping import group_by
-from analysis.measures.columns import KEY, RESULTS, Columns, Row, series, shown, with_columns
+from analysis.measures.columns import KEY, RESULTS, Columns, Row, select_public_columns, series, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.render import Answer, Conclusion, Displayed, Finding
 from analysis.result import Result, read_run, scenario_values
@@ -86,7 +86,7 @@ class Sweep(Displayed):
 
     @property
     def _missing_runs(self) -> Finding:
-        return missing_runs(sum(summary.runs for summary in self.summaries), self.planned)
+        return report_missing_runs(sum(summary.runs for summary in self.summaries), self.planned)
 
     @property
     def unfinished(self) -> bool:
@@ -111,7 +111,7 @@ class Sweep(Displayed):
                 f"the sweep has {len(self.summaries)} configurations; pass one of its `summaries`"
             )
         seed = summary.worst_seed if seed is None and summary.runs else seed
-        digest = next((d for each, d in summary.values("digest").items() if each == seed), None)
+        digest = next((d for run_seed, d in summary.values("digest").items() if run_seed == seed), None)
         if digest is None:
             raise UserError(f"the sweep has no finished run with the seed {seed!r}")
         if self.results:
@@ -174,7 +174,7 @@ class Sweep(Displayed):
         {columns of key}
         {columns of outcome}
         """
-        return shown(self.table("runs"))
+        return select_public_columns(self.table("runs"))
 
     @cached_property
     @with_columns
@@ -252,16 +252,16 @@ class Sweep(Displayed):
         answer = self.summary._answer(verbose)
         if not self.unfinished:
             return answer
-        return replace(answer, conclusion=not_finished(self._missing_runs))
+        return replace(answer, conclusion=conclude_unfinished(self._missing_runs))
 
 
-def missing_runs(finished: int, planned: int) -> Finding:
+def report_missing_runs(finished: int, planned: int) -> Finding:
     """Return the finding that fewer runs have finished than were planned."""
     return Finding("not-finished", {"count": finished, "planned": planned})
 
 
-def not_finished(finding: Finding) -> Conclusion:
-    """Return the conclusion of a command that was interrupted, from its `missing_runs`."""
+def conclude_unfinished(finding: Finding) -> Conclusion:
+    """Return the conclusion of a command that was interrupted, from its `report_missing_runs`."""
     return Conclusion("inconclusive", "NOT FINISHED", finding=finding)
 
 
@@ -325,7 +325,7 @@ class Variants:
     def of_sweep(self, sweep: Sweep) -> dict[Summary, str]:
         """Return the number of each configuration of the next sweep."""
         names = {summary: (summary.scenario, summary.protocol) for summary in sweep.summaries}
-        settings = {each: set(_flat(sweep.scenarios.get(each, {}))) for each in names}
+        settings = {summary: set(_flat(sweep.scenarios.get(summary, {}))) for summary in names}
         if sweep.results:  # it was gathered, so its configurations have nothing in common
             return {summary: self.new([name], settings[summary]) for summary, name in names.items()}
         return dict.fromkeys(names, self.new(names.values(), set.intersection(*settings.values())))
@@ -341,7 +341,7 @@ class Variants:
         }
         labels = {}
         for number, (_, settings) in self._parts.items():
-            theirs = [self._parts[each][1] for each in rivals[number]]
+            theirs = [self._parts[rival][1] for rival in rivals[number]]
             paths = sorted({path for other in theirs for path, _ in settings ^ other})
             own = {path: f"={value}" for path, value in settings}
             text = ", ".join(setting_name(path, ()) + own.get(path, " not set") for path in paths)
@@ -349,7 +349,7 @@ class Variants:
                 text = f"source {number}"
             labels[number] = self._given[number] or text or NOT_VARIED
         ambiguous = [
-            n for n, label in labels.items() if [labels[each] for each in rivals[n]].count(label) > 1
+            n for n, label in labels.items() if [labels[rival] for rival in rivals[n]].count(label) > 1
         ]
         return labels | {number: f"source {number}" for number in ambiguous}
 
@@ -388,7 +388,9 @@ def read(path: Path, leave_out: Collection[str] = ()) -> Result | Sweep:
     if is_sweep(path):
         return read_sweep(path)
     folders = run_folders(path)
-    return gather([read_run(each, leave_out) for each in folders]) if folders else read_run(path, leave_out)
+    return (
+        gather([read_run(folder, leave_out) for folder in folders]) if folders else read_run(path, leave_out)
+    )
 
 
 def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
@@ -400,15 +402,16 @@ def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
         )
     try:
         scenarios = {
-            _summary(each): scenario_values(each["values"]) for each in description["configurations"]
+            _summary(configuration): scenario_values(configuration["values"])
+            for configuration in description["configurations"]
         }
         summaries, purpose, goal = list(scenarios), description["purpose"], description["goal"]
         owners, planned = [summaries[part.configuration] for part in parts], int(description["planned"])
         notices = [*map(Finding.from_dict, description["notices"])]
         if purpose not in get_args(Purpose) or split_percentile(goal)[0] not in METRICS or not summaries:
             raise ValueError(purpose, goal)
-        columns = [cells(each.varied, each.numbers) for each in summaries]
-        if len({(*each, *map(type, each.values())) for each in columns}) > 1:
+        columns = [cells(summary.varied, summary.numbers) for summary in summaries]
+        if len({(*row, *map(type, row.values())) for row in columns}) > 1:
             raise ValueError("the configurations vary different settings")
     except (LookupError, TypeError, ValueError, AttributeError, OverflowError) as error:
         path = folder / sweep_files.DESCRIPTION

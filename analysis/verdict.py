@@ -154,13 +154,15 @@ def judge(
     """
     stated = expect or ()
     reached = tuple(outcome_in(metrics, condition) for condition in preconditions)
-    expected = tuple(outcome_in(metrics, each) for each in stated if not (among_many and each.percentile))
+    expected = tuple(
+        outcome_in(metrics, condition) for condition in stated if not (among_many and condition.percentile)
+    )
     findings = [Finding("expectations-unknown")] if expect is None else []
     for finding in findings_of(metrics, reached, expected):
         if finding not in findings:  # a stale write can be both a violation and an anomaly
             findings.append(finding)
     violations = tuple(metrics.facts.of(Violated))
-    unexpected = _unexpected(stated, violations)
+    unexpected = _find_unexpected(stated, violations)
     verdicts = [(_verdict_on(finding, stated, unexpected), finding) for finding in findings]
     verdicts.sort(key=lambda pair: rank_of(pair[0]))
     status = decide(verdict for verdict, _ in verdicts) if verdicts else "pass"
@@ -194,10 +196,14 @@ def _is_expected(finding: Finding, stated: Sequence[Condition], unexpected: Sequ
     return False
 
 
-def _unexpected(stated: Sequence[Condition], violations: Sequence[Violated]) -> tuple[str, ...]:
+def _find_unexpected(stated: Sequence[Condition], violations: Sequence[Violated]) -> tuple[str, ...]:
     """Return the violated properties that fail the run. Bugs of the protocol come first."""
-    ordered = sorted(violations, key=lambda each: bool(each.broken_assumption))
-    failing = (each.property for each in ordered if violation_code(each) and not _allows(stated, each))
+    ordered = sorted(violations, key=lambda violation: bool(violation.broken_assumption))
+    failing = (
+        violation.property
+        for violation in ordered
+        if violation_code(violation) and not _allows(stated, violation)
+    )
     return tuple(dict.fromkeys(failing))
 
 

@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import Any, Literal
 
 from analysis.compare import side_by_side
-from analysis.compare.dimensions import Dimension, described, dimensions, joined
+from analysis.compare.dimensions import Dimension, describe_configurations, dimensions, join_dimensions
 from analysis.compare.tuning import LEADERS_LOST, Tuning, disqualification_for_tuning
 from analysis.confidence import FEWEST_FOR_A_MEAN
 from analysis.formatting import (
@@ -83,9 +83,11 @@ class Comparison(Displayed):
     ) -> None:
         self.summaries, self.purpose, self.goal = list(summaries), purpose, goal
         self._notices = notices
-        self._goal = Goal.named(goal)
-        self._by = _distinguishing(summaries, purpose)
-        self._names = {s: joined([(by, by.label(by.text_of[s])) for by in self._by]) for s in summaries}
+        self._goal = Goal.from_name(goal)
+        self._by = _choose_dimensions(summaries, purpose)
+        self._names = {
+            s: join_dimensions([(by, by.label(by.text_of[s])) for by in self._by]) for s in summaries
+        }
 
     def name(self, summary: Summary) -> str:
         """Return what distinguishes a configuration from the others, such as "raft with fenced=true".
@@ -95,12 +97,12 @@ class Comparison(Displayed):
         """
         return self._names[summary]
 
-    def _listed(self, summaries: Sequence[Summary]) -> str:
+    def _join_names(self, summaries: Sequence[Summary]) -> str:
         return listed([self.name(summary) for summary in summaries])
 
-    def _described(self, summaries: Sequence[Summary]) -> str:
+    def _describe(self, summaries: Sequence[Summary]) -> str:
         """Return some configurations in few words, such as "raft with loss from 1% to 10%"."""
-        return described(summaries, self.summaries, self._by) or "every configuration"
+        return describe_configurations(summaries, self.summaries, self._by) or "every configuration"
 
     # Ranking ------------------------------------------------------------------------------------
 
@@ -109,7 +111,9 @@ class Comparison(Displayed):
         """The configurations that are ranked against each other."""
         if self.purpose != "compare":
             return [self.summaries]
-        return list(group_by(self.summaries, lambda each: (each.scenario, *each.varied.values())).values())
+        return list(
+            group_by(self.summaries, lambda summary: (summary.scenario, *summary.varied.values())).values()
+        )
 
     def is_ranked(self, summary: Summary) -> bool:
         """Return whether a configuration has no `disqualification`, and its goal was measured.
@@ -243,14 +247,14 @@ class Comparison(Displayed):
     @cached_property
     def findings(self) -> list[Finding]:
         """The findings of all configurations, merged by code, and those on the ranking itself."""
-        found = [*side_by_side.merged(self._names, self._described), *self._notices]
+        found = [*side_by_side.merge_findings(self._names, self._describe), *self._notices]
         if self.purpose != "sweep":
-            found += self._on_the_ranking()
+            found += self._qualify_ranking()
         if self.purpose == "tune":
             found += self._tuning.findings()
         return by_severity(found)
 
-    def _on_the_ranking(self) -> Iterator[Finding]:
+    def _qualify_ranking(self) -> Iterator[Finding]:
         unmeasured = [s for s in self.summaries if self.disqualification(s) is None and not self.is_ranked(s)]
         if unmeasured and not (self.purpose == "tune" and self._is_too_few):
             place = ", ".join(map(self.name, unmeasured))
@@ -278,7 +282,7 @@ class Comparison(Displayed):
         blocks = self._systems() if scenarios == 1 else []
         if verbose:
             blocks = [_section(name, summary._answer(verbose)) for summary, name in names.items()]
-        conclusion = self._conclusion().qualified_by(self.findings)
+        conclusion = self._conclusion().qualify(self.findings)
         return Answer(title, subject, figures, blocks, self.findings, conclusion, self._steps(), verbose)
 
     def _systems(self) -> list[Block]:
@@ -307,7 +311,9 @@ class Comparison(Displayed):
         """Return how to replay, and to explain, the worst run of the worst configuration."""
         if self.purpose == "tune" and self.best:  # the settings that failed are no longer of interest
             return []
-        if commands := [each.fields["command"] for each in self._notices if each.code == "fault-to-add"]:
+        if commands := [
+            notice.fields["command"] for notice in self._notices if notice.code == "fault-to-add"
+        ]:
             return [Step("next", command=commands[0])]
         worst = min(self.summaries, key=lambda summary: rank_of(summary.status))
         return [] if worst.ok else list(worst._steps())
@@ -320,14 +326,14 @@ class Comparison(Displayed):
         if self.purpose == "sweep" or status == "crashed":
             return self._verdict_of_sweep(status)
         if self._broken:
-            broken = self._listed(self._broken)
+            broken = self._join_names(self._broken)
             text = f"These raised an exception, or violated one of their own guarantees: {broken}."
             return Conclusion(status, LABELS[status], text)
         if self.purpose == "tune":
             return self._advice(status)
         label = "RANKED" if status == "pass" else "NOT RANKED"
         if len(self._groups) == 1:
-            return Conclusion(status, label, self._ranking(self.summaries))
+            return Conclusion(status, label, self._describe_ranking(self.summaries))
         if self.best and status != "pass":
             label = "PARTLY RANKED"
         return Conclusion(status, label, " ".join([*self._safety_by_protocol(), *self._best_by_case()]))
@@ -342,9 +348,7 @@ class Comparison(Displayed):
         count, total = len(worst), len(self.summaries)
         text = "This verdict applies to every configuration."
         if count < total:
-            text = (
-                f"This verdict applies to {self._described(worst)} ({count:,} of {total:,} configurations)."
-            )
+            text = f"This verdict applies to {self._describe(worst)} ({count:,} of {total:,} configurations)."
         deciding = worst[0].deciding
         if deciding is not None:
             # A merged finding says where else it was found. This one may be among those left out.
@@ -366,13 +370,13 @@ class Comparison(Displayed):
                 f"{self._runs:,}. Raise --seeds."
             )
         else:
-            text = self._ranking(self.summaries)
+            text = self._describe_ranking(self.summaries)
         return Conclusion(status, "NO RECOMMENDATION", text)
 
     def _where(self, some: Sequence[Summary], among: Sequence[Summary]) -> str:
         """Return the scenarios and settings of some configurations, such as "with loss from 1% to 10%"."""
         by = [dimension for dimension in self._by if dimension.path != "protocol"]
-        return described(some, among, by, with_preposition=True) or "in every case"
+        return describe_configurations(some, among, by, with_preposition=True) or "in every case"
 
     def _safety_by_protocol(self) -> Iterator[str]:
         """Yield where each protocol is unsafe or otherwise ruled out, and which ones never are."""
@@ -403,26 +407,30 @@ class Comparison(Displayed):
             else:
                 yield f"{opening}{labels[0]} has the lowest {self._goal.label} {where}."
             opening = ""
-        if equals := [each for group in self._groups for each in self._equal_but_warned(group)]:
+        if equals := [summary for group in self._groups for summary in self._find_ties_with_warnings(group)]:
             titles = dict.fromkeys(title for summary in equals for title in warnings_of(summary).values())
-            yield f"{self._described(equals)}: as good, but with a warning of {listed(list(titles))}."
+            yield f"{self._describe(equals)}: as good, but with a warning of {listed(list(titles))}."
         if unranked and winners:
             yield f"No protocol can be ranked {self._where(unranked, self.summaries)}."
         if warned := [summary for summary in self.best if warnings_of(summary)]:
             titles = dict.fromkeys(title for summary in warned for title in warnings_of(summary).values())
-            yield f"Mind the warnings for {self._described(warned)}: {listed(list(titles))}."
+            yield f"Mind the warnings for {self._describe(warned)}: {listed(list(titles))}."
 
-    def _equal_but_warned(self, group: Sequence[Summary]) -> list[Summary]:
+    def _find_ties_with_warnings(self, group: Sequence[Summary]) -> list[Summary]:
         """Return the configurations that only a further warning keeps out of a tie for the first place."""
         best = self._best_of(group)
-        others = (each for each in group if each not in best and self.is_ranked(each) and warnings_of(each))
-        return [each for each in others if not self._goal.is_worse(each, best[0])]
+        others = (
+            summary
+            for summary in group
+            if summary not in best and self.is_ranked(summary) and warnings_of(summary)
+        )
+        return [other for other in others if not self._goal.is_worse(other, best[0])]
 
-    def _ranking(self, group: Sequence[Summary]) -> str:
+    def _describe_ranking(self, group: Sequence[Summary]) -> str:
         """Return whole sentences on which configurations of a group are the best."""
         best, goal = self._best_of(group), self._goal
         excluded = [summary for summary in group if not self.is_ranked(summary)]
-        exclusion = f"These findings rule out {self._described(excluded)}: {self._reasons(excluded)}."
+        exclusion = f"These findings rule out {self._describe(excluded)}: {self._reasons(excluded)}."
         if not best:
             return exclusion
         others = [summary for summary in group if summary not in best and self.is_ranked(summary)]
@@ -435,7 +443,7 @@ class Comparison(Displayed):
         ]
         name, value = self.name(best[0]), goal.text(best[0])
         if len(best) > 1:
-            tied = self._listed(best)
+            tied = self._join_names(best)
             sentences = [f"{tied} tie for the lowest {goal.label}; their differences are not significant."]
         elif not others and excluded:
             sentences = [f"Only {name} can be ranked. Its {goal.label} is {value}."]
@@ -448,7 +456,7 @@ class Comparison(Displayed):
         else:
             sentences = [f"{name} has the lowest {goal.label}: {value}."]
         if len(best) > 1 and avoided:
-            sentences.append(f"{self._listed(equals)}: as good, but with a warning of {avoided[0]}.")
+            sentences.append(f"{self._join_names(equals)}: as good, but with a warning of {avoided[0]}.")
         if len(best) == 1 and (warnings := warnings_of(best[0])):
             sentences.append(f"Mind the warnings for {name}: {listed([*warnings.values()])}.")
         if excluded:
@@ -494,11 +502,11 @@ def tuning_of(comparison: Comparison) -> Tuning:
     return Tuning(summaries, ranked, leading, comparison._goal, comparison.name, comparison._is_identical)
 
 
-def _distinguishing(summaries: Sequence[Summary], purpose: Purpose) -> list[Dimension]:
+def _choose_dimensions(summaries: Sequence[Summary], purpose: Purpose) -> list[Dimension]:
     """Return what names a configuration: that in which they differ, and for `tune` all that it has varied."""
     scenario, protocol, *settings = dimensions(summaries)
-    found = [each for each in (scenario, protocol) if len(each.values) > 1]
-    found += [each for each in settings if purpose == "tune" or len(each.values) > 1]
+    found = [dimension for dimension in (scenario, protocol) if len(dimension.values) > 1]
+    found += [setting for setting in settings if purpose == "tune" or len(setting.values) > 1]
     return found or [protocol]
 
 

@@ -59,33 +59,35 @@ class Dimension:
 def dimensions(summaries: Sequence[Summary]) -> list[Dimension]:
     """Return the scenario, the protocol and each varied setting, even those that have only one value."""
     found = [
-        Dimension("scenario", "", {each: each.scenario for each in summaries}, {}),
-        Dimension("protocol", "", {each: each.protocol for each in summaries}, {}),
+        Dimension("scenario", "", {summary: summary.scenario for summary in summaries}, {}),
+        Dimension("protocol", "", {summary: summary.protocol for summary in summaries}, {}),
     ]
     faults = [row for summary in summaries for row in summary.rows("faults")]
     for path in dict.fromkeys(path for summary in summaries for path in summary.varied):
-        text_of = {each: each.varied.get(path, NOT_VARIED) for each in summaries}
+        text_of = {summary: summary.varied.get(path, NOT_VARIED) for summary in summaries}
         numbers = {}
-        if all(path in each.numbers and type(each.numbers[path].value) is not bool for each in summaries):
-            numbers = {text: each.numbers[path] for each, text in text_of.items()}
+        if all(
+            path in summary.numbers and type(summary.numbers[path].value) is not bool for summary in summaries
+        ):
+            numbers = {text: summary.numbers[path] for summary, text in text_of.items()}
         name = "" if path == SETTINGS else setting_name(path, faults)
         found.append(Dimension(path, name, text_of, numbers))
     return found
 
 
-def differing(summaries: Sequence[Summary]) -> list[Dimension]:
+def find_varied_dimensions(summaries: Sequence[Summary]) -> list[Dimension]:
     """Return the dimensions that have several values."""
     return [dimension for dimension in dimensions(summaries) if len(dimension.values) > 1]
 
 
-def joined(parts: Sequence[tuple[Dimension, str]]) -> str:
+def join_dimensions(parts: Sequence[tuple[Dimension, str]]) -> str:
     """Join a text for each of some dimensions, as in "raft in leader-crash with loss=5% and nodes=3"."""
     names = " in ".join(text for dimension, text in reversed(parts) if not dimension.is_setting)
     settings = " and ".join(text for dimension, text in parts if dimension.is_setting)
     return " with ".join(filter(None, (names, settings)))
 
 
-def described(
+def describe_configurations(
     some: Collection[Summary],
     among: Sequence[Summary],
     by: Sequence[Dimension],
@@ -98,7 +100,7 @@ def described(
     texts = []
     for block in filter(None, _parts(set(some), among, by)):
         preposition = "with " if block[0][0].is_setting else "in "
-        texts.append(preposition + joined(block) if with_preposition else joined(block))
+        texts.append(preposition + join_dimensions(block) if with_preposition else join_dimensions(block))
     return (", and " if with_preposition else "; ").join(texts)
 
 

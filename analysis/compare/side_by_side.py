@@ -29,7 +29,7 @@ class _Variant(NamedTuple):
     owners: list[Summary]
 
 
-def merged(names: Names, describe: Describe | None = None) -> list[Finding]:
+def merge_findings(names: Names, describe: Describe | None = None) -> list[Finding]:
     """Return the findings of all configurations, the most severe first, each with those that have it.
 
     No code is lost. Within a scenario, a finding is shown once, with the figures of the configuration in
@@ -40,7 +40,7 @@ def merged(names: Names, describe: Describe | None = None) -> list[Finding]:
     for alike in group_by(owned, lambda pair: _subject(pair[1])).values():
         variants = _variants(alike)
         for finding, source, owners in variants[:_SEPARATE_MAX]:
-            placed = _placed(finding, owners, names, describe)
+            placed = _name_configurations(finding, owners, names, describe)
             if any(other.fields != finding.fields for summary, other in alike if summary in owners):
                 where = f"{placed.short_place or placed.place}. For example, {names[source]}"
                 placed = replace(placed, short_place=where)
@@ -48,7 +48,9 @@ def merged(names: Names, describe: Describe | None = None) -> list[Finding]:
         others = [summary for variant in variants[_SEPARATE_MAX:] for summary in variant.owners]
         if others and variants[0].finding.is_serious:
             found.append(
-                _placed(Finding("also-found", {"code": variants[0].finding.code}), others, names, describe)
+                _name_configurations(
+                    Finding("also-found", {"code": variants[0].finding.code}), others, names, describe
+                )
             )
     return by_severity(found)
 
@@ -58,7 +60,7 @@ def _variants(alike: Sequence[tuple[Summary, Finding]]) -> list[_Variant]:
     for pairs in group_by(alike, lambda pair: (pair[0].scenario, _cause(pair[1]))).values():
         # Of equally bad ones the last is taken, since values are usually listed from the mildest on.
         source, worst = max(reversed(pairs), key=lambda pair: _size(pair[1]))
-        same = next((each for each in variants if each.finding.fields == worst.fields), None)
+        same = next((variant for variant in variants if variant.finding.fields == worst.fields), None)
         if same is None:
             variants.append(same := _Variant(worst, source, []))
         same.owners.extend(summary for summary, _ in pairs)
@@ -79,7 +81,9 @@ def _size(finding: Finding) -> list[float]:
     return [finding.fields.get(name) or 0 for name in ("duration", "count", "runs")]
 
 
-def _placed(finding: Finding, owners: Sequence[Summary], names: Names, describe: Describe | None) -> Finding:
+def _name_configurations(
+    finding: Finding, owners: Sequence[Summary], names: Names, describe: Describe | None
+) -> Finding:
     distinct = list(dict.fromkeys(owners))
     short = ""
     if describe is not None and len(distinct) > 1:

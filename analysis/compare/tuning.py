@@ -40,7 +40,9 @@ class Untested(NamedTuple):
 
 def disqualification_for_tuning(summary: Summary) -> Finding | None:
     """Return why `tune` must not recommend a configuration: its `disqualification`, or any broken rule."""
-    return summary.disqualification or next((each for each in summary.findings if each.is_broken_rule), None)
+    return summary.disqualification or next(
+        (finding for finding in summary.findings if finding.is_broken_rule), None
+    )
 
 
 @dataclass(frozen=True)
@@ -72,19 +74,22 @@ class Tuning:
         """
         if self.is_identical:
             return []
-        justified = [each for each in self.leading if not self._untested(each)]
+        justified = [summary for summary in self.leading if not self._find_untested(summary)]
         return sorted(
-            justified, key=lambda each: (not each.candidate.is_own, [*each.candidate.timeouts.values()])
+            justified,
+            key=lambda summary: (not summary.candidate.is_own, [*summary.candidate.timeouts.values()]),
         )
 
     @property
     def untested(self) -> Untested | None:
         """The timeout because of which nothing is recommended, if there is one."""
-        return None if self.recommended else next(filter(None, map(self._untested, self.leading)), None)
+        return None if self.recommended else next(filter(None, map(self._find_untested, self.leading)), None)
 
-    def _untested(self, short: Summary) -> Untested | None:
+    def _find_untested(self, short: Summary) -> Untested | None:
         for name, value in short.candidate.timeouts.items():
-            long = max((short, *self._along(name, short)), key=lambda each: each.candidate.timeouts[name])
+            long = max(
+                (short, *self._along(name, short)), key=lambda summary: summary.candidate.timeouts[name]
+            )
             longest = max(long.candidate.timeouts[name], short.candidate.own_timeouts.get(name, 0))
             if value < longest and not self._shows_cost(name):
                 return Untested(name, short, long)
@@ -92,7 +97,7 @@ class Tuning:
 
     def _along(self, name: str, summary: Summary) -> list[Summary]:
         """Return the ranked configurations that differ from one in this timeout, and in nothing unrelated."""
-        return [each for each in self.ranked if _differs_in(name, summary, each)]
+        return [other for other in self.ranked if _differs_in(name, summary, other)]
 
     def _shows_cost(self, name: str) -> bool:
         return any(
@@ -131,10 +136,12 @@ class Tuning:
         """Yield each timeout for which the goal was still improving at the end of the grid."""
         for name, value in best.candidate.timeouts.items():
             tried = [
-                each.candidate.timeouts[name] for each in self.summaries if _differs_in(name, best, each)
+                summary.candidate.timeouts[name]
+                for summary in self.summaries
+                if _differs_in(name, best, summary)
             ]
             along = self._along(name, best)
-            if along and all(self.goal.is_worse(each, best) for each in along):
+            if along and all(self.goal.is_worse(summary, best) for summary in along):
                 if value < min(tried):
                     yield Finding("best-at-edge", {"parameter": name, "edge": "shortest"})
                 elif value > max(tried):
@@ -159,19 +166,19 @@ class Tuning:
 
     def _on_messages(self, best: Summary) -> Iterator[str]:
         """Yield a sentence if the best setting sends far more messages than another, which no goal counts."""
-        quietest = min(self.ranked, key=lambda each: _MESSAGES.value(each) or 0)
+        quietest = min(self.ranked, key=lambda summary: _MESSAGES.value(summary) or 0)
         ours, theirs = _MESSAGES.value(best), _MESSAGES.value(quietest)
         if ours and theirs and ours >= 2 * theirs:
             yield f"It sends {ours / theirs:.1f} times as many messages as {self.name(quietest)}."
 
     def _alternatives(self, best: Summary) -> list[Summary]:
         """Return the scenario's own settings, and the next better and the next worse by the goal."""
-        others = [each for each in self.summaries if each not in self.recommended]
-        others.sort(key=lambda each: self.goal.value(each) or 0)
-        ruled_out = [each for each in others if each not in self.ranked]
-        better = [each for each in ruled_out if self.goal.is_worse(best, each)]
-        own = [each for each in others if each.candidate.is_own]
-        worse = [each for each in others if each in self.ranked]
+        others = [summary for summary in self.summaries if summary not in self.recommended]
+        others.sort(key=lambda summary: self.goal.value(summary) or 0)
+        ruled_out = [other for other in others if other not in self.ranked]
+        better = [other for other in ruled_out if self.goal.is_worse(best, other)]
+        own = [other for other in others if other.candidate.is_own]
+        worse = [other for other in others if other in self.ranked]
         return list(dict.fromkeys((*own, *(better[-1:] or ruled_out[:1]), *worse[:1])))
 
     def _against(self, best: Summary, other: Summary) -> str:
@@ -186,7 +193,9 @@ class Tuning:
             clauses.append(f"loses fewer leaders {lost}")
         if finding := disqualification_for_tuning(other):
             clauses.append(f"is ruled out by {finding.title}")
-        elif avoided := [each.title for each in other.findings if each.code in _harms(other) - _harms(best)]:
+        elif avoided := [
+            finding.title for finding in other.findings if finding.code in _harms(other) - _harms(best)
+        ]:
             clauses.append(f"has a warning of {avoided[0]}")
         if clauses and (self.goal.is_worse(best, other) or LEADERS_LOST.is_worse(best, other)):
             return f"{name} gives {figure}, but {listed(clauses)}."
@@ -199,18 +208,18 @@ def _differs_in(name: str, ours: Summary, theirs: Summary) -> bool:
     if ours.protocol != theirs.protocol or name not in timeouts.keys() & theirs.candidate.timeouts:
         return False
     # A whole block or a preset changes several settings at once, which cannot be told apart.
-    related = {"protocol", "protocol.preset", *(f"protocol.{each}" for each in timeouts)}
+    related = {"protocol", "protocol.preset", *(f"protocol.{timeout}" for timeout in timeouts)}
     differing = [path.split(".")[:2] for path, value in ours.varied.items() if theirs.varied[path] != value]
     return timeouts[name] != theirs.candidate.timeouts[name] and {*map(".".join, differing)} <= related
 
 
 def _harms(summary: Summary) -> set[str]:
     """Return the codes of the serious findings that say what went wrong in the runs."""
-    found = (each for each in summary.findings if each.is_serious and not each.is_broken_rule)
+    found = (finding for finding in summary.findings if finding.is_serious and not finding.is_broken_rule)
     return {
-        each.code
-        for each in found
-        if each.code not in (*UNTESTED, MODEL_LIMIT) and each.verdict != "inconclusive"
+        finding.code
+        for finding in found
+        if finding.code not in (*UNTESTED, MODEL_LIMIT) and finding.verdict != "inconclusive"
     }
 
 

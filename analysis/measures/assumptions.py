@@ -27,10 +27,10 @@ class BoundHeld:
 
 def bounds(records: Sequence[Record]) -> list[BoundHeld]:
     """Return the limits that the protocol assumes or `must_tolerate:` sets, with the measured values."""
-    return [_held(record) for record in records if type(record) is BoundMeasured]
+    return [_judge_bound(record) for record in records if type(record) is BoundMeasured]
 
 
-def _held(record: BoundMeasured) -> BoundHeld:
+def _judge_bound(record: BoundMeasured) -> BoundHeld:
     unit, scale = _UNITS[record.bound]
     assumed, must_tolerate = (
         None if limit is None else limit / scale for limit in (record.assumed, record.must_tolerate)

@@ -142,12 +142,14 @@ def largest(distributions: Sequence[Distribution], percentile: str) -> Observed 
     Leader changes that were blocked, or that no fault began directly, may be rare however many runs
     there are. If they are too few, their maximum stands in for the percentile.
     """
-    if all(each.percentile(percentile) is None for each in distributions):
+    if all(distribution.percentile(percentile) is None for distribution in distributions):
         return None
     known = []
-    for each in distributions:
-        is_exception = each.blocked or each.from_last_contact or each.fault is None
-        value = each.percentile(percentile) or (each.percentile("max") if is_exception else None)
+    for distribution in distributions:
+        is_exception = distribution.blocked or distribution.from_last_contact or distribution.fault is None
+        value = distribution.percentile(percentile) or (
+            distribution.percentile("max") if is_exception else None
+        )
         if value is None:
             return None
         known.append(value)

@@ -58,7 +58,8 @@ def outcome_in(metrics: Metrics, condition: Condition) -> ConditionOutcome:
         return ConditionOutcome(condition, None, None)
     if condition.metric in TIMES:
         lines = by_line(table_rows(metrics.facts, "leader_changes")).values()
-        times = [each for rows in lines if (each := times_of(rows, condition.metric)).runs]
+        distributions = (times_of(rows, condition.metric) for rows in lines)
+        times = [distribution for distribution in distributions if distribution.runs]
         return outcome_of_percentile(condition, largest(times, condition.percentile or "max"))
     if condition.metric == "stale_writes" and not _has_judged_all_writes(metrics):
         return outcome_of(condition, None, metrics["stale_writes"] or None)
@@ -66,7 +67,7 @@ def outcome_in(metrics: Metrics, condition: Condition) -> ConditionOutcome:
         return outcome_of(condition, None, metrics[condition.metric])
     outcome = outcome_of(condition, metrics[condition.metric], metrics.at_least(condition.metric))
     if metrics.facts.may_miss_outages:
-        outcome = allowing_for_missed_outages(outcome)
+        outcome = allow_for_missed_outages(outcome)
     if outcome.ok is None and condition.metric == linearizability.METRIC:
         history = metrics.facts.client_history
         if isinstance(history, linearizability.Undecided):
@@ -80,12 +81,12 @@ def _has_judged_all_writes(metrics: Metrics) -> bool:
     return bool(has_writes) and not metrics["detail.at_end.pending_writes"]
 
 
-def allowing_for_missed_outages(outcome: ConditionOutcome) -> ConditionOutcome:
+def allow_for_missed_outages(outcome: ConditionOutcome) -> ConditionOutcome:
     """Return an outcome as undecided if outages that only a workload would have shown could change it."""
     condition, worst = outcome.condition, NEEDS_WORKLOAD.get(outcome.condition.metric)
     if worst is None or outcome.measured is None:
         return outcome
-    return replace(outcome, ok=_decided(condition, outcome.measured, worst))
+    return replace(outcome, ok=_decide(condition, outcome.measured, worst))
 
 
 def outcome_of_percentile(condition: Condition, observed: Observed | None) -> ConditionOutcome:
@@ -101,11 +102,11 @@ def outcome_of(condition: Condition, measured: float | None, at_least: float | N
     """Check a condition against a value or, if that is None, against its lower bound."""
     if measured is not None:
         return ConditionOutcome(condition, measured, condition.holds(measured))
-    decided = condition.allows_any or (None if at_least is None else _decided(condition, at_least))
+    decided = condition.allows_any or (None if at_least is None else _decide(condition, at_least))
     return ConditionOutcome(condition, None, decided, at_least)
 
 
-def _decided(condition: Condition, known: float, extreme: float = math.inf) -> bool | None:
+def _decide(condition: Condition, known: float, extreme: float = math.inf) -> bool | None:
     """Return whether `condition` holds for all values between two, or None if only some satisfy it."""
     lowest, highest = sorted((known, extreme))
     if condition.operator in ("==", "!=") and lowest <= condition.value <= highest and lowest < highest:

@@ -59,7 +59,7 @@ class Conflict:
     @property
     def at_ns(self) -> int:
         """When the last of the successful operations returned."""
-        return max(each.completed_at_ns for each in self.operations if each.outcome == "ok")
+        return max(operation.completed_at_ns for operation in self.operations if operation.outcome == "ok")
 
     @property
     def evidence(self) -> str:
@@ -84,7 +84,7 @@ def check(details: Iterable[Record]) -> Decision:
         return Undecided("the trace has no client operations")
     # An operation that failed certainly had no effect.
     operations = [operation for operation in operations if operation.outcome != "fail"]
-    if reason := _why_unsupported(operations):
+    if reason := _explain_unsupported(operations):
         return Undecided(reason)
     writes: defaultdict[Hashable, dict[Hashable, Operation]] = defaultdict(dict)  # by key and value
     reads: defaultdict[Hashable, list[Operation]] = defaultdict(list)  # by key
@@ -110,7 +110,7 @@ def record_violation(run: Run) -> None:
         run.records.insert(-1, Violated(run.records[-1].at_ns, PROPERTY, clients, decision.evidence, ""))
 
 
-def _why_unsupported(operations: Iterable[Operation]) -> str:
+def _explain_unsupported(operations: Iterable[Operation]) -> str:
     """Return why the operations are not just reads and writes of distinct values, or "" if they are."""
     written: set[tuple[Hashable, Hashable]] = set()
     for operation in operations:
@@ -170,12 +170,14 @@ def _conflicts(writes: dict[Hashable, Operation], reads: Sequence[Operation]) ->
         if read.value is None:
             empty_reads.append(read)
         elif read.value not in writes:
-            yield Conflict((read,), f"{_described(read)}, but no write of that value can have taken effect")
+            yield Conflict((read,), f"{_describe(read)}, but no write of that value can have taken effect")
         elif _precedes(read, writes[read.value]):
             yield _in_wrong_order(read, writes[read.value])
         else:
             by_value[read.value].append(read)
-    clusters = sorted(map(_Cluster, by_value.values()), key=lambda each: _return_ns(each.first_returned))
+    clusters = sorted(
+        map(_Cluster, by_value.values()), key=lambda cluster: _return_ns(cluster.first_returned)
+    )
     if not clusters:
         return
     for read in empty_reads:
@@ -218,10 +220,10 @@ def _in_both_orders(old: _Cluster, new: _Cluster) -> Conflict:
 
 
 def _in_sequence(*operations: Operation) -> str:
-    return ", then ".join(map(_described, operations))
+    return ", then ".join(map(_describe, operations))
 
 
-def _described(operation: Operation) -> str:
+def _describe(operation: Operation) -> str:
     if operation.command[0] == "put":
         action = f"wrote {operation.command[2]!r}"
     elif operation.value is None:

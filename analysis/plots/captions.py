@@ -14,9 +14,9 @@ from analysis.formatting import (
 )
 from analysis.measures.columns import AT_LEAST
 from analysis.measures.election_time import TIMES
-from analysis.plots.style import truncated
+from analysis.plots.style import truncate
 from analysis.summary.varied import cells
-from analysis.sweep import Sweep, Variants, is_sweep, missing_runs, read_sweep
+from analysis.sweep import Sweep, Variants, is_sweep, read_sweep, report_missing_runs
 from analysis.tables.per_run import Source, items
 
 _SELF_EVIDENT = ("scenario", "protocol", "cause", Variants.COLUMN)
@@ -60,13 +60,13 @@ class Captions:
             str(value) if column in _SELF_EVIDENT else f"{self.name(column)}={self.value(column, value)}"
             for column, value in zip(columns, values, strict=True)
         )
-        return truncated(", ".join(texts) or "all", 160)
+        return truncate(", ".join(texts) or "all", 160)
 
-    def left_out(self, runs: pd.DataFrame, *metrics: str) -> Iterator[str]:
+    def describe_omissions(self, runs: pd.DataFrame, *metrics: str) -> Iterator[str]:
         """Yield a sentence for each reason why runs have none of `metrics`, the first of which it names."""
         for sweep in self._sweeps:
             if sweep.unfinished:
-                yield missing_runs(sweep.summary.runs, sweep.planned).text
+                yield report_missing_runs(sweep.summary.runs, sweep.planned).text
         # A table that was made by hand may lack any of these columns.
         values = runs.filter([name + bound for name in metrics for bound in ("", AT_LEAST)])
         absent = runs[values.isna().all(axis=1).to_numpy()]

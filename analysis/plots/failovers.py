@@ -22,6 +22,7 @@ from analysis.plots.style import (
     QUIET,
     SERIES,
     annotate_row,
+    apply_style,
     axes_or_new,
     bar,
     footnote,
@@ -31,11 +32,10 @@ from analysis.plots.style import (
     placeholder,
     rows_of,
     start_of,
-    styled,
     swatch,
 )
 from analysis.summary.runs import line_title
-from analysis.tables.across_runs import By, group_columns, grouped
+from analysis.tables.across_runs import By, group_columns, group_rows
 from analysis.tables.per_run import Source, run_columns, sweeps
 from analysis.tables.phase_breakdown import PHASES, phase_groups
 
@@ -45,7 +45,7 @@ LOG_RATIO = 30
 """An axis of durations is logarithmic if the longest is this many times the shortest median."""
 
 
-@styled
+@apply_style
 def failover_cdf(
     source: Source, metric: str = "failover_time", by: By = None, ax: Axes | None = None
 ) -> Axes:
@@ -82,10 +82,10 @@ def failover_cdf(
     keys = group_columns(runs if by is None else table, by)
     of_run = [key for key in keys if key in run_columns(runs)]
 
-    plotted = {captions.label(of_run, key) for key, _ in grouped(table, of_run)}
+    plotted = {captions.label(of_run, key) for key, _ in group_rows(table, of_run)}
     absent = [
         captions.label(of_run, key)
-        for key, _ in grouped(runs, of_run)
+        for key, _ in group_rows(runs, of_run)
         if captions.label(of_run, key) not in plotted
     ]
 
@@ -97,7 +97,7 @@ def failover_cdf(
         if table.groupby("cause")["fault"].nunique().max() > 1:
             keys.append("fault")
     curves = {}
-    for key, rows in grouped(table, keys):
+    for key, rows in group_rows(table, keys):
         observed = map(Observed, rows["value_s"].fillna(rows["at_least_s"]), rows["value_s"].isna())
         curves[captions.label(keys, key)] = Distribution(
             metric, "seconds", {i: [o] for i, o in enumerate(observed)}
@@ -105,10 +105,10 @@ def failover_cdf(
     if curves:
         curves |= {name: Distribution(metric, "seconds") for name in absent}
     ax = cdf(curves, metric.replace("_", " "), ax)
-    return footnote(ax, captions.left_out(runs, metric) if has_runs else ())
+    return footnote(ax, captions.describe_omissions(runs, metric) if has_runs else ())
 
 
-@styled
+@apply_style
 def cdf(
     curves: Mapping[str, Distribution], quantity: str, ax: Axes | None = None, notes: Sequence[str] = ()
 ) -> Axes:
@@ -157,7 +157,7 @@ _PHASES = dict(zip(PHASES, [(QUIET, "////"), *((color, "") for color in SERIES[:
 MAX_FAILOVERS = 30
 
 
-@styled
+@apply_style
 def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the phases of failovers as stacked bars, in seconds since the fault.
 
@@ -185,7 +185,7 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
     loaded = sweeps(source)
     table = tables.failover_phases(loaded)
     captions = Captions(loaded)
-    notes = list(captions.left_out(tables.runs(loaded), "failover_time", "handover_time"))
+    notes = list(captions.describe_omissions(tables.runs(loaded), "failover_time", "handover_time"))
     if not len(table):
         return footnote(placeholder(axes_or_new(ax), "no leader changes"), notes)
     keys = phase_groups(table, by)
@@ -196,7 +196,7 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
             )
         table, keys = table.head(MAX_FAILOVERS), ["cause"]
         table = table.assign(cause=[_cause_and_time(row, start_of(loaded)) for row in rows_of(table)])
-    groups = list(grouped(tables.phases(table, keys), keys))
+    groups = list(group_rows(tables.phases(table, keys), keys))
     ax = axes_or_new(ax, 1.5 + 0.42 * len(groups) + 0.2 * len(notes))
     drawn = set()
     for y, (_, phases) in enumerate(groups):

@@ -16,12 +16,12 @@ from analysis.plots.style import (
     INK,
     QUIET,
     SOFT,
+    apply_style,
     axes_or_new,
     draw_faults,
     footnote,
     label_rows,
     legend_below,
-    styled,
     swatch,
     time_axis,
     title,
@@ -47,7 +47,7 @@ def _color(part: LaneSegment) -> str:
     return HUES[part.leadership % len(HUES)]
 
 
-@styled
+@apply_style
 def lanes(source: Source, ax: Axes | None = None) -> Axes:
     """Plot the state of each node over one run, with time in seconds on the x axis.
 

@@ -10,16 +10,16 @@ from analysis.plots.style import (
     SERIES,
     SOFT,
     annotate_row,
+    apply_style,
     axes_or_new,
     bar,
     footnote,
     label_rows,
     legend_below,
     placeholder,
-    styled,
     swatch,
 )
-from analysis.tables.across_runs import By, group_columns, grouped
+from analysis.tables.across_runs import By, group_columns, group_rows
 from analysis.tables.per_run import Source, require
 from sim.errors import UserError
 
@@ -27,7 +27,7 @@ _HATCHES = ("", "///", "...", "\\\\\\", "xxx", "++")
 MAX_MESSAGE_TYPES = 8
 
 
-@styled
+@apply_style
 def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the mean number of messages per simulated second, with a bar for each group of runs.
 
@@ -53,19 +53,19 @@ def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     captions = Captions(source)
     table = tables.runs(captions.source)
     require(table, ["messages_per_second"])
-    notes = list(captions.left_out(table, "messages_per_second"))
+    notes = list(captions.describe_omissions(table, "messages_per_second"))
     table = table.dropna(subset="messages_per_second")
     if not len(table):
         return footnote(placeholder(axes_or_new(ax, 3), "no runs"), notes)
     keys = group_columns(table, by)
-    groups = list(grouped(table, keys))
+    groups = list(group_rows(table, keys))
     ax = axes_or_new(ax, 1.4 + 0.45 * len(groups))
     try:
         sent = tables.messages(captions.source)
         kinds = sent["type"].where(
             sent["type"].isin(sent["type"].value_counts().index[:MAX_MESSAGE_TYPES]), "others"
         )
-        by_group = grouped(sent.assign(type=kinds), group_columns(sent, keys))
+        by_group = group_rows(sent.assign(type=kinds), group_columns(sent, keys))
         fractions = {key: rows["type"].value_counts(normalize=True).to_dict() for key, rows in by_group}
     except UserError:  # the runs have no full traces
         fractions = {}

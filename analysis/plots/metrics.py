@@ -12,17 +12,17 @@ from analysis.measures.metrics import METRICS
 from analysis.plots.captions import Captions
 from analysis.plots.style import (
     HARMS,
+    apply_style,
     axes_or_new,
     draw_heat_map,
     footnote,
     placeholder,
-    styled,
 )
-from analysis.tables.across_runs import configuration_columns, grouped, is_censored
+from analysis.tables.across_runs import configuration_columns, group_rows, is_censored
 from analysis.tables.per_run import Source, require
 
 
-@styled
+@apply_style
 def heat_map(
     source: Source,
     metric: str = "failover_time",
@@ -73,7 +73,7 @@ def heat_map(
         table[y], table[x], values, aggfunc=lambda cell: cell.dropna().sum() / (cell.count() or np.nan)
     )
     cells = cells.reindex(index=table[y].dropna().unique(), columns=table[x].dropna().unique())
-    notes = list(captions.left_out(table, metric))
+    notes = list(captions.describe_omissions(table, metric))
     for column in varied:
         if table[column].groupby([table[y], table[x]]).nunique().max() > 1:
             notes.append(
@@ -81,12 +81,12 @@ def heat_map(
                 f"the table of runs."
             )
     ax = axes_or_new(ax, 1.6 + 0.6 * len(cells) + 0.2 * len(notes))
-    remarks = {(cell[0], cell[1]): _cell_remark(rows, metric) for cell, rows in grouped(table, [y, x])}
+    remarks = {(cell[0], cell[1]): _cell_remark(rows, metric) for cell, rows in group_rows(table, [y, x])}
     draw_heat_map(
         ax, cells, METRICS[metric].unit if metric in METRICS else "count", "mean over runs", remarks
     )
-    ax.set_xticks(range(len(cells.columns)), [captions.value(x, each) for each in cells.columns])
-    ax.set_yticks(range(len(cells.index)), [captions.value(y, each) for each in cells.index])
+    ax.set_xticks(range(len(cells.columns)), [captions.value(x, value) for value in cells.columns])
+    ax.set_yticks(range(len(cells.index)), [captions.value(y, value) for value in cells.index])
     ax.set(xlabel=captions.name(x), ylabel=captions.name(y), title=metric.replace("_", " "))
     return footnote(ax, notes)
 

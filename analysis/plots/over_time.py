@@ -13,6 +13,7 @@ from analysis.formatting import format_duration
 from analysis.plots.captions import Captions
 from analysis.plots.style import (
     HARMS,
+    apply_style,
     axes_or_new,
     draw_faults,
     footnote,
@@ -20,16 +21,15 @@ from analysis.plots.style import (
     line_style,
     placeholder,
     start_of,
-    styled,
     time_axis,
 )
 from analysis.result import Result
 from analysis.sweep import Sweep
-from analysis.tables.across_runs import By, group_columns, grouped, is_censored
+from analysis.tables.across_runs import By, group_columns, group_rows, is_censored
 from analysis.tables.per_run import Source, run_columns, sweeps
 
 
-@styled
+@apply_style
 def availability_over_time(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the percentage of runs without an outage at each time, up to the scenario's `duration`.
 
@@ -74,10 +74,10 @@ def availability_over_time(source: Source, by: By = None, ax: Axes | None = None
         return f"downtime {downtime} per run, {', '.join(harms)} (n = {len(rows):,})"
 
     ax = _over_time(source, loaded, runs, changes, by, remark, "runs that serve all clients", ax)
-    return footnote(ax, Captions(loaded).left_out(tables.runs(loaded), "availability"))
+    return footnote(ax, Captions(loaded).describe_omissions(tables.runs(loaded), "availability"))
 
 
-@styled
+@apply_style
 def split_brain(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the percentage of runs that had split brain at each time. The legend also counts stale writes.
 
@@ -116,7 +116,7 @@ def split_brain(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
         return f"{text}, stale writes {writes}"
 
     ax = _over_time(source, loaded, runs, changes, by, remark, "runs in split brain", ax)
-    return footnote(ax, Captions(loaded).left_out(tables.runs(loaded), "split_brain_time"))
+    return footnote(ax, Captions(loaded).describe_omissions(tables.runs(loaded), "split_brain_time"))
 
 
 def _over_time(
@@ -133,7 +133,7 @@ def _over_time(
     if not len(runs):
         return placeholder(axes_or_new(ax), "no runs")
     keys, of_run = group_columns(runs, by), run_columns(changes)
-    groups = list(grouped(runs, keys))
+    groups = list(group_rows(runs, keys))
     ax = axes_or_new(ax, 3.0 + 0.3 * len(groups))
     for number, (key, rows) in enumerate(groups):
         steps = (

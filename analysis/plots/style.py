@@ -66,7 +66,7 @@ STYLE: Any = {
 P = ParamSpec("P")
 
 
-def styled(draw: Callable[P, Axes]) -> Callable[P, Axes]:
+def apply_style(draw: Callable[P, Axes]) -> Callable[P, Axes]:
     """Decorate a plot function so that it draws with `STYLE`."""
 
     @wraps(draw)
@@ -165,10 +165,10 @@ def rows_of(table: pd.DataFrame) -> list[dict[str, Any]]:
 def title(records: Sequence[Record]) -> str:
     """Return the title for a run: the title or name of its scenario, its protocol and its seed."""
     start = started(records)
-    return f"{truncated(start.title or start.scenario, 60)}, {truncated(start.protocol)}, seed {start.seed}"
+    return f"{truncate(start.title or start.scenario, 60)}, {truncate(start.protocol)}, seed {start.seed}"
 
 
-def truncated(text: str, max_length: int = 28) -> str:
+def truncate(text: str, max_length: int = 28) -> str:
     """Return the text, cut to `max_length` characters with an ellipsis."""
     return text if len(text) <= max_length else text[: max_length - 1] + "…"
 
@@ -271,7 +271,7 @@ def draw_faults(ax: Axes, records: Sequence[Record]) -> float:
         row = next((row for row in allowed if free_at[row] <= since), None)
         if row is None:
             continue
-        text = truncated(_fault_label(band), 50)
+        text = truncate(_fault_label(band), 50)
         ax.annotate(
             text, (since, 1), (0, 2 + row * _LABEL_ROW_POINTS), xycoords=ax.get_xaxis_transform(),
             textcoords="offset points", fontsize=7, color=SOFT, va="bottom",

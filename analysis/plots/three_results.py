@@ -18,19 +18,25 @@ from matplotlib.lines import Line2D
 from matplotlib.ticker import NullFormatter
 
 from analysis.compare.comparison import Comparison
-from analysis.compare.dimensions import Dimension, described, differing, dimensions, joined
+from analysis.compare.dimensions import (
+    Dimension,
+    describe_configurations,
+    dimensions,
+    find_varied_dimensions,
+    join_dimensions,
+)
 from analysis.formatting import counted, format_percent, format_seconds, listed
 from analysis.grouping import group_by
 from analysis.measures.distribution import Observed, format_observed
 from analysis.plots.style import (
     ANOMALY,
     SOFT,
+    apply_style,
     axes_or_new,
     line_style,
     new_figure,
     placeholder,
-    styled,
-    truncated,
+    truncate,
 )
 from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.figures import availability_title
@@ -38,7 +44,7 @@ from analysis.summary.layout import on_slow_requests
 from analysis.summary.results import Spread, election_time, per_run, warnings_of
 from analysis.summary.summary import Summary
 from analysis.summary.varied import SETTINGS
-from analysis.sweep import Sweep, Variants, missing_runs
+from analysis.sweep import Sweep, Variants, report_missing_runs
 from analysis.tables.per_run import Source, sweeps
 from sim.errors import UserError
 from sim.escaping import escape
@@ -81,7 +87,7 @@ class _Panel(NamedTuple):
     format: Callable[[Observed], str] = format_observed
 
 
-@styled
+@apply_style
 def comparison(source: Source, x: str | None = None) -> Axes:
     """Plot election time, split brain and availability against a varied setting, with a line per protocol.
 
@@ -117,9 +123,13 @@ def comparison(source: Source, x: str | None = None) -> Axes:
     if not any(summary.runs for summary in summaries):
         return placeholder(axes_or_new(None), "no runs")
     across, lines, further = _arrangement(summaries, x)
-    rows = group_by(summaries, lambda each: joined([(d, d.label(d.text_of[each])) for d in further]))
+    rows = group_by(
+        summaries, lambda summary: join_dimensions([(d, d.label(d.text_of[summary])) for d in further])
+    )
     panels = _panels(summaries)
-    notes = [missing_runs(each.summary.runs, each.planned).text for each in loaded if each.unfinished]
+    notes = [
+        report_missing_runs(sweep.summary.runs, sweep.planned).text for sweep in loaded if sweep.unfinished
+    ]
     if len(rows) > MAX_ROWS:
         notes.append(f"Only the first {MAX_ROWS} of {len(rows):,} rows of panels are shown.")
         rows = dict([*rows.items()][:MAX_ROWS])
@@ -162,7 +172,7 @@ def _figure(title: str, handles: Sequence[Line2D], notes: Sequence[str], panels_
 def _name_row(ax: Axes, name: str) -> None:
     """Write the name of a row above its first panel. It may be wider than that panel."""
     ax.set_title(f" \n\n{ax.get_title('left')}")
-    text = truncated(escape(name), 110)
+    text = truncate(escape(name), 110)
     label = ax.annotate(text, (0, 1), (0, 22), "axes fraction", "offset points", size=10, weight="bold")
     label.set_in_layout(False)
 
@@ -182,16 +192,16 @@ def _summaries(loaded: Sequence[Sweep]) -> list[Summary]:
 def _arrangement(summaries: Sequence[Summary], x: str | None) -> tuple[Dimension, Dimension, list[Dimension]]:
     """Return what varies along the x axis, from line to line, and from one row of panels to the next."""
     scenario, protocol, *settings = dimensions(summaries)
-    several = [each for each in (*settings, scenario, protocol) if len(each.values) > 1]
+    several = [dimension for dimension in (*settings, scenario, protocol) if len(dimension.values) > 1]
     across = next(iter(several), protocol)
     if x is not None:
-        by_path = {each.path: each for each in (*settings, scenario, protocol)}
+        by_path = {dimension.path: dimension for dimension in (*settings, scenario, protocol)}
         if not isinstance(x, str) or x not in by_path:
             raise UserError(f"x: {x!r} was not varied; choose from {', '.join(by_path)}")
         across = by_path[x]
-    others = [each for each in several if each is not across]
+    others = [dimension for dimension in several if dimension is not across]
     lines = protocol if protocol in others or not others else others[0]
-    return across, lines, [each for each in others if each is not lines]
+    return across, lines, [dimension for dimension in others if dimension is not lines]
 
 
 def _panels(summaries: Sequence[Summary]) -> list[_Panel]:
@@ -239,7 +249,7 @@ class _Axis:
 
     @property
     def _texts(self) -> list[str]:
-        return [truncated(escape(text), 40) for text in self.positions]
+        return [truncate(escape(text), 40) for text in self.positions]
 
     @property
     def _is_slanted(self) -> bool:
@@ -284,7 +294,9 @@ def _draw_panel(ax: Axes, panel: _Panel, shown: Sequence[Summary], axis: _Axis, 
     ax.set(title=panel.title, ylabel=panel.axis_label)
     axis.draw(ax)
     for number, name in enumerate(lines.values):
-        own = {axis.dimension.text_of[each]: each for each in shown if lines.text_of[each] == name}
+        own = {
+            axis.dimension.text_of[summary]: summary for summary in shown if lines.text_of[summary] == name
+        }
         offset = 0 if lines is axis.dimension else axis.offset(number, len(lines.values))
         style, points = _series_style(number, axis), []
         for text, position in axis.positions.items():
@@ -311,7 +323,7 @@ def _draw_panel(ax: Axes, panel: _Panel, shown: Sequence[Summary], axis: _Axis, 
         if axis.is_connected:
             ax.fill_between(xs, lows, highs, color=style["color"], alpha=0.12, linewidth=0)
         ax.plot(xs, ys, label=lines.label(name), zorder=3, clip_on=False, **style)
-    if all(panel.spread(each) is None for each in shown):
+    if all(panel.spread(summary) is None for summary in shown):
         ax.text(0.5, 0.5, "not measured", transform=ax.transAxes, ha="center", color=SOFT)
 
 
@@ -327,9 +339,13 @@ def _set_limits(axes: Sequence[Axes], summaries: Sequence[Summary]) -> None:
         elections.yaxis.set_minor_formatter(NullFormatter())
     else:
         elections.set_ylim(0, 1.12 * max((spread.highest.value for spread in spreads), default=0) or 1)
-    longest = max((t for each in summaries for t in each.values("split_brain_time").values()), default=0) or 1
+    longest = (
+        max((t for summary in summaries for t in summary.values("split_brain_time").values()), default=0) or 1
+    )
     split_brain.set_ylim(-0.05 * longest, 1.12 * longest)
-    lowest = min((share for each in summaries for share in each.values("availability").values()), default=1)
+    lowest = min(
+        (share for summary in summaries for share in summary.values("availability").values()), default=1
+    )
     depth = 100 * (1 - lowest) or 1
     availability.set_ylim(100 - 1.06 * depth, 100 + 0.05 * depth)
     availability.ticklabel_format(axis="y", useOffset=False)
@@ -341,12 +357,12 @@ def _set_limits(axes: Sequence[Axes], summaries: Sequence[Summary]) -> None:
 def _title(summaries: Sequence[Summary]) -> str:
     scenarios = {summary.scenario for summary in summaries}
     title = summaries[0].title if len(scenarios) == 1 else counted(len(scenarios), "scenario")
-    return truncated(escape(title), 90)
+    return truncate(escape(title), 90)
 
 
 def _legend(summaries: Sequence[Summary], lines: Dimension, axis: _Axis) -> list[Line2D]:
     handles = [
-        Line2D([], [], label=truncated(escape(lines.label(name)), 70), **_series_style(number, axis))
+        Line2D([], [], label=truncate(escape(lines.label(name)), 70), **_series_style(number, axis))
         for number, name in enumerate(lines.values)
     ]
     if any(summary.unsafe for summary in summaries):
@@ -358,10 +374,10 @@ def _legend(summaries: Sequence[Summary], lines: Dimension, axis: _Axis) -> list
 
 def _notes(summaries: Sequence[Summary], panels: Sequence[_Panel], axis: _Axis) -> Iterator[str]:
     """Yield how to read the figure, what is unsafe or missing in it, and what was simulated."""
-    by = differing(summaries)
+    by = find_varied_dimensions(summaries)
 
     def where(some: Sequence[Summary]) -> str:
-        return described(some, summaries, by) or "every configuration"
+        return describe_configurations(some, summaries, by) or "every configuration"
 
     if len({summary.scenario for summary in summaries}) == 1:
         yield from _on_the_scenario(summaries)
@@ -385,8 +401,8 @@ def _notes(summaries: Sequence[Summary], panels: Sequence[_Panel], axis: _Axis) 
     spreads = [panel.spread(summary) for panel in panels for summary in summaries]
     if any(spread.highest.censored for spread in spreads if spread):
         yield "↑ marks a lower bound: a run ended before the election or the split brain did."
-    yield from _unmeasured(summaries, where)
-    for label, own in group_by(summaries, lambda each: each.protocol).items():
+    yield from _describe_unmeasured(summaries, where)
+    for label, own in group_by(summaries, lambda summary: summary.protocol).items():
         system = own[0].system
         if any(summary.system != system for summary in own):
             yield f"For example, {where(own[:1])}: {system}"
@@ -408,7 +424,7 @@ def _on_the_scenario(summaries: Sequence[Summary]) -> Iterator[str]:
 def _caveats(summaries: Sequence[Summary], where: Callable[[Sequence[Summary]], str]) -> Iterator[str]:
     """Yield what counts against the configurations that have no ring, since a figure travels alone."""
     by_caveat: dict[str, list[Summary]] = {}
-    for summary in (each for each in summaries if not each.unsafe):
+    for summary in (summary for summary in summaries if not summary.unsafe):
         caveats = [f"Warning of {title}" for title in warnings_of(summary).values()]
         if summary.disqualification is not None:
             caveats = [f"Ruled out, because of {summary.disqualification.title}"]
@@ -427,7 +443,9 @@ def _model_limits(summaries: Sequence[Summary], where: Callable[[Sequence[Summar
     yield from (f"Limit of the model for {where(some)}: {limit}" for limit, some in by_limit.items())
 
 
-def _unmeasured(summaries: Sequence[Summary], where: Callable[[Sequence[Summary]], str]) -> Iterator[str]:
+def _describe_unmeasured(
+    summaries: Sequence[Summary], where: Callable[[Sequence[Summary]], str]
+) -> Iterator[str]:
     none, partly = [], []
     for summary in summaries:
         seeds = {seed for row in summary.times("election_time") for seed in row.by_seed}

@@ -39,7 +39,7 @@ The text decides, because some dark themes, such as that of nbconvert, declare n
 
 def card(answer: Answer) -> str:
     """Return an answer as a fragment of HTML with its own styles, which takes the colours of the page."""
-    body = _body(answer, 3, lambda lanes: framed(lanes.metrics, lanes.close_up))
+    body = _body(answer, 3, lambda lanes: render_iframe(lanes.metrics, lanes.close_up))
     return f"<style>{_text('answer.css')}</style>\n{body}"
 
 
@@ -76,7 +76,7 @@ def _text(name: str) -> str:
     return (_HERE / name).read_text("utf-8")
 
 
-def framed(metrics: Metrics, close_up: Mapping[str, Any], shows: Opened = "") -> str:
+def render_iframe(metrics: Metrics, close_up: Mapping[str, Any], shows: Opened = "") -> str:
     """Return the lanes and their script in an iframe.
 
     The iframe needs no notebook extension, is saved with the notebook, and is isolated from the page's

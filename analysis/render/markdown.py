@@ -19,44 +19,44 @@ _LIST_MARKER = re.compile(r"^(\d+(?=[.)] )|(?=[-+]))")
 
 def render(answer: Answer) -> str:
     """Return an answer as Markdown, in the order of a page. Of lanes and plots it has only the `picture`."""
-    parts = [f"## {_escaped(answer.title)}"] if answer.title else []
+    parts = [f"## {_escape(answer.title)}"] if answer.title else []
     if answer.picture:
-        parts.append(_fenced(plain_picture(answer.picture.metrics.facts)))
+        parts.append(_fence(plain_picture(answer.picture.metrics.facts)))
     if conclusion := answer.conclusion:
-        parts.append(f"**{_escaped(conclusion.label)}** {_escaped(conclusion.sentences)}".rstrip())
+        parts.append(f"**{_escape(conclusion.label)}** {_escape(conclusion.sentences)}".rstrip())
     parts += _blocks([*answer.subject, *answer.figures], level=3)
-    parts.append("\n".join(map(_finding, answer.listed)))
+    parts.append("\n".join(map(_render_finding, answer.listed)))
     parts += _blocks([*answer.blocks, *answer.details], level=3)
     for step in answer.steps:
-        parts.append(f"{step.label}: {_escaped(step.text)}".rstrip())
+        parts.append(f"{step.label}: {_escape(step.text)}".rstrip())
         if step.command:
-            parts.append(_fenced(step.command))
+            parts.append(_fence(step.command))
     return defuse_ci_commands("\n\n".join(filter(None, parts)) + "\n")
 
 
-def _escaped(text: str) -> str:
+def _escape(text: str) -> str:
     """Return text on one line, so that the words of a scenario cannot become links or mentions."""
     return _MARKUP.sub(r"\\\g<0>", escape(" ".join(text.split())))
 
 
-def _fenced(text: str) -> str:
+def _fence(text: str) -> str:
     fence = "```"
     while fence in text:
         fence += "`"
     return f"{fence}\n{escape_lines(text)}\n{fence}"
 
 
-def _finding(finding: Finding) -> str:
-    return f"- **{finding.severity}** {_escaped(str(finding))} (`{finding.code}`)"
+def _render_finding(finding: Finding) -> str:
+    return f"- **{finding.severity}** {_escape(str(finding))} (`{finding.code}`)"
 
 
 def _blocks(blocks: Sequence[Block], level: int) -> Iterator[str]:
     for block in blocks:
         match block:
             case Paragraph():
-                yield _LIST_MARKER.sub(r"\1\\", _escaped(block.text))
+                yield _LIST_MARKER.sub(r"\1\\", _escape(block.text))
             case Code():
-                yield _fenced(block.text)
+                yield _fence(block.text)
             case Table() if block.rows:
                 yield _table(block)
             case Section(folded=True):
@@ -64,16 +64,16 @@ def _blocks(blocks: Sequence[Block], level: int) -> Iterator[str]:
                     title = html.escape(escape(" ".join(block.title.split())))
                     yield from (f"<details><summary>{title}</summary>", *inner, "</details>")
             case Section():
-                yield f"{'#' * level} {_escaped(block.title)}"
+                yield f"{'#' * level} {_escape(block.title)}"
                 yield from _blocks(block.blocks, level + 1)
 
 
 def _table(table: Table) -> str:
     rows = [
-        [_escaped(column.title) for column in table.columns],
+        [_escape(column.title) for column in table.columns],
         ["--:" if column.kind == "number" else ":--" for column in table.columns],
     ]
     for first, *others in table.rows:
         indent = "&emsp;" if first.startswith(" ") else ""
-        rows.append([indent + _escaped(first), *map(_escaped, others)])
+        rows.append([indent + _escape(first), *map(_escape, others)])
     return "\n".join(f"| {' | '.join(row)} |" for row in rows)

@@ -46,7 +46,7 @@ class Conclusion:
         """The finding and the text."""
         return " ".join(str(part) for part in (self.finding, self.text) if part)
 
-    def qualified_by(self, findings: Iterable[Finding]) -> Conclusion:
+    def qualify(self, findings: Iterable[Finding]) -> Conclusion:
         """Return the conclusion with a last sentence if the runs met a known limit of the model."""
         if all(finding.code != MODEL_LIMIT for finding in findings):
             return self

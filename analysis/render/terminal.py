@@ -107,7 +107,7 @@ class _Writer:
     def _prose(self, text: str, style: str = "", label: str = "", label_style: str = "") -> str:
         """Wrap text at its spaces. It hangs under itself, to the right of the `label`."""
         text = escape(" ".join(text.split()))
-        lines = _wrapped(_tied(text), min(self._look.width, _PROSE_MAX) - len(label))
+        lines = _wrap(_tie_units(text), min(self._look.width, _PROSE_MAX) - len(label))
         first = self._line((label, label_style), (lines[0], style))
         return first + "".join(self._line((" " * len(label), ""), (line, style)) for line in lines[1:])
 
@@ -123,7 +123,7 @@ class _Writer:
                 case Code():
                     yield "".join(map(self._code, escape_lines(block.text).splitlines()))
                 case Table() if block.rows:
-                    yield from self._tables(_escaped(block))
+                    yield from self._tables(_escape_table(block))
                 case Lanes() if self._look.watched or block.with_faults:
                     yield self._lanes(block)
                 case Section():
@@ -133,9 +133,9 @@ class _Writer:
         if not self._look.watched or _width(line) <= self._look.width:
             return self._line((line, ""))
         indent = " " * (len(line) - len(line.lstrip()))
-        first, *rest = _wrapped(line, self._look.width - len(indent) - _INDENT)
-        lines = [indent + first, *(indent + " " * _INDENT + each for each in rest)]
-        return "".join(self._line((each, "")) for each in lines)
+        first, *rest = _wrap(line, self._look.width - len(indent) - _INDENT)
+        lines = [indent + first, *(indent + " " * _INDENT + part for part in rest)]
+        return "".join(self._line((part, "")) for part in lines)
 
     def _lanes(self, block: Lanes) -> str:
         look, lines = self._look, []
@@ -154,8 +154,10 @@ class _Writer:
     def _tables(self, table: Table) -> Iterator[str]:
         room = self._room(table)
         shown = table if self._verbose else _without_optional(table, room)
-        parts = [*map(self._table, _split(_stacked(shown, room), room))]
-        if titles := [" ".join(each.title.split()) for each in table.columns if each not in shown.columns]:
+        parts = [*map(self._table, _split(_stack_prose(shown, room), room))]
+        if titles := [
+            " ".join(column.title.split()) for column in table.columns if column not in shown.columns
+        ]:
             note = f"No room for: {', '.join(titles)}. See -v, or a page."
             parts[-1] += self._prose(note, "dim", " " * _INDENT)
         yield from parts
@@ -228,12 +230,12 @@ def _width(text: str) -> int:
     return cell_len(text)
 
 
-def _tied(text: str) -> str:
+def _tie_units(text: str) -> str:
     """Keep each number on one line with its unit or its name."""
     return _UNBREAKABLE.sub(_TIE, text)
 
 
-def _wrapped(text: str, width: int) -> list[str]:
+def _wrap(text: str, width: int) -> list[str]:
     """Break text between words. Unlike `textwrap`, this counts wide characters as two columns."""
     return filled(_words(text, width), width, width_of=_width)
 
@@ -250,7 +252,7 @@ def _words(text: str, width: int) -> Iterator[str]:
 # Tables ---------------------------------------------------------------------------------------------
 
 
-def _escaped(table: Table) -> Table:
+def _escape_table(table: Table) -> Table:
     columns = [replace(column, title=escape_lines(column.title)) for column in table.columns]
     return Table(columns, [[escape(cell) for cell in row] for row in table.rows])
 
@@ -259,9 +261,9 @@ def _cell(text: str, column: Column, width: int, is_last: bool = False) -> str:
     if column.kind not in _FLEXIBLE or _width(text) <= width:
         return text
     if column.kind == "brief":
-        return _wrapped(_tied(text), width - len(_CUT))[0] + _CUT
+        return _wrap(_tie_units(text), width - len(_CUT))[0] + _CUT
     indent = " " * (len(text) - len(text.lstrip()))
-    lines = _wrapped(_tied(text), width - len(indent))
+    lines = _wrap(_tie_units(text), width - len(indent))
     if not is_last:  # an overlong word, such as a URL, would push the following columns off the screen
         from rich.cells import chop_cells
 
@@ -283,7 +285,7 @@ def _least_width(table: Table, index: int) -> int:
     if table.columns[index].kind not in _FLEXIBLE:
         return natural
     narrowest = _NARROWEST_NAME if table.columns[index].names_row else _NARROWEST_TEXT
-    words = _words(_tied(" ".join(_texts(table, index))), narrowest)
+    words = _words(_tie_units(" ".join(_texts(table, index))), narrowest)
     longest = max((_width(word) + _INDENT for word in words), default=0)
     return min(natural, max(narrowest, min(longest, _WORD_MAX)))
 
@@ -307,7 +309,7 @@ def _widths(table: Table, width: int) -> list[int]:
     return widths
 
 
-def _stacked(table: Table, width: int) -> Table:
+def _stack_prose(table: Table, width: int) -> Table:
     """Put the last of two columns of prose below the other if they do not fit side by side."""
     kinds = [column.kind for column in table.columns]
     fits = _total([_natural_width(table, index) for index in range(len(kinds))]) <= width
@@ -343,7 +345,7 @@ def _split(table: Table, width: int) -> Iterator[Table]:
     names = [index for index, column in enumerate(table.columns) if not index or column.names_row]
     parts = [[*names]]
     for index, column in enumerate(table.columns[len(names) :], len(names)):
-        fits = _total([least[each] for each in (*parts[-1], index)]) <= width
+        fits = _total([least[position] for position in (*parts[-1], index)]) <= width
         if column.kind == "bars":
             if fits and least[index]:
                 parts[-1].append(index)

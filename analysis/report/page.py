@@ -91,7 +91,7 @@ def _comparison(sweep: Sweep, comparison: Comparison) -> Iterator[Answer]:
     answer = sweep._answer()
     subject = [*answer.subject, *_faults(sweep.summaries)] if is_one_scenario else answer.subject
     figures = [_plot("The three results", plots.comparison(sweep)), *answer.figures]
-    plotted = [each if isinstance(each, Section) else _folded(each) for each in _distributions(names)]
+    plotted = [block if isinstance(block, Section) else _fold(block) for block in _distributions(names)]
     blocks = [*answer.blocks, *plotted]
     if len(worst) < len(names):
         blocks.append(
@@ -181,7 +181,7 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[Plot | Section]:
             title = f"{title} (the first {MAX_CURVES} of {len(curves):,})"
         plot = _plot(title, plots.cdf(shown, "duration", notes=notes))
         is_failover = any(row.metric == "failover_time" for row in curves.values())
-        yield _folded(plot) if is_failover and not is_failover_slow else plot
+        yield _fold(plot) if is_failover and not is_failover_slow else plot
 
 
 def _results(run: Result) -> list[Block]:
@@ -205,14 +205,14 @@ def _details(run: Result) -> list[Block]:
     """Return the plots and tables of a run that are folded away."""
     details: list[Block] = []
     if any(change.recovered for change in run.metrics.facts.leader_changes):
-        details.append(_folded(_plot("Phases of each failover", plots.failover_phases(run))))
+        details.append(_fold(_plot("Phases of each failover", plots.failover_phases(run))))
     if any(type(record) is Message for record in run.details):
-        details.append(_folded(_plot("Messages by type", plots.message_cost(run))))
+        details.append(_fold(_plot("Messages by type", plots.message_cost(run))))
     details += of_one_run(run.metrics, run.verdict, with_definitions=True)
     return details
 
 
-def _folded(plot: Plot) -> Section:
+def _fold(plot: Plot) -> Section:
     return Section(plot.title, [plot], folded=True)
 
 

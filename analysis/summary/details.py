@@ -42,11 +42,11 @@ def of_one_run(metrics: Metrics, verdict: Verdict, with_definitions: bool = Fals
 def _violations(metrics: Metrics) -> Table:
     facts = metrics.facts
     rows = []
-    for each in facts.of(Violated)[:_VIOLATIONS_MAX]:
-        time = format_instant(each.at_ns, facts.start.time_of_day_ns, decimals=6)
-        rows.append([time, each.property, each.evidence])
-        if each.broken_assumption:
-            rows.append(["", "", f"An assumption had been broken before: {each.broken_assumption}"])
+    for violation in facts.of(Violated)[:_VIOLATIONS_MAX]:
+        time = format_instant(violation.at_ns, facts.start.time_of_day_ns, decimals=6)
+        rows.append([time, violation.property, violation.evidence])
+        if violation.broken_assumption:
+            rows.append(["", "", f"An assumption had been broken before: {violation.broken_assumption}"])
     if hidden := len(facts.of(Violated)[_VIOLATIONS_MAX:]):
         rows.append(["", f"and {hidden:,} more", ""])
     return Table([_NUMBER, Column(), Column()], rows)
@@ -55,9 +55,14 @@ def _violations(metrics: Metrics) -> Table:
 def _expectations(verdict: Verdict) -> Table:
     columns = [Column(), Column("expected"), Column("measured", "number"), Column()]
     rows = [
-        [f"{section}: {each.condition.name}", each.condition.text, each.text or "not measured", each.word]
+        [
+            f"{section}: {outcome.condition.name}",
+            outcome.condition.text,
+            outcome.text or "not measured",
+            outcome.word,
+        ]
         for section, outcomes in (("preconditions", verdict.preconditions), ("expect", verdict.expectations))
-        for each in outcomes
+        for outcome in outcomes
     ]
     return Table(columns, rows)
 

@@ -60,7 +60,7 @@ def _downtime_by_reason(runs: Runs) -> Iterator[tuple[OutageReason, Distribution
 # One run --------------------------------------------------------------------------------------------
 
 
-def _listed(changes: Sequence[Row], metric: str) -> Iterator[str]:
+def _format_times(changes: Sequence[Row], metric: str) -> Iterator[str]:
     """Yield one of `TIMES` for each change, or else their median and maximum. Yield nothing without any."""
     times = times_of(changes, metric)
     count = len(times.observations)
@@ -68,18 +68,20 @@ def _listed(changes: Sequence[Row], metric: str) -> Iterator[str]:
         median, longest = (times.format(times.percentile(name)) for name in ("p50", "max"))
         yield f"median {median}, longest {longest} ({count:,} changes of leader)"
     elif count:
-        yield ", ".join(times.format(each) for of_run in times.by_seed.values() for each in of_run)
+        yield ", ".join(
+            times.format(observation) for of_run in times.by_seed.values() for observation in of_run
+        )
 
 
 def _elections(runs: Runs) -> Iterator[str]:
     (run,), changes = runs.rows("runs"), runs.rows("leader_changes")
     elected = [row for row in changes if row["new_leader"] is not None]
     reasons = {row["reason"] for row in runs.rows("outages")}
-    yield from _listed([row for row in elected if not row["blocked_s"]], "election_time")
+    yield from _format_times([row for row in elected if not row["blocked_s"]], "election_time")
     delayed = [row for row in elected if row["blocked_s"] and not row["planned"]]
     others = OutageReason.NO_CANDIDATE, OutageReason.NO_ELECTION
     lacked_quorum = OutageReason.NO_QUORUM in reasons and reasons.isdisjoint(others)
-    for times in _listed(delayed, "election_time"):
+    for times in _format_times(delayed, "election_time"):
         # As a duration, this would compete with the part of the downtime that has the same reason.
         blocked = format_share(
             sum(row["blocked_s"] for row in delayed) / sum(row["election_s"] for row in delayed)
@@ -88,7 +90,7 @@ def _elections(runs: Runs) -> Iterator[str]:
             yield f"{times}, {blocked} of it without a quorum"
         else:
             yield f"{times}, {blocked} of it with no election possible"
-    for times in _listed(elected, "handover_time"):
+    for times in _format_times(elected, "handover_time"):
         yield f"planned handover: {times}"
     if len(elected) < len(changes):
         yield "no new leader was elected before the run ended"
@@ -394,7 +396,7 @@ def _failovers(runs: Runs) -> Iterable[str]:
     """Return the failover times, unless the election times or the downtime already tell them."""
     changes = runs.rows("leader_changes")
     exceeds_downtime = any((row["failover_s"] or 0) > NOTABLE * row["downtime_s"] for row in changes)
-    return _listed(changes, "failover_time") if exceeds_downtime and has_slow_failover(runs) else []
+    return _format_times(changes, "failover_time") if exceeds_downtime and has_slow_failover(runs) else []
 
 
 DOWNTIME = Figure("downtime", _downtime, _downtime_lines, _downtime_columns)

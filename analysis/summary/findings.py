@@ -68,11 +68,11 @@ def of_single_runs(runs: Runs) -> list[Finding]:
         for finding in findings_in(run):
             if finding.code not in _ONLY_AS_REASON or finding.code == run["reason"]:
                 by_subject.setdefault(subject_of(finding), []).append(finding)
-    found = [_counted(alike, runs) for alike in by_subject.values()]
+    found = [_count_over_runs(alike, runs) for alike in by_subject.values()]
     return [finding for finding in found if not _is_redundant(finding, found, runs)]
 
 
-def _counted(alike: Sequence[Finding], runs: Runs) -> Finding:
+def _count_over_runs(alike: Sequence[Finding], runs: Runs) -> Finding:
     """Return the worst of the findings on one subject, with the figures that cover all of them."""
     worst = max(alike, key=lambda finding: _size(finding, runs))
     fields = dict(worst.fields)
@@ -119,12 +119,14 @@ def of_all_runs(runs: Runs) -> Iterator[Finding]:
     if runs.values("period_s"):  # at least one run has finished
         faults = group_by(runs.rows("faults"), itemgetter("fault")).values()
         random = [rows for rows in faults if any(row["random"] for row in rows)]
-        yield from _untested_faults(runs, random, len(random) == len(faults))
+        yield from _find_untested_faults(runs, random, len(random) == len(faults))
         yield from _unsuitable_duration(runs, 0 < len(random) == len(faults))
         yield from _on_the_workload(runs, bool(faults))
 
 
-def _untested_faults(runs: Runs, random: Sequence[Sequence[Row]], are_all_random: bool) -> Iterator[Finding]:
+def _find_untested_faults(
+    runs: Runs, random: Sequence[Sequence[Row]], are_all_random: bool
+) -> Iterator[Finding]:
     """Yield the random faults that hit no node in any run. `random` has the rows of each."""
     if any(row["property"] == "exception" for row in runs.rows("violations")):
         return  # the run did not get that far
@@ -141,7 +143,7 @@ def _untested_faults(runs: Runs, random: Sequence[Sequence[Row]], are_all_random
 def _unsuitable_duration(runs: Runs, are_all_random: bool) -> Iterator[Finding]:
     """Yield whether the first leader came too late for the faults, or the runs ended too early."""
     periods, early = runs.values("period_s"), runs.above_zero("detail.early_faults")
-    never = _never_served(runs)
+    never = _find_seeds_never_served(runs)
     startups = {seed: time for seed, time in runs.values("startup_time").items() if seed not in never}
     slow = {seed: time for seed, time in startups.items() if time > periods[seed] / 2 > 0}
     if affected := slow | {seed: time for seed, time in startups.items() if seed in early}:
@@ -157,7 +159,7 @@ def _unsuitable_duration(runs: Runs, are_all_random: bool) -> Iterator[Finding]:
         yield _among(runs, seeds, Finding(code, seed=seeds[0]))
 
 
-def _never_served(runs: Runs) -> set[int]:
+def _find_seeds_never_served(runs: Runs) -> set[int]:
     outages = runs.values("outages")
     return {seed for seed, share in runs.values("availability").items() if not share and not outages[seed]}
 
@@ -173,7 +175,7 @@ def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
         yield Finding("rare-requests", {"interval": fmean(intervals)})
     kinds = "detail.writes.accepted", "detail.writes.refused", "stale_writes"
     has_no_writes = all(runs.runs_with(kind) == 0 for kind in kinds)
-    if has_no_writes and not runs.values("lost_writes") and not _never_served(runs):
+    if has_no_writes and not runs.values("lost_writes") and not _find_seeds_never_served(runs):
         yield Finding("nothing-written")
     interval = runs.setting("health_check_s")
     if interval is None:  # there is no primary with replicas

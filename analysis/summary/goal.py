@@ -20,7 +20,7 @@ class Goal:
     percentile: str = ""
 
     @classmethod
-    def named(cls, name: str) -> Goal:
+    def from_name(cls, name: str) -> Goal:
         """Return the goal for a name as `expect:` spells it, such as "downtime" or "failover_time.p99"."""
         return cls(*split_percentile(name))
 

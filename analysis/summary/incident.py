@@ -41,7 +41,7 @@ from analysis.render import (
 from analysis.render.downtime import downtime_of, remarks_on
 from analysis.summary.events import events_table
 from analysis.summary.runs import anomaly_title
-from analysis.summary.summary import explaining
+from analysis.summary.summary import build_explain_command
 
 _EVENTS_MAX = 12
 _ALL_EVENTS_MAX = 500
@@ -125,7 +125,10 @@ def incident_page(
             folded=True,
         ),
     ]
-    subject = [*(each for each in answer.subject if not each.minor), Paragraph(_SIMULATION, minor=True)]
+    subject = [
+        *(paragraph for paragraph in answer.subject if not paragraph.minor),
+        Paragraph(_SIMULATION, minor=True),
+    ]
     warnings = [finding for finding in answer.listed if _qualifies_the_page(finding)]
     conclusion = answer.conclusion and _conclusion(answer.conclusion, metrics, analysis)
     return Answer(answer.title, subject, (), blocks, warnings, conclusion, picture=picture)
@@ -255,7 +258,7 @@ def _in_own_names(finding: Finding, metrics: Metrics) -> str:
         return capitalised(f"{accepted} from {nodes}, which had already been replaced as leader.")
     is_overlap = finding.fields.get("property") == "exclusive_leadership"
     if facts.split_brain and (is_overlap or finding.code == "split-brain"):
-        nodes = listed(list(dict.fromkeys(node for each in facts.split_brain for node in each.nodes)))
+        nodes = listed(list(dict.fromkeys(node for incident in facts.split_brain for node in incident.nodes)))
         duration = format_seconds(metrics["split_brain_time"] or 0)
         return f"For {duration}, more than one node acted as leader (split brain): {nodes}."
     return str(finding)
@@ -276,7 +279,7 @@ def _without_search(facts: Facts, findings: Sequence[Finding], replay: str, reme
         yield Paragraph(
             f"{text} This command searches for one, and adds the cause, the remedy and its price:"
         )
-        yield Code(f"{explaining(replay)} -o post-mortem.html")
+        yield Code(f"{build_explain_command(replay)} -o post-mortem.html")
     else:
         yield Paragraph(f"{text} `leadersim explain` searches for one, and adds the cause and the price.")
 
@@ -285,7 +288,7 @@ def _without_search(facts: Facts, findings: Sequence[Finding], replay: str, reme
 
 
 def _for_engineers(facts: Facts, answer: Answer) -> Iterator[Section]:
-    system = [each for each in answer.subject if each.minor]
+    system = [paragraph for paragraph in answer.subject if paragraph.minor]
     yield Section("The system and its results", [*system, *answer.figures], folded=True)
     if events := events_table(facts, _ALL_EVENTS_MAX):
         yield Section("All events", events, folded=True)

@@ -91,10 +91,11 @@ def comparison_table(
     shown += harm_columns(summaries)
     columns = [Column(_title(title), names_row=True) for title in titles]
     columns += [
-        Column(each.title, "number", optional=not (each.essential or each.goal in goals)) for each in shown
+        Column(figure.title, "number", optional=not (figure.essential or figure.goal in goals))
+        for figure in shown
     ]
     rows = [
-        [*names, *(each.cell(runs) for each in shown), verdict] for names, runs, verdict in configurations
+        [*names, *(figure.cell(runs) for figure in shown), verdict] for names, runs, verdict in configurations
     ]
     legend = Paragraph(" ".join(_comparison_legend(summaries)), minor=True)
     return [Table([*columns, Column("verdict")], rows), legend]

@@ -17,7 +17,9 @@ def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: It
     facts = metrics.facts
     start = facts.start
     fencing = "fenced" if start.fenced else "unfenced"
-    findings = [[each.code, each.fields, each.metric, each.detail] for each in verdict.findings]
+    findings = [
+        [finding.code, finding.fields, finding.metric, finding.detail] for finding in verdict.findings
+    ]
     run: Row = {
         "seed": start.seed,
         "digest": facts.run.digest,

@@ -12,12 +12,12 @@ from functools import cached_property
 from typing import Any
 
 from analysis.confidence import Estimate
-from analysis.findings import ANOMALY_CODES, unmet
+from analysis.findings import ANOMALY_CODES, report_unmet
 from analysis.formatting import format_seconds
 from analysis.measures.election_time import TIMES
 from analysis.measures.expectations import (
     ConditionOutcome,
-    allowing_for_missed_outages,
+    allow_for_missed_outages,
     outcome_of,
     outcome_of_percentile,
 )
@@ -139,7 +139,9 @@ class Summary(Runs, Displayed):
     def findings(self) -> list[Finding]:
         """What was found in the runs, the most severe first. It may be empty."""
         found = [*of_single_runs(self), *self._overall]
-        found += on_assumptions(self, self.protocol, any(each.severity is Severity.UNSAFE for each in found))
+        found += on_assumptions(
+            self, self.protocol, any(finding.severity is Severity.UNSAFE for finding in found)
+        )
         codes = list(catalogue())
         found.sort(key=lambda finding: codes.index(finding.code))
         return by_severity([*found, *self._notices])
@@ -151,9 +153,9 @@ class Summary(Runs, Displayed):
         for outcome in self.expectations if self.values("period_s") else ():
             metric = outcome.condition.metric
             if outcome.ok is None and metric in TIMES and not self.times(metric):  # more runs would not help
-                found.append(replace(unmet(outcome), code="nothing-to-time"))
+                found.append(replace(report_unmet(outcome), code="nothing-to-time"))
             elif not outcome.ok:
-                found.append(unmet(outcome))
+                found.append(report_unmet(outcome))
         return found
 
     @property
@@ -171,9 +173,11 @@ class Summary(Runs, Displayed):
         if outcome.ok is None and condition.metric in TIMES:
             # One line may break the limit, although another has too few runs.
             known = [line.percentile(condition.percentile) for line in self.times(condition.metric)]
-            bounded = outcome_of(condition, None, max((each.value for each in known if each), default=None))
+            bounded = outcome_of(
+                condition, None, max((percentile.value for percentile in known if percentile), default=None)
+            )
             return bounded if bounded.ok is False else outcome
-        return allowing_for_missed_outages(outcome) if self.runs_with("may_miss_outages") else outcome
+        return allow_for_missed_outages(outcome) if self.runs_with("may_miss_outages") else outcome
 
     def _with_notices(self, notices: Iterable[Finding]) -> Summary:
         """Return a copy that also has these findings."""
@@ -211,7 +215,7 @@ class Summary(Runs, Displayed):
             return next(iter(serious), None)
         worst = next((run for run in self.rows("runs") if run["verdict"] == status), None)
         if worst is None:
-            return next(each for each in (*self._notices, *self._overall) if each.verdict == status)
+            return next(finding for finding in (*self._notices, *self._overall) if finding.verdict == status)
         reasons = [*map(subject_of, findings_in(worst)[:1])]
         return next(
             (finding for finding in serious if subject_of(finding) in reasons), next(iter(serious), None)
@@ -309,7 +313,7 @@ class Summary(Runs, Displayed):
         subject.append(Paragraph(f"{self.system}; {self.seeds}", minor=True))
         blocks: list[Block] = of_many_runs(self) if verbose and self.runs > 1 else []
         steps = list(self._steps()) if self.runs else []
-        conclusion = self._conclusion().qualified_by(self.findings)
+        conclusion = self._conclusion().qualify(self.findings)
         return Answer(self.title, subject, figures(self), blocks, self.findings, conclusion, steps, verbose)
 
     def _conclusion(self) -> Conclusion:
@@ -326,7 +330,7 @@ class Summary(Runs, Displayed):
             if is_down and status == "inconclusive":
                 text = "Nothing unsafe happened, so this does not count as a failure."
             return Conclusion(status, LABELS[status], text if is_safe else "", deciding)
-        sentences = [self._passed(deciding)]
+        sentences = [self._describe_pass(deciding)]
         # A page leads with the verdict, and a long outage must not hide behind it.
         longest = max(self.values("longest_outage").values(), default=0)
         if self.runs == 1 and longest > self.setting("timeout_s"):
@@ -340,7 +344,7 @@ class Summary(Runs, Displayed):
             sentences.append("The scenario's expectations are met.")
         return Conclusion(status, LABELS[status], " ".join(sentences))
 
-    def _passed(self, warning: Finding | None) -> str:
+    def _describe_pass(self, warning: Finding | None) -> str:
         """Return the first sentence of the conclusion of runs that pass."""
         if warning is None and self.runs > 1:
             return f"Nothing unsafe happened in {self.runs:,} runs."
@@ -356,8 +360,10 @@ class Summary(Runs, Displayed):
         deciding, replay = self.deciding, self.replay(self.worst_seed)
         # Beside harm, this would seem to be its remedy. The warning of the rule has the values too.
         if self.status == "pass":
-            settings = (each for rule in self._notices if rule.is_broken_rule for each in rule.fields["set"])
-            if flags := " ".join(f"--set {shlex.quote(each)}" for each in dict.fromkeys(settings)):
+            settings = (
+                setting for rule in self._notices if rule.is_broken_rule for setting in rule.fields["set"]
+            )
+            if flags := " ".join(f"--set {shlex.quote(setting)}" for setting in dict.fromkeys(settings)):
                 yield Step("fix", f"Keep to the rules of {self.protocol}: {flags}")
         if deciding is not None and deciding.seed is None:  # no single run shows it, as with a percentile
             return
@@ -366,7 +372,7 @@ class Summary(Runs, Displayed):
         if not replay or deciding is None:
             return
         if deciding.metric or deciding.code == "expectation-failed":
-            yield Step("why", command=explaining(replay))
+            yield Step("why", command=build_explain_command(replay))
 
 
 def with_seed(command: str, seed: int) -> str:
@@ -374,7 +380,7 @@ def with_seed(command: str, seed: int) -> str:
     return re.sub(r" --seed \d+", f" --seed {seed}", command, count=1)
 
 
-def explaining(replay: str) -> str:
+def build_explain_command(replay: str) -> str:
     """Turn a `leadersim run` command into the `leadersim explain` command for the same run."""
     return replay.replace("leadersim run", "leadersim explain", 1)
 

@@ -39,7 +39,7 @@ def group_columns(table: pd.DataFrame, by: By) -> list[str]:
     return keys
 
 
-def grouped(table: pd.DataFrame, by: Sequence[str]) -> Iterator[tuple[tuple[Any, ...], pd.DataFrame]]:
+def group_rows(table: pd.DataFrame, by: Sequence[str]) -> Iterator[tuple[tuple[Any, ...], pd.DataFrame]]:
     """Yield the values of `by` and the rows of each group, in order of first appearance."""
     if not by:
         if len(table):
@@ -59,7 +59,7 @@ def by_group(
     keys = group_columns(table, by)
     parts = [
         pd.DataFrame(rows_of(rows)).assign(**dict(zip(keys, key, strict=True)))
-        for key, rows in grouped(table, keys)
+        for key, rows in group_rows(table, keys)
     ]
     parts = [part[[*keys, *columns]].astype(columns) for part in parts if len(part)]
     return pd.concat(parts, ignore_index=True) if parts else empty(dict.fromkeys(keys, "string") | columns)
@@ -161,9 +161,9 @@ def distributions(source: Source) -> pd.DataFrame:
 
 
 def _distribution_rows(summary: Summary) -> Iterator[Row]:
-    for each in summary.distributions:
-        row: Row = each.as_dict() | {"quantity": each.label, "cause": each.cause}
-        row["censored"] = sum(seen.censored for seen in each.observations)
+    for distribution in summary.distributions:
+        row: Row = distribution.as_dict() | {"quantity": distribution.label, "cause": distribution.cause}
+        row["censored"] = sum(seen.censored for seen in distribution.observations)
         for name in PERCENTILES:
             if percentile := row.pop(name):
                 row[name + AT_LEAST if percentile["censored"] else name] = percentile["value"]

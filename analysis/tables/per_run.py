@@ -10,7 +10,16 @@ from typing import Any
 import pandas as pd
 
 from analysis.grouping import group_by
-from analysis.measures.columns import KEY, TABLES, Columns, Row, frame, series, shown, with_columns
+from analysis.measures.columns import (
+    KEY,
+    TABLES,
+    Columns,
+    Row,
+    frame,
+    select_public_columns,
+    series,
+    with_columns,
+)
 from analysis.measures.metrics import METRICS
 from analysis.result import Result, read_run
 from analysis.summary.rows import rows_of
@@ -281,7 +290,7 @@ def runs(source: Source, *, details: bool = False) -> pd.DataFrame:
           scenario  seed  leader_changes  split_brain_time
         0  example     1               1              2.76
     """
-    return shown(table(source, "runs"), details)
+    return select_public_columns(table(source, "runs"), details)
 
 
 # One run -----------------------------------------------------------------------------------------
@@ -311,7 +320,7 @@ def table(source: Source, name: str, of_run: Callable[[Result], pd.DataFrame] | 
     parts = list(_parts(source, name, of_run or partial(_of_run, name=name), variants))
     if not parts:
         return pd.DataFrame({column: series([], kind) for column, kind in (KEY | TABLES[name]).items()})
-    return _concatenated(parts, variants)
+    return _concatenate(parts, variants)
 
 
 def of_summaries(
@@ -331,10 +340,10 @@ def of_summaries(
     if not parts:
         columns = {"scenario": "text", "protocol": "text"} | kinds
         return pd.DataFrame({column: series([], kind) for column, kind in columns.items()})
-    return _concatenated(parts, variants)
+    return _concatenate(parts, variants)
 
 
-def _concatenated(parts: Sequence[pd.DataFrame], variants: Variants) -> pd.DataFrame:
+def _concatenate(parts: Sequence[pd.DataFrame], variants: Variants) -> pd.DataFrame:
     """Return the parts as one table, with their labels instead of their numbers if these are needed."""
     # A part without rows adds its settings too, so that all tables of a source have the same key.
     varied = dict.fromkeys(column for part in parts for column in run_columns(part) if column not in KEY)
@@ -354,7 +363,7 @@ def _parts(
     for item in items(source):
         if isinstance(item, pd.DataFrame):
             _require_table(item, name)
-            yield _renumbered(item, variants)
+            yield _renumber(item, variants)
         elif isinstance(item, Result):
             yield _with_key(of_run(item), item, variants.of_run(item))
         elif isinstance(item, Sweep) and item.results:
@@ -370,7 +379,7 @@ def _parts(
                 yield _with_key(of_run(run), run, variants.of_run(run, item if folders else None))
 
 
-def _renumbered(rows: pd.DataFrame, variants: Variants) -> pd.DataFrame:
+def _renumber(rows: pd.DataFrame, variants: Variants) -> pd.DataFrame:
     """Return a table with a new number for each of its variants, or with one number if it has none."""
     rows = _with_settings(rows, [Variants.COLUMN])
     numbers = {
@@ -450,7 +459,9 @@ def require(rows: pd.DataFrame, columns: Iterable[Any], advice: str = "") -> Non
     """Raise UserError unless the table has these columns."""
     for name in columns:
         if not isinstance(name, str) or name not in rows.columns:
-            choices = ", ".join(str(each) for each in rows.columns if not str(each).startswith("detail."))
+            choices = ", ".join(
+                str(column) for column in rows.columns if not str(column).startswith("detail.")
+            )
             raise UserError(f"the table has no column {name!r}; {advice or f'choose from {choices}'}")
 
 

@@ -214,7 +214,7 @@ def writes_under_way(records: Sequence[Record], details: Sequence[Record]) -> di
     intervals: dict[str, list[Interval]] = {}
     for record in sorted([*writes, *crashes], key=_AT):
         node, before = record.node, pending.get(record.node, 0)
-        after = _pending_after(record, before)
+        after = _count_pending_after(record, before)
         if after and not before:
             since[node] = record.at_ns
         elif before and not after:
@@ -223,7 +223,7 @@ def writes_under_way(records: Sequence[Record], details: Sequence[Record]) -> di
     return intervals
 
 
-def _pending_after(record: Record, before: int) -> int:
+def _count_pending_after(record: Record, before: int) -> int:
     if type(record) is Saved:
         return before + 1
     return max(0, before - record.records) if type(record) is Synced else 0

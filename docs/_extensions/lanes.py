@@ -23,7 +23,7 @@ from sphinx.application import Sphinx
 from sphinx.util.docutils import SphinxDirective
 
 import leadersim
-from analysis.render.html import framed
+from analysis.render.html import render_iframe
 from leadersim._run.loading import loads
 from sim.scenario import find
 
@@ -46,7 +46,7 @@ class Lanes(SphinxDirective):
         scenario = loads(text, overrides=self.options.get("set", ()))
         result = leadersim.run(scenario, seed=self.options.get("seed"))
         tab = self.options.get("tab", "")
-        html = framed(result.metrics, result.close_up, "cluster" if tab else "excerpt")
+        html = render_iframe(result.metrics, result.close_up, "cluster" if tab else "excerpt")
         if tab:
             html = f'<button type="button">{escape(tab)}</button>{html}'
         figure = nodes.figure("", nodes.raw("", html, format="html"))

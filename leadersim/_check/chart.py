@@ -6,7 +6,7 @@ from io import BytesIO
 from typing import TYPE_CHECKING
 
 from analysis.measures.distribution import Distribution
-from analysis.plots.style import axes_or_new, legend_below, line_style, save, styled
+from analysis.plots.style import apply_style, axes_or_new, legend_below, line_style, save
 from analysis.render import Plot
 from leadersim._check.assessment import Assessment
 
@@ -33,7 +33,7 @@ def charts(found: Assessment) -> list[Plot]:
     return [Plot("Failover time", file.getvalue())]
 
 
-@styled
+@apply_style
 def _draw(samples: dict[str, Distribution]) -> Axes:
     ax, lines = axes_or_new(None), []
     for index, (label, sample) in enumerate(samples.items()):

@@ -241,7 +241,7 @@ class Check:
             blocks.append(Paragraph("To accept these changes, repeat the check with --write-inventory."))
         status = self.status if self.status in LABELS else "fail"
         conclusion = Conclusion(status, LABELS.get(self.status, "ERROR"), " ".join(self._totals()))
-        return Answer(blocks=blocks, conclusion=conclusion.qualified_by(self.findings))
+        return Answer(blocks=blocks, conclusion=conclusion.qualify(self.findings))
 
     def _totals(self) -> Iterator[str]:
         """Yield the sentences behind the verdict."""

@@ -201,7 +201,7 @@ def report_exception(replay: str = "") -> Exit:
     import traceback
 
     from analysis.render import Answer, Step
-    from analysis.summary.summary import explaining
+    from analysis.summary.summary import build_explain_command
     from leadersim._run.replay_command import shortest
     from leadersim._run.user_traceback import user_traceback
 
@@ -223,7 +223,7 @@ def report_exception(replay: str = "") -> Exit:
     if replay:
         steps = [Step("replay", command=replay)]
         if code is Exit.FAIL:
-            steps.append(Step("why", command=explaining(replay)))
+            steps.append(Step("why", command=build_explain_command(replay)))
         say_answer(Answer(steps=steps))
     return code
 

@@ -129,9 +129,7 @@ def nothing_to_explain(incident: Result) -> Answer:
     conclusion = Conclusion(
         "inconclusive", "NOTHING TO EXPLAIN", "This run had no outage, and nothing unsafe happened."
     )
-    return Answer(
-        own.title, own.subject, own.figures, (), own.findings, conclusion.qualified_by(own.findings)
-    )
+    return Answer(own.title, own.subject, own.figures, (), own.findings, conclusion.qualify(own.findings))
 
 
 def answer(incident: Result, explained: Explained, verbose: bool = False) -> Answer:
@@ -140,7 +138,7 @@ def answer(incident: Result, explained: Explained, verbose: bool = False) -> Ans
     happened = Section("What happened", list(_what_happened(incident, explained, verbose)))
     blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(explained)]
     others = [f for f in own.findings if f != explained.finding and f.code not in UNTESTED]
-    conclusion = _conclusion(incident, explained).qualified_by(others)
+    conclusion = _conclusion(incident, explained).qualify(others)
     return Answer(own.title, own.subject, [happened], blocks, others, conclusion, list(_steps(explained)))
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from analysis.measures.state_history import started
-from analysis.render.lanes.animation import countdowns, merged, terms
+from analysis.render.lanes.animation import countdowns, merge_records, terms
 from analysis.render.lanes.messages import messages
 from analysis.result import Result
 
@@ -20,7 +20,7 @@ def close_up(result: Result, from_us: int, to_us: int) -> dict[str, Any]:
     start, width_us = started(result.records), to_us - from_us
     earliest_us = max(0, from_us - 2 * width_us)
     details = result.excerpt(earliest_us * 1000, to_us * 1000)
-    trace = merged(result.records, details, to_us)
+    trace = merge_records(result.records, details, to_us)
     fired = [until for _, _, _, _, until, _, has_fired in countdowns(trace, earliest_us, to_us) if has_fired]
     if fired and max(fired) < from_us:
         from_us = max(earliest_us, max(fired) - width_us // 8)

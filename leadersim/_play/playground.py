@@ -21,7 +21,7 @@ import yaml
 
 from analysis.formatting import format_duration, format_value
 from analysis.render import Answer, Table
-from analysis.render.lanes import drawing
+from analysis.render.lanes import build_drawing
 from analysis.render.lanes.animation import animation, window
 from analysis.result import Result
 from analysis.summary.summary import Summary
@@ -225,7 +225,7 @@ class Playground:
         """Run a setup, and return the data of the lanes and the answer that `leadersim run` gives."""
         result = self._run(setup)
         return {
-            **drawing(result.metrics),
+            **build_drawing(result.metrics),
             "answer": _shown(result.summary._answer()),
             "outcome": _outcome(result.summary),
         }

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 
-from analysis.confidence import unskewed
+from analysis.confidence import remove_skew
 from analysis.grouping import group_by
 from leadersim._year.arrivals import Floats
 from leadersim._year.strata import Kind
@@ -147,8 +147,8 @@ def yearly(samples: Sequence[StratumSample], name: str, censored: bool = False) 
     # If unseen hits could exceed the mean, they are reported separately instead of widening the interval.
     more = beyond * _mean_if_nonzero(samples, name)
     skew = _skew(samples, name)
-    low = mean - error * unskewed(Z95, skew, 1)
-    above = math.hypot(error * unskewed(-Z95, skew, 1), more if more < mean else 0.0)
+    low = mean - error * remove_skew(Z95, skew, 1)
+    above = math.hypot(error * remove_skew(-Z95, skew, 1), more if more < mean else 0.0)
     high = mean + above
     simulated = high - low
     rates = _rates(samples)

@@ -275,7 +275,7 @@ class Year(Displayed):
             return Answer(title, subject)
         figures = table(self.figures, self.prediction_intervals, bool(start.fenced and start.resources))
         status, deciding = verdict(self.rows, self.findings)
-        conclusion = self._conclusion(status, deciding).qualified_by(self.findings)
+        conclusion = self._conclusion(status, deciding).qualify(self.findings)
         return Answer(title, subject, figures, (), self.findings, conclusion, self._steps(deciding))
 
     def _conclusion(self, status: str, deciding: Finding | None) -> Conclusion:

@@ -70,9 +70,13 @@ def animation(
     start = started(records)
     nodes = list(dict.fromkeys((*nodes_of(records), *start.resources, *start.clients)))
     index = {node: number for number, node in enumerate(nodes)}
-    arrived = (each for each in details if type(each) is Message and from_us <= each.at_ns // 1000 <= to_us)
+    arrived = (
+        record for record in details if type(record) is Message and from_us <= record.at_ns // 1000 <= to_us
+    )
     visible = (
-        each for each in arrived if each.type not in HIDDEN and {each.source, each.target} <= index.keys()
+        message
+        for message in arrived
+        if message.type not in HIDDEN and {message.source, message.target} <= index.keys()
     )
     sent = sorted(visible, key=attrgetter("sent_at_ns"))
     before = bisect_right(sent, at_us * 1000, key=attrgetter("sent_at_ns"))
@@ -84,13 +88,19 @@ def animation(
     service = _lock_service(start)
     kinds: dict[tuple[str, str, bool], int] = {}
     messages = []
-    for each in sent[first : first + max_messages]:
-        is_minor = each.type in TCP or {each.source, each.target} <= service
-        kind = kinds.setdefault((each.label[:MAX_LABEL], each.outcome, is_minor), len(kinds))
+    for message in sent[first : first + max_messages]:
+        is_minor = message.type in TCP or {message.source, message.target} <= service
+        kind = kinds.setdefault((message.label[:MAX_LABEL], message.outcome, is_minor), len(kinds))
         messages.append(
-            [index[each.source], index[each.target], kind, each.sent_at_ns // 1000, each.at_ns // 1000]
+            [
+                index[message.source],
+                index[message.target],
+                kind,
+                message.sent_at_ns // 1000,
+                message.at_ns // 1000,
+            ]
         )
-    trace = merged(records, details, to_us)
+    trace = merge_records(records, details, to_us)
     return {
         "from": from_us,
         "to": to_us,
@@ -101,19 +111,21 @@ def animation(
         "terms": terms(trace, from_us),
         "changes": _since(from_us, _changes(trace)),
         "writes": [
-            [each.resource, each.node, each.at_ns // 1000, each.term, each.accepted, each.is_stale]
-            for each in _writes(trace, from_us)
+            [write.resource, write.node, write.at_ns // 1000, write.term, write.accepted, write.is_stale]
+            for write in _writes(trace, from_us)
         ],
     }
 
 
 def _writes(trace: Sequence[Record], from_us: int) -> Iterator[WriteJudged]:
     """Yield the writes since `from_us`. Of the earlier ones, a store shows the harmful ones and the last."""
-    writes = [each for each in trace if type(each) is WriteJudged]
-    last = {each.resource: each for each in writes if each.at_ns < from_us * 1000 and not _is_harmful(each)}
-    for each in writes:
-        if each.at_ns >= from_us * 1000 or _is_harmful(each) or each is last[each.resource]:
-            yield each
+    writes = [record for record in trace if type(record) is WriteJudged]
+    last = {
+        write.resource: write for write in writes if write.at_ns < from_us * 1000 and not _is_harmful(write)
+    }
+    for write in writes:
+        if write.at_ns >= from_us * 1000 or _is_harmful(write) or write is last[write.resource]:
+            yield write
 
 
 def _is_harmful(write: WriteJudged) -> bool:
@@ -125,9 +137,9 @@ def _lock_service(start: RunStarted) -> set[str]:
     return set() if start.replication else {*start.servers} - {*start.contenders, *start.resources}
 
 
-def merged(records: Sequence[Record], details: Sequence[Record], to_us: int) -> list[Record]:
+def merge_records(records: Sequence[Record], details: Sequence[Record], to_us: int) -> list[Record]:
     """Return the trace events and the details up to a time, in the order of their times."""
-    both = (each for each in (*records, *details) if each.at_ns // 1000 <= to_us)
+    both = (record for record in (*records, *details) if record.at_ns // 1000 <= to_us)
     return sorted(both, key=attrgetter("at_ns"))
 
 
@@ -157,7 +169,7 @@ def countdowns(trace: Sequence[Record], from_us: int, to_us: int) -> list[list[A
         if length_ns > 0:
             running[key] = [key.node, key.name, key.holder, at_us, to_us, length_ns // 1000, False]
             found.append(running[key])
-    return [each for each in found if each[4] > max(from_us, each[3])]
+    return [countdown for countdown in found if countdown[4] > max(from_us, countdown[3])]
 
 
 def _settings(trace: Sequence[Record]) -> Iterator[tuple[Record, _Key, int]]:

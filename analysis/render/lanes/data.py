@@ -1,7 +1,8 @@
 """The data behind the lanes: one row per node over time, as drawn in pages, reports, notebooks and terminals.
 
 All renderers use the same encoding. Colour identifies a leadership, pattern shows a node's condition, and red
-marks an anomaly. `parts` splits each lane into segments, and `drawing` returns the input of `<leader-lanes>`.
+marks an anomaly. `parts` splits each lane into segments, and `build_drawing` returns the input of
+`<leader-lanes>`.
 """
 
 from __future__ import annotations
@@ -132,21 +133,21 @@ def roles(records: Sequence[Record]) -> list[str]:
             node for node in start.servers if node not in start.contenders + start.resources
         ],
         "store": start.resources,
-        "clients": _named_clients(records),
+        "clients": _find_named_clients(records),
     }
-    return [f"{role}: {_abridged(nodes)}" for role, nodes in by_role.items() if nodes]
+    return [f"{role}: {_abridge(nodes)}" for role, nodes in by_role.items() if nodes]
 
 
-def _named_clients(records: Sequence[Record]) -> list[str]:
+def _find_named_clients(records: Sequence[Record]) -> list[str]:
     """Return the clients that a fault names."""
     targeted = {node for span in fault_spans(records) for node in span.start.targets}
     return [node for node in started(records).clients if node in targeted]
 
 
-def _abridged(nodes: Sequence[str]) -> str:
+def _abridge(nodes: Sequence[str]) -> str:
     """Return the names as a range if they are numbered from 1 without a gap, and otherwise list them.
 
-    >>> _abridged(["n1", "n2", "n3"]), _abridged(["n1", "billing-b", "n3"])
+    >>> _abridge(["n1", "n2", "n3"]), _abridge(["n1", "billing-b", "n3"])
     ('n1..n3', 'n1, billing-b, n3')
     """
     stem = re.sub(r"\d+$", "", nodes[0])
@@ -173,15 +174,17 @@ def outages(facts: Facts) -> list[OutageBand]:
         what = "the leader never served" if facts.of(Led) else "never had a leader"
         return [OutageBand(0, facts.duration_ns, what)]
     bands = []
-    for each in facts.outages:
-        if each.recovered:
+    for outage in facts.outages:
+        if outage.recovered:
             what = "outage"
         elif facts.was_stopped or facts.timeline.moments[-1].reached:
             what = "outage until the end"
         else:
             what = "not recovered"
-        remarks = "; ".join(remarks_on(each))
-        bands.append(OutageBand(each.from_ns, each.to_ns, what, each.recovered, downtime_of(each), remarks))
+        remarks = "; ".join(remarks_on(outage))
+        bands.append(
+            OutageBand(outage.from_ns, outage.to_ns, what, outage.recovered, downtime_of(outage), remarks)
+        )
     return bands
 
 
@@ -224,7 +227,7 @@ def strikes(records: Sequence[Record]) -> list[Strike]:
 
 def _client_cuts(records: Sequence[Record], peers: Sequence[str]) -> Iterator[tuple[str, int, list[str]]]:
     """Yield (client, time in µs, the peers that it is now cut off from) for the clients that faults name."""
-    clients = _named_clients(records)
+    clients = _find_named_clients(records)
     cut: set[tuple[str, str]] = set()
     for record in records:
         if isinstance(record, LinksCut | LinksHealed):
@@ -238,7 +241,7 @@ def _client_cuts(records: Sequence[Record], peers: Sequence[str]) -> Iterator[tu
 # The viewer's input ------------------------------------------------------------------------------
 
 
-def drawing(metrics: Metrics) -> dict[str, Any]:
+def build_drawing(metrics: Metrics) -> dict[str, Any]:
     """Return the input of `<leader-lanes>`. Times are in µs, and nodes and leaderships are list indices."""
     facts = metrics.facts
     records = facts.run.records
@@ -289,7 +292,9 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
         ],
         "roles": roles(records),
         "outages": [[*_times(band), band.what, band.downtime, band.remarks] for band in outages(facts)],
-        "split_brain": [[*_times(each), format_duration(each.duration_ns)] for each in facts.split_brain],
+        "split_brain": [
+            [*_times(incident), format_duration(incident.duration_ns)] for incident in facts.split_brain
+        ],
         "stale": [[lane[r.node], _us(r.at_ns), r.resource] for r in judged if r.is_stale],
         "refused": [[lane[r.node], _us(r.at_ns), r.resource] for r in judged if not r.accepted],
         "anomalies": [[_us(mark.at_ns), mark.title, mark.victim] for mark in _anomalies(records)],
@@ -368,9 +373,11 @@ def _excerpts(facts: Facts) -> Iterator[tuple[str, int, tuple[int, int, int], st
     An election's excerpt runs from the winner's candidacy until it is ready, plus a margin.
     """
     # Each of these keeps the earliest time of a leadership.
-    campaigned = {(each.node, each.term): each.at_ns for each in reversed(facts.of(Campaigned))}
-    served = {(each.node, each.term): each.at_ns for each in reversed(facts.of(Served))}
-    elected = {(each.node, each.term): each.from_ns for each in reversed(facts.leaderships)}
+    campaigned = {(record.node, record.term): record.at_ns for record in reversed(facts.of(Campaigned))}
+    served = {(record.node, record.term): record.at_ns for record in reversed(facts.of(Served))}
+    elected = {
+        (leadership.node, leadership.term): leadership.from_ns for leadership in reversed(facts.leaderships)
+    }
     for node, term in leadership_numbers(facts.leaderships):
         at_ns = elected[node, term]
         from_ns = max(campaigned.get((node, term), at_ns - NEAR_NS), at_ns - FAR_NS)

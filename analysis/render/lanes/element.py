@@ -14,7 +14,7 @@ from analysis.grouping import group_by
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import nodes_of, started
 from analysis.render.lanes.animation import animation, window
-from analysis.render.lanes.data import NOBODY, STALE, drawing
+from analysis.render.lanes.data import NOBODY, STALE, build_drawing
 from analysis.render.lanes.messages import HIDDEN, messages
 from sim.trace.records import Message, Record, Violated
 from sim.trace.run_data import Run
@@ -41,7 +41,7 @@ def element(
             violation of each invariant. This needs a full trace.
         shows: What is open at first, besides the lanes.
     """
-    data, run = drawing(metrics), metrics.facts.run
+    data, run = build_drawing(metrics), metrics.facts.run
     excerpts = data["excerpts"]
     close_up = close_up or close_up_of(metrics, None)
     messages_by_index = dict(close_up["excerpts"])
@@ -68,7 +68,7 @@ def element(
 
 
 def _violation_excerpts(run: Run, covered_us: Container[int]) -> Iterator[list[Any]]:
-    """Yield an excerpt, as in `drawing`, for the first violation of each invariant.
+    """Yield an excerpt, as in `build_drawing`, for the first violation of each invariant.
 
     A violation is skipped if its time is in `covered_us`. The window is set by a number of messages and not
     by a duration, because the time scales of the protocols range from milliseconds to minutes.
@@ -109,7 +109,7 @@ def close_up_of(metrics: Metrics, excerpt: Excerpt | None) -> dict[str, Any]:
     `excerpts` is `[[index in the drawing, messages]]`, or [] if there is no such event or no message. If the
     trace has no messages, `excerpt` is called to get all trace events between two times.
     """
-    data, run = drawing(metrics), metrics.facts.run
+    data, run = build_drawing(metrics), metrics.facts.run
     index = _most_notable(data, run)
     if index is None:  # nobody was elected, so show how that began
         at_us = from_us = to_us = data["outages"][0][0] if data["outages"] else 0

@@ -29,7 +29,7 @@ def messages(details: Sequence[Record], among: Container[str]) -> list[list[Any]
     return [
         [
             record.source, record.target, record.type, record.label[:MAX_LABEL], record.outcome,
-            record.sent_at_ns // 1000, record.at_ns // 1000, shortened(record.fields),
+            record.sent_at_ns // 1000, record.at_ns // 1000, shorten_fields(record.fields),
             causes.get((record.source, record.sent_at_ns)),
         ]
         for record in sent
@@ -60,7 +60,7 @@ def _causes(details: Sequence[Record], sent: Sequence[Message]) -> dict[tuple[st
     return causes
 
 
-def shortened(fields: Mapping[str, Any]) -> dict[str, Any]:
+def shorten_fields(fields: Mapping[str, Any]) -> dict[str, Any]:
     """Return the fields of a message, with long lists replaced by their length."""
     return {
         name: f"{len(value)} items" if isinstance(value, list) and len(value) > 3 else value

@@ -106,8 +106,8 @@ def _rank(part: LaneSegment) -> int:
 def violations(records: Sequence[Record], scale: Scale) -> list[int]:
     """Return the distinct columns in which an invariant was violated, in order."""
     violated = (record for record in records if isinstance(record, Violated))
-    reported = (each for each in violated if violation_code(each))
-    return list(dict.fromkeys(scale.column(each.at_ns) for each in reported))
+    reported = (violation for violation in violated if violation_code(violation))
+    return list(dict.fromkeys(scale.column(violation.at_ns) for violation in reported))
 
 
 # Faults ---------------------------------------------------------------------------------------------

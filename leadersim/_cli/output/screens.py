@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from analysis.compare.side_by_side import merged
+from analysis.compare.side_by_side import merge_findings
 from analysis.formatting import counted
 from analysis.measures.distribution import format_observed
 from analysis.render import (
@@ -23,7 +23,7 @@ from analysis.result import Result, year_steps
 from analysis.summary.figures import availability_title
 from analysis.summary.goal import Goal
 from analysis.summary.summary import Summary
-from analysis.sweep import missing_runs, not_finished
+from analysis.sweep import conclude_unfinished, report_missing_runs
 from analysis.verdict import decide
 from leadersim._sweep.grid import settings
 
@@ -63,14 +63,14 @@ def overview(summaries: Sequence[Summary], planned: int, skipped: Sequence[Findi
         figures.append(Paragraph("The election time is the longest of the run.", minor=True))
     # Unlike the configurations of a comparison, each scenario has a verdict of its own to account for.
     findings = [replace(f, place=s.scenario) for s in summaries for f in s.findings if f.is_serious]
-    together = merged({summary: summary.scenario for summary in summaries})
+    together = merge_findings({summary: summary.scenario for summary in summaries})
     findings += [finding for finding in together if not finding.is_serious and finding.code != "also-found"]
     findings = by_severity([*findings, *skipped])
     conclusion = verdict_of_all([*(s.status for s in summaries), *(each.verdict for each in skipped)])
     if len(summaries) < planned:
-        conclusion = not_finished(missing_runs(len(summaries), planned))
+        conclusion = conclude_unfinished(report_missing_runs(len(summaries), planned))
     steps = [Step("replay", command=s.replay(s.worst_seed)) for s in summaries if not s.ok]
-    conclusion = conclusion.qualified_by(findings)
+    conclusion = conclusion.qualify(findings)
     subject = [Paragraph("Each ran once.", minor=True)]
     return Answer(counted(len(summaries), "scenario"), subject, figures, (), findings, conclusion, steps)
 

@@ -11,7 +11,7 @@ from matplotlib.axes import Axes
 
 import leadersim
 from analysis import plots
-from analysis.compare.dimensions import described, differing
+from analysis.compare.dimensions import describe_configurations, find_varied_dimensions
 from analysis.render import Finding, terminal
 from analysis.summary.summary import Summary
 from analysis.summary.varied import Number
@@ -100,7 +100,10 @@ def test_values_that_are_not_adjacent_are_no_range(sweep: Sweep) -> None:
     everything = sweep.summaries
     some = [each for each in everything if each.varied[LATENCY] != "20ms"]
 
-    assert described(some, everything, differing(everything)) == "latency=10ms, 30ms or 40ms"
+    assert (
+        describe_configurations(some, everything, find_varied_dimensions(everything))
+        == "latency=10ms, 30ms or 40ms"
+    )
 
 
 def test_a_narrow_terminal_has_one_table_and_a_verbose_one_every_column(sweep: Sweep) -> None:

@@ -10,7 +10,7 @@ import pytest
 
 import leadersim
 from analysis.render.lanes.animation import animation, window
-from analysis.render.lanes.data import drawing
+from analysis.render.lanes.data import build_drawing
 from protocols.api import MS
 from sim.engine.recorder import Level
 from sim.trace.records import Noted
@@ -214,7 +214,7 @@ def test_cuts_clocks_and_a_crashed_store_are_known_for_the_whole_run() -> None:
         {"at": "5s", "crash": "r1", "restart_after": "1s"},
     ]
     scenario = {"duration": "8s", "protocol": "raft", "workload": "external-store", "faults": faults}
-    drawn = drawing(leadersim.run(scenario).metrics)
+    drawn = build_drawing(leadersim.run(scenario).metrics)
 
     assert drawn["links"] == [[3 * S, True, (("n1", "n2"),)], [4 * S, False, (("n1", "n2"),)]]
     assert [change for change in drawn["changes"] if change[2] > 0] == [
@@ -227,7 +227,7 @@ def test_cuts_clocks_and_a_crashed_store_are_known_for_the_whole_run() -> None:
 def test_a_bully_that_accepts_the_same_leader_again_is_no_longer_a_candidate() -> None:
     """Lost heartbeats start elections that the old leader ends. Each takes a few timeouts at most."""
     scenario = {"duration": "20s", "protocol": {"name": "bully", "nodes": 9}, "network": {"loss": "20%"}}
-    drawn = drawing(leadersim.run(scenario, seed=3).metrics)
+    drawn = build_drawing(leadersim.run(scenario, seed=3).metrics)
 
     assert 0 < max(to - since for _, role, _, _, since, to in drawn["parts"] if role == "campaigns") < 3 * S
 

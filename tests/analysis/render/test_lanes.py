@@ -12,7 +12,7 @@ from analysis.examples import split_brain, three_elections
 from analysis.measures.timeline import OutageReason
 from analysis.render.downtime import REASONS
 from analysis.render.finding import Finding
-from analysis.render.lanes import drawing, first_anomalies, outages, parts, roles, strikes
+from analysis.render.lanes import build_drawing, first_anomalies, outages, parts, roles, strikes
 from analysis.render.lanes.messages import HIDDEN, messages
 from leadersim import run
 from protocols.api import MS
@@ -47,7 +47,7 @@ def test_a_cut_strikes_the_side_that_lost_the_most() -> None:
 
 def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:
     """Failovers and stale writes match the analysis, and each election has an excerpt."""
-    found = drawing(split_brain().metrics)
+    found = build_drawing(split_brain().metrics)
 
     assert found["leaderships"] == [[0, 150_000, 8_010_000], [1, 5_250_000, 10_000_000]]
     assert found["stale"] == [[0, 7_000_000, "store"]]
@@ -56,7 +56,7 @@ def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:
         "How n2 was elected",
         "The first stale write",
     ]
-    crashes = drawing(three_elections().metrics)
+    crashes = build_drawing(three_elections().metrics)
     assert [part for part in crashes["parts"] if part[2] == "down"] == [
         [0, "none", "down", -1, 10_000_000, 30_000_000],
         [1, "none", "down", -1, 25_000_000, 30_000_000],
@@ -113,7 +113,7 @@ def test_the_legend_has_a_range_only_for_numbered_nodes(names: dict[str, str], l
 def test_a_drawing_has_the_start_and_the_descriptions_of_faults() -> None:
     """One minute past midnight is 60 million microseconds."""
     fault = {"at": "00:01:02", "pause": "n2", "for": "1s", "description": "full GC"}
-    found = drawing(run(SHORT | {"start": "00:01:00", "faults": [fault]}).metrics)
+    found = build_drawing(run(SHORT | {"start": "00:01:00", "faults": [fault]}).metrics)
 
     assert found["time_of_day"] == 60_000_000
     assert [each[2:] for each in found["faults"]] == [["full GC", [1], 2_000_000, 3_000_000]]
@@ -147,7 +147,7 @@ def test_each_lost_write_is_marked_at_its_client(tmp_path: Path) -> None:
     """Only the client beside the old master loses writes, and a saved run still says so."""
     result = run("sentinel-partition")
     write_jsonl(tmp_path / "trace.jsonl", result.records)
-    drawn = drawing(result.metrics)
+    drawn = build_drawing(result.metrics)
     lost = victims(drawn, "lost-write")
 
     assert {victim for victim, _ in lost} == {"c1"}
@@ -156,7 +156,7 @@ def test_each_lost_write_is_marked_at_its_client(tmp_path: Path) -> None:
 
 
 def test_an_overwritten_update_harms_its_client_when_the_stale_write_arrives() -> None:
-    drawn = drawing(run("11-database-primary").metrics)
+    drawn = build_drawing(run("11-database-primary").metrics)
     stale_us = {at_us for _, at_us, _ in drawn["stale"]}
 
     assert set(victims(drawn, "lost-write")) == {("c1", at_us) for at_us in stale_us}
@@ -167,14 +167,14 @@ def test_a_missed_job_is_marked_when_it_was_due() -> None:
     """Nobody leads from 2 s on, which the checker finds out only at the end of the run."""
     jobs = {"name": "job-scheduler", "interval": "500ms"}
     faults = [{"at": "1.9s", "crash": "all"}]
-    drawn = drawing(run(SHORT | {"duration": "6s", "workload": jobs, "faults": faults}).metrics)
+    drawn = build_drawing(run(SHORT | {"duration": "6s", "workload": jobs, "faults": faults}).metrics)
 
     assert victims(drawn, "missed-job")[:2] == [("r1", 2_000_000), ("r1", 2_500_000)]
 
 
 def test_a_client_that_a_partition_names_is_cut_off_from_the_other_side() -> None:
     """The partition lasts from 5.5 s to 13.5 s, and leaves the backend alone."""
-    drawn = drawing(run("15-rate-limiter").metrics)
+    drawn = build_drawing(run("15-rate-limiter").metrics)
     leader = drawn["nodes"][drawn["leaderships"][0][0]]
 
     assert drawn["client_cuts"] == [
@@ -186,7 +186,7 @@ def test_a_client_that_a_partition_names_is_cut_off_from_the_other_side() -> Non
 
 
 def test_a_deposed_leader_does_not_follow_itself() -> None:
-    drawn = drawing(run("08-clock-drift").metrics)
+    drawn = build_drawing(run("08-clock-drift").metrics)
     followed = [(lane, number) for lane, role, _, number, *_ in drawn["parts"] if role == "follows"]
 
     assert followed

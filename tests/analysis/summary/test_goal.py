@@ -34,7 +34,7 @@ def best(goal: str, *summaries: Summary) -> list[str]:
     ],
 )
 def test_a_goal_is_spelled_as_in_expect(name: str, goal: Goal) -> None:
-    assert Goal.named(name) == goal
+    assert Goal.from_name(name) == goal
 
 
 def test_a_percentile_ranks_otherwise_than_the_mean() -> None:

@@ -11,7 +11,7 @@ import leadersim
 from analysis.formatting import format_seconds
 from analysis.render import Answer, Finding, Lanes, Section, Severity, Table, markdown
 from analysis.render.catalogue import catalogue
-from analysis.render.lanes import drawing
+from analysis.render.lanes import build_drawing
 from analysis.report import of_only_run
 from analysis.summary import incident
 from analysis.summary.events import events, events_table
@@ -57,7 +57,7 @@ def test_the_page_has_the_users_names_and_one_duration_for_an_outage() -> None:
     assert page.conclusion is not None
     assert {"bank-gateway", "payouts-0,"} <= set(page.conclusion.text.split())
     assert format_seconds(run.leader_changes["election_s"].iloc[-1]) not in text
-    *_, downtime, remarks = drawing(run.metrics)["outages"][-1]
+    *_, downtime, remarks = build_drawing(run.metrics)["outages"][-1]
     assert downtime == format_seconds(last["to_s"] - last["from_s"])
     assert remarks.startswith(format_seconds(back_s - last["from_s"]))
 
@@ -71,7 +71,7 @@ def test_the_picture_the_table_and_the_events_have_the_same_downtimes(number: in
     run = leadersim.run(generated.mixed(number))
     outages, page = run.outages.to_dict("records"), page_of(run)
     expected = [format_seconds(outage["downtime_s"]) for outage in outages]
-    bands = [band[3:] for band in drawing(run.metrics)["outages"] if band[3]]
+    bands = [band[3:] for band in build_drawing(run.metrics)["outages"] if band[3]]
     effects = [effect for event in events(run.metrics.facts) for effect in event.effects]
 
     assert [downtime.removeprefix("at least ") for downtime, _ in bands] == expected

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from analysis.render.finding import Finding
-from analysis.render.lanes import drawing
+from analysis.render.lanes import build_drawing
 from leadersim import run
 from leadersim._cli import status
 from leadersim._play.course import lessons, menu
@@ -276,7 +276,7 @@ def test_old_configurations_arrive_after_the_partition(student: Student) -> None
     """A subscriber that got nothing during the 5 s of the partition would have been stale for 4.5 s."""
     after = student.metrics("14-configuration")
     title, healed_us = Finding("configuration-out-of-order").title, (10.5 + student.delay_s) * 1e6
-    marks = drawing(after)["anomalies"]
+    marks = build_drawing(after)["anomalies"]
     harmed = {victim for at_us, what, victim in marks if what == title and at_us > healed_us}
 
     check_answer(
