@@ -526,9 +526,9 @@ def tally_of(records: Sequence[Record], details: Sequence[Record]) -> OperationT
     tally = OperationTally(start.client_timeout_ns, from_ns=first_ns, until_ns=start.duration_ns)
     operations = sorted((r for r in details if type(r) is Operation), key=attrgetter("at_ns"))
     for operation in operations:
-        tally.invoked(operation.at_ns)
+        tally.on_invoked(operation.at_ns)
         tally.attempts += operation.attempts
         if operation.completed_at_ns >= 0:
-            tally.completed(operation.at_ns, operation.completed_at_ns, operation.outcome)
+            tally.on_completed(operation.at_ns, operation.completed_at_ns, operation.outcome)
     tally.finish(records[-1].at_ns)
     return tally

@@ -14,7 +14,7 @@ from sim.engine import run_limits
 from sim.engine.collector import quiet_collector
 from sim.engine.kernel import KEY_SPACE, Livelock
 from sim.engine.recorder import Level
-from sim.engine.watchdog import KNOWN_S, EndlessLoop, watched
+from sim.engine.watchdog import KNOWN_S, EndlessLoop, watch_for_loops
 from sim.errors import UserError, place_of
 from sim.run import build, execute, extract_run, topology_of
 from sim.trace.records import kind_of
@@ -102,7 +102,7 @@ def _attempt(
         prepare(cluster)
     is_livelock = False
     try:
-        with watched(cluster.kernel.progress):
+        with watch_for_loops(cluster.kernel.progress):
             cluster.begin()
             _run_at_most(cluster, steps)
             cluster.finish()

@@ -46,7 +46,7 @@ from leadersim._sweep.pools import pool_for
 from protocols import registry
 from sim.attempt import EXCEPTION, not_deterministic
 from sim.engine.run_limits import OutOfTime, time_left_s, time_limit, work_s
-from sim.engine.watchdog import remembering
+from sim.engine.watchdog import remember_loops
 from sim.errors import UserError
 from sim.invariants import PROPERTIES
 from sim.invariants.registry import OF_LOGS
@@ -179,10 +179,10 @@ class FuzzCampaign:
             return
         search = FuzzSearch(target, self.first, self.stats, corpus)
         try:
-            with pool_for(scheduler, jobs, uses=target.protocol) as pool, remembering(self._loops):
+            with pool_for(scheduler, jobs, uses=target.protocol) as pool, remember_loops(self._loops):
                 found = search.run(limits, pool)
             if found:
-                with time_limit(search.left_s + limits.overtime_s), remembering(self._loops):
+                with time_limit(search.left_s + limits.overtime_s), remember_loops(self._loops):
                     self._shrink(found)
                     self.report_s += max(0, time_left_s())
         except OutOfTime:
@@ -280,7 +280,7 @@ class FuzzCampaign:
         replayed = None
         if found is not None:
             try:
-                with time_limit(self.report_s), remembering(self._loops):
+                with time_limit(self.report_s), remember_loops(self._loops):
                     if has_steps(self.scenario):
                         replayed = replay(self.scenario | {"description": ""})
                         findings = replayed.findings or (found.finding.for_answer(),)

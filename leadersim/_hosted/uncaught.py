@@ -54,7 +54,7 @@ def report(error: BaseException, frames: Any = None, caught: bool = False) -> No
         text = sys.intern("".join(traceback.format_list(shown)))
         place = "{}:{} in {}".format(*shown[-1]) if shown else "its start"
         record = ProcessRaised(node.now, node.name, name, message, text, is_fatal(error), place, caught)
-        node.trace.happened(record, name, place, record.fatal)
+        node.trace.announce(record, name, place, record.fatal)
 
 
 @contextmanager

@@ -8,7 +8,7 @@ from analysis.measures import linearizability
 from leadersim._cases.oracle import CaseFinding
 from sim.attempt import EXCEPTION, describe_error
 from sim.engine.kernel import Livelock
-from sim.engine.watchdog import EndlessLoop, watched
+from sim.engine.watchdog import EndlessLoop, watch_for_loops
 from sim.steps.execution import Execution, Preempted, TooManyTimers
 
 
@@ -16,7 +16,7 @@ def judged(execution: Execution, drive: Callable[[], None]) -> CaseFinding | Non
     """Start an execution, let `drive` take its steps, and return the first violation or exception."""
     raised = None
     try:
-        with watched(lambda: execution.events):
+        with watch_for_loops(lambda: execution.events):
             execution.start()
             drive()
     except (Preempted, TooManyTimers):  # a candidate of the shrinker, which would make an inconclusive file

@@ -7,7 +7,7 @@ then reports them like any other finding of a run, even from a saved trace.
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Container, Sequence
+from collections.abc import Collection, Container, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from itertools import chain, permutations
@@ -17,7 +17,7 @@ from typing import Any
 from protocols.api import MS
 from sim import accuracy
 from sim.accuracy import Condition, Election, Target, Trait
-from sim.cluster.fault_notes import of_occurrence
+from sim.cluster.fault_notes import find_notes
 from sim.cluster.topology import Topology
 from sim.engine.network.spec import LinkSpec
 from sim.faults.base import Fault
@@ -64,7 +64,7 @@ class _Disturbance:
     fault: Fault | None = None
 
 
-def with_caveats(topology: Topology, records: list[Record]) -> list[Record]:
+def add_caveats(topology: Topology, records: list[Record]) -> list[Record]:
     """Return the records of a run, with the `deviations` and `notes` in its `RunEnded`."""
     if not records or type(records[-1]) is not RunEnded:  # an exception has ended it
         return records
@@ -78,9 +78,9 @@ def with_caveats(topology: Topology, records: list[Record]) -> list[Record]:
     has_stale_writes = any(type(record) is WriteJudged and record.is_stale for record in judged)
     notes = (
         note
-        for each in run.disturbances
-        if each.fault is not None
-        for note in of_occurrence(scenario, records[0], each.fault, each.targets, has_stale_writes)
+        for disturbance in run.disturbances
+        if disturbance.fault is not None
+        for note in find_notes(scenario, records[0], disturbance.fault, disturbance.targets, has_stale_writes)
     )
     ended = replace(records[-1], deviations=tuple(met.items()), notes=tuple(dict.fromkeys(notes)))
     return [*records[:-1], ended]
@@ -159,7 +159,7 @@ class _History:
 
     def _targets(self, nodes: Sequence[str]) -> frozenset[Target]:
         group = self._topology.group
-        members: dict[Target, Any] = {
+        members: dict[Target, Collection[str]] = {
             "leader": self._leaders,
             "follower": set(group.contenders) - self._leaders,
             "contender": group.contenders,
@@ -174,7 +174,7 @@ class _History:
         """Return whether all parts of a condition hold."""
         if not self._traits.issuperset(when.run):
             return False
-        if when.fault and not any(self._matches(each, when) for each in self.disturbances):
+        if when.fault and not any(self._matches(disturbance, when) for disturbance in self.disturbances):
             return False
         if any(self._setting(name) not in values for name, values in when.settings.items()):
             return False
@@ -189,31 +189,33 @@ class _History:
             return self._topology.scenario.protocol.preset
         return getattr(self._topology.parameters, name)
 
-    def _matches(self, each: _Disturbance, when: Condition) -> bool:
-        kinds = each.kinds
-        if "loss" in kinds and self._has_deposed(each):
+    def _matches(self, disturbance: _Disturbance, when: Condition) -> bool:
+        kinds = disturbance.kinds
+        if "loss" in kinds and self._has_deposed(disturbance):
             kinds |= {"heavy loss"}
-        if kinds.isdisjoint(when.fault) or (when.of and when.of not in each.targets):
+        if kinds.isdisjoint(when.fault) or (when.of and when.of not in disturbance.targets):
             return False
-        length_ns = min(each.to_ns, self._end_ns) - each.from_ns
+        length_ns = min(disturbance.to_ns, self._end_ns) - disturbance.from_ns
         if when.longer_than and length_ns <= self._setting(when.longer_than):
             return False
         if when.followed_within:
-            next_ns = _next(self._faults_ns, each.to_ns - 1)
-            if next_ns == inf or next_ns - each.to_ns > duration(when.followed_within):
+            next_ns = _next(self._faults_ns, disturbance.to_ns - 1)
+            if next_ns == inf or next_ns - disturbance.to_ns > duration(when.followed_within):
                 return False
-        return not when.election or self._election(each) in when.election
+        return not when.election or self._election(disturbance) in when.election
 
-    def _has_deposed(self, each: _Disturbance) -> bool:
+    def _has_deposed(self, disturbance: _Disturbance) -> bool:
         """Return whether a leader was replaced during a disturbance, before any further fault struck."""
-        return _next(self._elections_ns, each.from_ns) < min(each.to_ns, _next(self._faults_ns, each.from_ns))
+        return _next(self._elections_ns, disturbance.from_ns) < min(
+            disturbance.to_ns, _next(self._faults_ns, disturbance.from_ns)
+        )
 
-    def _election(self, each: _Disturbance) -> Election | None:
+    def _election(self, disturbance: _Disturbance) -> Election | None:
         """Return when the next leader was elected. One that follows a later fault does not count."""
-        elected_ns = _next(self._elections_ns, each.from_ns)
-        if elected_ns < each.to_ns:
+        elected_ns = _next(self._elections_ns, disturbance.from_ns)
+        if elected_ns < disturbance.to_ns:
             return "during"
-        if elected_ns < _next(self._faults_ns, each.to_ns):
+        if elected_ns < _next(self._faults_ns, disturbance.to_ns):
             return "after"
         return None
 

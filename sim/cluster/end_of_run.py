@@ -41,7 +41,7 @@ class RunEnd:
         self._was_released = False  # whether a lock was held and released again during the extension
         self._latest_ns = world.scenario.duration_ns + extension_ns
 
-    def check(self, _: Any) -> None:
+    def check(self, _: object) -> None:
         """End the run if it has settled or the wait is over. Otherwise check again later."""
         world, state = self._world, self._current_state()
         leaders = state.effective_leaders([node for node in state.leader_terms if self._is_stalled(node)])

@@ -116,15 +116,15 @@ class FaultModel:
             "delay": lambda: self._delay,
         }
         world.finalizers.append(self._close)
-        world.trace.listen("paused", self._paused)
-        world.trace.listen("resumed", self._resumed)
-        world.trace.listen("crashed", self._resumed)
+        world.trace.listen("paused", self._on_paused)
+        world.trace.listen("resumed", self._on_resumed)
+        world.trace.listen("crashed", self._on_resumed)
         world.trace.listen("condition_broken", self._lapse)
         every = [assumed, *filter(None, self._conditions.values())]
         self._has_delay_bound = required.delay_ns is not None or any(
-            each.delay_ns is not None for each in every
+            assumed.delay_ns is not None for assumed in every
         )
-        if any(each.down_at_once is not None for each in every):
+        if any(assumed.down_at_once is not None for assumed in every):
             self._track_down_nodes(not self._stable_storage)
 
     def break_assumption(self, assumption: str) -> None:
@@ -132,7 +132,7 @@ class FaultModel:
         if self._stable_storage:
             self._broken = self._broken or assumption
 
-    def timed(self, source: str, target: str) -> Callable[[int], None] | None:
+    def make_delay_listener(self, source: str, target: str) -> Callable[[int], None] | None:
         """Return the callback for the message delays of a link, or None if no delay bound applies.
 
         Timing messages is slow, so runs without such a bound skip it.
@@ -208,11 +208,11 @@ class FaultModel:
         for kind in ("led", "leader_known") if until_led else ("started",):
             listen(kind, lambda node, *values: self._down.discard(node))
 
-    def _paused(self, node: str) -> None:
+    def _on_paused(self, node: str) -> None:
         if node in self._world.roles:
             self._paused_at[node] = self._world.now
 
-    def _resumed(self, node: str) -> None:
+    def _on_resumed(self, node: str) -> None:
         if node in self._paused_at:
             pause_ns = self._world.now - self._paused_at.pop(node)
             self._pause = max(self._pause, (pause_ns, node))

@@ -20,7 +20,7 @@ _HANDOVER_SETTINGS = ("release_on_cancel", "release_on_stop", "close_on_stop", "
 """The parameters with which a leader hands over on SIGTERM."""
 
 
-def of_occurrence(
+def find_notes(
     scenario: Scenario, start: RunStarted, fault: Fault, targets: Set[str], has_stale_writes: bool
 ) -> Iterator[str]:
     """Yield a clause for each way in which a fault that has struck did less than its name suggests.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from protocols.quorum_rules import ClusterView
-from sim.engine.network.link import Contact
+from sim.engine.network.contact import Contact
 from sim.engine.world import World
 from sim.trace.records import LastContact, RunStarted
 
@@ -18,15 +18,15 @@ class LastContacts:
         # A leader that elects among its peers and acts alone may never hear from them, as in Bully.
         self._needs_replies = start.needs_quorum_to_serve or start.contenders != start.servers
         self._elected_ns: dict[str, int] = {}  # of the nodes that consider themselves leader
-        world.trace.listen("led", self._led)
-        world.trace.listen("followed", self._followed)
+        world.trace.listen("led", self._on_led)
+        world.trace.listen("followed", self._on_followed)
         world.trace.listen("run_ending", self._record_all_but)
 
-    def _led(self, node: str, term: int) -> None:
+    def _on_led(self, node: str, term: int) -> None:
         self._record_all_but(node)
         self._elected_ns.setdefault(node, self._world.now)
 
-    def _followed(self, node: str, reason: str) -> None:
+    def _on_followed(self, node: str, reason: str) -> None:
         self._record(node)
         del self._elected_ns[node]
 
@@ -37,9 +37,11 @@ class LastContacts:
 
     def _record(self, node: str) -> None:
         links, servers = self._world.network.links, self._view.servers
-        directions = [{each: links[node, each].contact for each in servers if (node, each) in links}]
+        directions = [{server: links[node, server].contact for server in servers if (node, server) in links}]
         if self._needs_replies:
-            directions.append({each: links[each, node].contact for each in servers if (each, node) in links})
+            directions.append(
+                {server: links[server, node].contact for server in servers if (server, node) in links}
+            )
         contact_ns = min(self._silent_since(node, contacts) for contacts in directions)
         self._world.trace.add_observation(LastContact(self._world.now, node, contact_ns))
 
@@ -67,7 +69,9 @@ class LastContacts:
         servers = {node}.intersection(self._view.servers)
         if is_quorum(self._view, node, servers):
             return at_ns
-        newest_first = sorted(((each.before(at_ns), peer) for peer, each in contacts.items()), reverse=True)
+        newest_first = sorted(
+            ((contact.before(at_ns), peer) for peer, contact in contacts.items()), reverse=True
+        )
         for sent_ns, peer in newest_first:
             servers.add(peer)
             if is_quorum(self._view, node, servers):

@@ -11,7 +11,8 @@ from sim.trace.records import Answered, Campaigned, LeaderKnown, MembersChanged,
 
 if TYPE_CHECKING:
     from protocols.api import Group
-    from sim.engine.node import Node, Terms
+    from sim.engine.node import Node
+    from sim.engine.terms import Terms
 
 
 class _Request(NamedTuple):
@@ -56,26 +57,26 @@ class LeaderEvents:
         self._unconfirmed: dict[str, tuple[int, deque[_Request]]] = {}
         # For each leader without a quorum of followers: its term, and since when.
         self._deserted: dict[str, tuple[int, int]] = {}
-        trace.listen("followed_by_quorum", self.followed_by_quorum)
-        trace.listen("campaigned", self.campaigned)
-        trace.listen("leader_known", self.leader_known)
-        trace.listen("led", self.led)
-        trace.listen("followed", self.followed)
-        trace.listen("store_requested", self.store_requested)
-        trace.listen("store_requested_once", self.store_requested_once)
-        trace.listen("store_confirmed", self.store_confirmed)
+        trace.listen("followed_by_quorum", self.on_followed_by_quorum)
+        trace.listen("campaigned", self.on_campaigned)
+        trace.listen("leader_known", self.on_leader_known)
+        trace.listen("led", self.on_led)
+        trace.listen("followed", self.on_followed)
+        trace.listen("store_requested", self.on_store_requested)
+        trace.listen("store_requested_once", self.on_store_requested_once)
+        trace.listen("store_confirmed", self.on_store_confirmed)
 
-    def campaigned(self, node: str, term: int) -> None:
+    def on_campaigned(self, node: str, term: int) -> None:
         """Record that a contender became a candidate."""
         if node in self._group.contenders:
             self._trace.add_event(Campaigned(self._trace.now, node, self._terms.of(term)))
 
-    def leader_known(self, node: str, leader: str, term: int) -> None:
+    def on_leader_known(self, node: str, leader: str, term: int) -> None:
         """Record that a contender learned of a leader."""
         if node in self._group.contenders:
             self._trace.add_event(LeaderKnown(self._trace.now, node, leader, self._terms.of(term)))
 
-    def followed_by_quorum(self, node: str, has_quorum: bool) -> None:
+    def on_followed_by_quorum(self, node: str, has_quorum: bool) -> None:
         """Record the time without a quorum as a stall, unless the workload does not use the log."""
         term = self._nodes[node].leading_term
         if has_quorum:
@@ -88,7 +89,7 @@ class LeaderEvents:
         if since_ns < self._trace.now:
             self._record_stall(node, term, since_ns)
 
-    def led(self, node: str, term: int) -> None:
+    def on_led(self, node: str, term: int) -> None:
         """Record that a leader without a log is ready, and watch the newest leader of a log for stalls."""
         if self._has_store:
             self._end_store_wait(node)
@@ -102,10 +103,10 @@ class LeaderEvents:
                 self._replaced[old] = old_term, waits_since
             self._leader = node, term
             listeners = self._trace.of_node(node)
-            listeners["appended"].append(self.appended)
-            listeners["committed"].append(self.committed)
+            listeners["appended"].append(self.on_appended)
+            listeners["committed"].append(self.on_committed)
 
-    def followed(self, node: str, reason: str) -> None:
+    def on_followed(self, node: str, reason: str) -> None:
         """Record a stall if a leader steps down with uncommitted writes, however recent.
 
         After a crash, and for requests to a store, only a wait beyond the client timeout is a stall.
@@ -126,18 +127,18 @@ class LeaderEvents:
             return None
         self._leader = "", term
         listeners = self._trace.of_node(node)
-        listeners["appended"].remove(self.appended)
-        listeners["committed"].remove(self.committed)
+        listeners["appended"].remove(self.on_appended)
+        listeners["committed"].remove(self.on_committed)
         waits_since = self._pending[0][1] if self._pending else None
         self._pending.clear()
         return waits_since
 
-    def appended(self, node: str, prev_index: int, prev_term: int, entries: tuple[object, ...]) -> None:
+    def on_appended(self, node: str, prev_index: int, prev_term: int, entries: tuple[object, ...]) -> None:
         """Track entries that the leader appended, unless the workload does not use the log."""
         if not self._group.resources:
             self._pending.append((prev_index + len(entries), self._trace.kernel._now))
 
-    def committed(self, node: str, index: int, term: int) -> None:
+    def on_committed(self, node: str, index: int, term: int) -> None:
         """Record a leader's first commit, and any commit that exceeded the client timeout."""
         if (node, term) not in self._served and self._nodes[node].leading_term == term:
             self._serve(node, term)
@@ -147,7 +148,7 @@ class LeaderEvents:
             while pending and pending[0][0] <= index:
                 pending.popleft()
 
-    def store_requested(
+    def on_store_requested(
         self, node: str, number: int, due_in_ns: int = 0, patience_ns: int | None = None
     ) -> None:
         """Track a request that a leader sent to a store, or is due to send.
@@ -162,26 +163,26 @@ class LeaderEvents:
         deadline_ns = None if patience_ns is None else now + patience_ns
         requests.append(_Request(number, now + due_in_ns, deadline_ns))
 
-    def store_requested_once(self, node: str, number: int) -> None:
+    def on_store_requested_once(self, node: str, number: int) -> None:
         """Track a request that is not retried. Its sender gives up as soon as it is overdue."""
-        self.store_requested(node, number, patience_ns=self._timeout_ns + 1)
+        self.on_store_requested(node, number, patience_ns=self._timeout_ns + 1)
 
-    def store_confirmed(self, node: str, number: int) -> None:
+    def on_store_confirmed(self, node: str, number: int) -> None:
         """End the wait for this request, and for all earlier ones, which may have been lost."""
         term, requests = self._unconfirmed.get(node, (0, None))
-        answered = []
+        on_answered = []
         while requests and requests[0].number <= number:
-            answered.append(requests.popleft())
-        if not answered:
+            on_answered.append(requests.popleft())
+        if not on_answered:
             return
-        *lost, confirmed = answered
+        *lost, confirmed = on_answered
         if not lost:
             self._stalled_since(node, term, confirmed.since_ns)
         elif self._given_up_ns(lost) < confirmed.since_ns:  # nobody was waiting in between
             self._stalled_until_given_up(node, term, lost)
             self._stalled_since(node, term, confirmed.since_ns)
         else:
-            self._stalled_since(node, term, min(request.since_ns for request in answered))
+            self._stalled_since(node, term, min(request.since_ns for request in on_answered))
 
     def _end_store_wait(self, node: str) -> None:
         term, requests = self._unconfirmed.pop(node, (0, None))
@@ -191,7 +192,9 @@ class LeaderEvents:
     def _given_up_ns(self, requests: Sequence[_Request]) -> int:
         """Return when the last sender of these requests gave up, or the present if one is still waiting."""
         now = self._trace.now
-        return min(now, max(now if each.deadline_ns is None else each.deadline_ns for each in requests))
+        return min(
+            now, max(now if request.deadline_ns is None else request.deadline_ns for request in requests)
+        )
 
     def _stalled_until_given_up(self, node: str, term: int, requests: Sequence[_Request]) -> None:
         since_ns, until_ns = min(request.since_ns for request in requests), self._given_up_ns(requests)
@@ -201,7 +204,7 @@ class LeaderEvents:
     def _serve(self, node: str, term: int) -> None:
         if (node, term) not in self._served:
             self._served.add((node, term))
-            self._trace.happened(Served(self._trace.now, node, term), term)
+            self._trace.announce(Served(self._trace.now, node, term), term)
 
     def _is_overdue(self, since_ns: int) -> bool:
         return self._trace.kernel._now - since_ns > self._timeout_ns
@@ -225,7 +228,7 @@ class LeaderEvents:
             waits_since = min(request.since_ns for request in self._unconfirmed[node][1])
         return node in self._deserted or self._is_overdue(waits_since)
 
-    def answered(self, client: str, node: str, term: int) -> None:
+    def on_answered(self, client: str, node: str, term: int) -> None:
         """Record the first successful answer that a client receives from a new term."""
         if term > self.newest_answer:
             self.newest_answer = term
@@ -253,10 +256,10 @@ class MembershipEvents:
         self._known: dict[str, Members] = {}  # each node's current configuration
         self._written: Members | None = None
         self._leader = ("", -1)
-        trace.listen("membership", self.membership)
-        trace.listen("service_led" if has_service else "led", self.led)
+        trace.listen("membership", self.on_membership)
+        trace.listen("service_led" if has_service else "led", self.on_led)
 
-    def membership(
+    def on_membership(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
     ) -> None:
         """Track the configuration that a node has adopted."""
@@ -264,7 +267,7 @@ class MembershipEvents:
         if self._written is None or node == self._leader[0]:
             self._write(node)
 
-    def led(self, node: str, term: int) -> None:
+    def on_led(self, node: str, term: int) -> None:
         """Record the configuration of a new leader, which is now the authoritative one."""
         if term > self._leader[1]:
             self._leader = node, term

@@ -9,7 +9,7 @@ from protocols.quorum_rules import ClusterView
 from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults.network import around
-from sim.faults.wording import listed
+from sim.faults.wording import join_words
 from sim.scenario.model import Liveness
 from sim.syntax.quantities import write_duration
 from sim.syntax.selectors import Nodes, Selector, SelectorContext, resolve, spread_to_machines
@@ -37,10 +37,10 @@ class LivenessPhase:
         world.checks["progress" if liveness.each_must_lead else "convergence"] = False
         if liveness.steady_ns is not None:
             world.checks["stability"] = False
-        world.trace.listen("store_write", self._store_served)
-        world.trace.listen("answered_leader", self._store_served)
-        world.trace.listen("membership", self._changed)
-        world.trace.listen("committed", self._committed)  # an idle cluster commits nothing after healing
+        world.trace.listen("store_write", self._on_store_served)
+        world.trace.listen("answered_leader", self._on_store_served)
+        world.trace.listen("membership", self._on_membership)
+        world.trace.listen("committed", self._on_committed)  # an idle cluster commits nothing after healing
 
     def run(self, end_faults: Callable[[], None]) -> Steps:
         """Wait for the time of healing, call `end_faults`, restart all nodes and check the recovery."""
@@ -68,7 +68,7 @@ class LivenessPhase:
         if liveness.each_must_lead:
             yield from self._check_progress(within_ns)
             return
-        world.trace.listen("led", self._led)
+        world.trace.listen("led", self._on_led)
         world.trace.listen("write_confirmed", self._serves)
         world.trace.listen("committed", lambda node, index, term: self._serves(node, term))
         world.trace.listen("answered_client", lambda node, term, newest: self._serves(node, term))
@@ -99,28 +99,28 @@ class LivenessPhase:
         One leader does not show that the others can still get the lock. Waiting for each to have its turn
         would fail a lock that is not fair, and a leader that never resigns.
         """
-        world, finished = self._world, self._world.kernel.event()
+        world, on_finished = self._world, self._world.kernel.event()
 
         def waiting() -> Nodes:
             return tuple(node for node in world.contenders if node not in self._unavailable)
 
         def has_led(node: str) -> None:
-            if finished.triggered or node in self._unavailable:
+            if on_finished.triggered or node in self._unavailable:
                 return
             self._unavailable += (node,)
             if waiting() and self._can_recover():
                 world.nodes[node].crash()
             else:
-                finished.succeed()
+                on_finished.succeed()
 
         # The step in which a node begins to lead must finish first.
         world.trace.listen("led", lambda node, term: world.kernel.call_at(world.now, has_led, node))
         for node in self._leaders():
             has_led(node)
-        yield finished | world.kernel.timeout(within_ns)
-        if not finished.triggered:
+        yield on_finished | world.kernel.timeout(within_ns)
+        if not on_finished.triggered:
             evidence = (
-                f"{listed(waiting())} did not lead within {write_duration(self._liveness.within_ns)}, "
+                f"{join_words(waiting())} did not lead within {write_duration(self._liveness.within_ns)}, "
                 "although all faults had ended and each leader was killed"
             )
             world.report("progress", waiting(), evidence)
@@ -134,7 +134,9 @@ class LivenessPhase:
         may still be using must have its majority.
         """
         world = self._world
-        voters = [set(each) for known in self._voters.values() for each in known] or [set(world.servers)]
+        voters = [set(members) for known in self._voters.values() for members in known] or [
+            set(world.servers)
+        ]
         available = set(world.nodes) - set(self._unavailable)
         return world.quorum_rules.must_recover(
             ClusterView(world.contenders, world.servers, voters, available)
@@ -149,7 +151,7 @@ class LivenessPhase:
 
     # Listeners ----------------------------------------------------------------------------------
 
-    def _changed(
+    def _on_membership(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
     ) -> None:
         self._members[node] = {*voters, *outgoing, *learners}
@@ -159,17 +161,17 @@ class LivenessPhase:
         if outgoing:
             self._joint_since[node] = self._world.now
 
-    def _committed(self, node: str, index: int, term: int) -> None:
+    def _on_committed(self, node: str, index: int, term: int) -> None:
         if index > self._due and self._world.now <= self._begin_ns + self._half_within_ns:
             self._due, self._committer, self._term = index, node, term
 
-    def _store_served(
+    def _on_store_served(
         self, resource: str, node: str, term: int, accepted: bool = True, fenced: bool = False
     ) -> None:
         if accepted:
             self._writers.add((node, term))
 
-    def _led(self, node: str, term: int) -> None:
+    def _on_led(self, node: str, term: int) -> None:
         """Count leading as serving if there is neither a log nor a store, even in a repeated term."""
         if self._world.log(node) is None and not self._world.group.resources:
             self._serves(node, term)
@@ -251,7 +253,7 @@ class LivenessPhase:
             return
         leader = leaders[0]
 
-        def stopped(node: str, reason: str) -> None:
+        def on_stopped(node: str, reason: str) -> None:
             nonlocal until_ns
             is_on_purpose = world.protocol.is_hosted and reason in (GAVE_UP, *RELEASED)
             if node == leader and is_on_purpose:  # such as a lock that is released after each job
@@ -265,9 +267,9 @@ class LivenessPhase:
                     "stability", (leader, node), f"{node} became leader beside {leader} without any fault"
                 )
 
-        def finished() -> None:
+        def on_finished() -> None:
             world.checks["stability"] = world.now >= until_ns
 
-        world.finalizers.append(finished)
-        world.trace.listen("followed", stopped)
+        world.finalizers.append(on_finished)
+        world.trace.listen("followed", on_stopped)
         world.trace.listen("led", began)

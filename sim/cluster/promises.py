@@ -34,7 +34,7 @@ _KINDS = {
 }
 
 
-def unpromised(world: World, faults: Sequence[Fault], property: str, nodes: tuple[str, ...]) -> str:
+def find_excuse(world: World, faults: Sequence[Fault], property: str, nodes: tuple[str, ...]) -> str:
     """Return why the service does not promise a property that these nodes violate now, or "" if it does."""
     if property == "progress" and _has_half_open_connection(world):
         return "a connection is half-open, and TCP may take hours to notice that"

@@ -38,13 +38,13 @@ class Disk:
         self.image = image
         self.durable: Callable[[int], None] = _ignore  # called with the number of records that became durable
         self.blocked: Callable[[bool], None] = _ignore  # called when a stall holds an fsync, or lets it go
-        self._syncing: list[Any] = []  # the records of the current fsync
-        self._next: list[Any] = []  # the records of the next fsync
+        self._syncing: list[object] = []  # the records of the current fsync
+        self._next: list[object] = []  # the records of the next fsync
         self.fsyncs = 0  # completed fsyncs
         self.full = self.lying = self.corrupt = False
         self._stalls = 0  # active stalls
         self._once_ns = 0  # the duration of the next fsync, if it is not drawn
-        self._lied: list[Any] = []
+        self._lied: list[object] = []
         self._interrupted = False  # the current fsync is waiting for a stall to end
         self._generation = 0
         self._block: list[int] = []
@@ -68,7 +68,7 @@ class Disk:
         """The records that a crash would lose."""
         return self._syncing + self._next
 
-    def save(self, record: Any) -> bool:
+    def save(self, record: object) -> bool:
         """Write `record`, and return whether it is already durable. Raise DiskFull if the disk is full."""
         if self.flawless:
             self.fsyncs += 1
@@ -77,7 +77,7 @@ class Disk:
         self.write(record)
         return False
 
-    def write(self, record: Any) -> None:
+    def write(self, record: object) -> None:
         """Write `record` on the slow path. `durable` is called when its fsync completes."""
         if self.full:
             raise DiskFull
@@ -86,7 +86,7 @@ class Disk:
         else:
             self._sync([record])
 
-    def _sync(self, records: list[Any]) -> None:
+    def _sync(self, records: list[object]) -> None:
         self._syncing = records
         kernel = self._kernel
         time_ns = kernel._now
@@ -94,7 +94,7 @@ class Disk:
             time_ns, self._once_ns = time_ns + self._once_ns, 0
         elif not self.instant:
             time_ns += (self._block or self._draw()).pop()
-        heappush(kernel.queue, (time_ns, kernel.next_key(), self._synced, self._generation))
+        heappush(kernel.queue, (time_ns, kernel.next_key(), self._on_synced, self._generation))
 
     def _draw(self) -> list[int]:
         durations = self._fsync.array()
@@ -102,7 +102,7 @@ class Disk:
         self._block = block
         return block
 
-    def _synced(self, generation: int) -> None:
+    def _on_synced(self, generation: int) -> None:
         if generation != self._generation:
             return
         if self._stalls:
@@ -141,7 +141,7 @@ class Disk:
         if not self._stalls and self._interrupted:
             self._interrupted = False
             self.blocked(False)
-            self._synced(self._generation)
+            self._on_synced(self._generation)
         self.assess()
 
     def stop_lying(self) -> None:

@@ -1,12 +1,42 @@
-"""Checks of a user's process, for mistakes that would go unnoticed or look like the simulator's."""
+"""Tables of message handlers, and checks for mistakes in a user's own that would otherwise go unnoticed."""
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from inspect import signature
+from typing import NamedTuple
 
-from protocols.api import NOTES, Process
+from protocols.api import NOTES, Handler, Process
 from sim.errors import UserError, is_our_module
+
+
+class UniformHandlers(dict[type, Handler]):
+    """A table with one handler for all but the `exceptions`, for a node that is down, paused or busy."""
+
+    __slots__ = ("_handler",)
+
+    def __init__(self, handler: Handler, exceptions: Mapping[type, Handler] | None = None) -> None:
+        super().__init__(exceptions or {})
+        self._handler = handler
+
+    def __missing__(self, cls: type) -> Handler:
+        return self._handler
+
+
+def ignore(source: str, message: object) -> None:
+    """Do nothing: the process handles no messages of this class."""
+
+
+class Wakeup(NamedTuple):
+    """Work that TCP has for a process. It queues among the messages while the process is paused or busy."""
+
+    work: Callable[[], None]
+
+
+def on_wakeup(source: str, wakeup: Wakeup) -> None:
+    """Do the work that TCP has queued."""
+    wakeup.work()
 
 
 def check_handlers(process: Process) -> None:

@@ -1,8 +1,14 @@
-"""The event loop: a SimPy environment in integer nanoseconds, with a fast path for plain calls.
+"""The event loop: one queue of calls, ordered by virtual time in integer nanoseconds.
 
-The queue holds `(time_ns, key, function, argument)`. Messages, timers and disk completions are such calls.
-SimPy's own events use the same queue, so its processes, resources and stores work unchanged. The key orders
-simultaneous events: by insertion, or pseudo-randomly with `seeded_keys`.
+`call_at` puts a call into the queue. `step` takes out the earliest, sets the clock to its time, and makes it.
+Nothing else makes time pass. A message that arrives, a timer that fires and an fsync that completes are such
+calls, and each may queue further ones.
+
+An entry is `(time_ns, key, function, argument)`. The key orders simultaneous calls: by insertion, or
+pseudo-randomly with `seeded_keys`. Either way, the same seed gives the same order.
+
+The kernel is a SimPy environment, and SimPy's events use the same queue. Faults and workloads can therefore
+be written as generators that wait with `yield env.timeout(...)`.
 
 Only this module imports simpy. `Kernel.queue` and `Kernel.next_key` are public so that links, timers and
 disks can push events directly, because a method call per event costs 15 %.
@@ -33,14 +39,6 @@ KEY_SPACE = 1 << 61
 """The number of distinct tie-breaking keys."""
 
 
-class Livelock(RuntimeError):
-    """Events keep occurring at one instant. The argument is that instant, in nanoseconds."""
-
-    def __str__(self) -> str:
-        """Return the message, with the instant in seconds."""
-        return f"time does not advance at {self.args[0] / 1e9:.9g} s"
-
-
 # SimPy's URGENT events precede all others of their instant: their keys are this much lower.
 _PRIORITY_STEP = 1 << 62
 
@@ -49,7 +47,7 @@ class Kernel(Environment):
     """The clock and event queue of one simulation. Time starts at 0."""
 
     _now: int
-    queue: list[tuple[int, int, Call, Any]]
+    queue: list[tuple[int, int, Call, object]]
     next_key: Callable[[], int]
 
     def __init__(self, next_key: Callable[[], int] | None = None) -> None:
@@ -67,52 +65,11 @@ class Kernel(Environment):
         for name, event_class in _EVENT_CLASSES:
             setattr(self, name, MethodType(event_class, self))
 
-    def call_at(self, time_ns: int, function: Call, argument: Any = None) -> None:
+    def call_at(self, time_ns: int, function: Call, argument: object = None) -> None:
         """Call `function(argument)` at `time_ns`, an integer that is not in the past."""
         if time_ns.__class__ is not int or time_ns < self._now:
             _refuse_time(time_ns, self._now)
         heappush(self.queue, (time_ns, self.next_key(), function, argument))
-
-    def call_each(
-        self, calls: Iterable[tuple[int, Any]], keys: Callable[[], int], function: Call, disorder_ns: int = 0
-    ) -> None:
-        """Do what `call_at` for each of `calls` would do, but keep only the next one in the queue.
-
-        Args:
-            calls: Pairs of a time in nanoseconds and the argument for `function`. They are read lazily.
-            keys: Hands out the tie-breaking key of each call; see `World.reserve_keys`.
-            function: What is called at each time.
-            disorder_ns: By how much a time may be earlier than one that precedes it in `calls`.
-        """
-        ordered = _in_order(calls, keys, disorder_ns)
-
-        def queue_next() -> None:
-            for time_ns, key, argument in islice(ordered, 1):
-                heappush(self.queue, (time_ns, key, due, argument))
-
-        def due(argument: Any) -> None:
-            queue_next()
-            function(argument)
-
-        queue_next()
-
-    def task(self, steps: Steps) -> Task:
-        """Start a SimPy process immediately, and return it."""
-        return Task(self, steps)
-
-    def schedule(self, event: Event, priority: int = NORMAL, delay: int = 0) -> None:  # type: ignore[override]
-        """Queue a SimPy event; called by SimPy itself."""
-        if event.__class__ is Task and event._ok and not event.callbacks:
-            event.callbacks = None  # type: ignore[assignment]
-            return
-        time_ns = self._now + delay
-        if time_ns.__class__ is not int:
-            _refuse_time(time_ns, self._now)
-        if priority == 1:  # NORMAL, inlined to save a global lookup per event
-            heappush(self.queue, (time_ns, self.next_key(), _process_event, event))
-        else:
-            key = (priority - NORMAL) * _PRIORITY_STEP + self.next_key()
-            heappush(self.queue, (time_ns, key, _process_event, event))
 
     def step(self) -> None:
         """Process the next event. Raise `simpy.core.EmptySchedule` if there is none."""
@@ -145,6 +102,69 @@ class Kernel(Environment):
             raise RuntimeError(f"No scheduled events left but {until!r} was not reached")
         return None
 
+    def _process(self, events: int) -> None:
+        """Take up to `events` steps. Raise Livelock if time stands still for `instant_max` of them."""
+        for remaining in range(events, 0, -self.instant_max):
+            before_ns = self._now
+            for unchecked in range(min(remaining, self.instant_max), 0, -self.check_every):
+                if not self._process_batch(min(unchecked, self.check_every)):
+                    return
+                self.check_limits()
+            if self._now == before_ns and remaining > self.instant_max:
+                raise Livelock(before_ns)
+
+    def _process_batch(self, events: int) -> bool:
+        """Repeat `step`, which is inlined for speed. Return False if the queue ran empty."""
+        queue, pop = self.queue, heappop
+        for _ in repeat(None, events):
+            try:
+                self._now, _, function, argument = pop(queue)
+            except IndexError:
+                return False
+            function(argument)
+        return True
+
+    def stop(self) -> None:
+        """End `run` before the next event. Queued events stay in the queue."""
+        key = self.next_key() - 2 * _PRIORITY_STEP  # before even the urgent events of this instant
+        heappush(self.queue, (self._now, key, _raise_stop, None))
+
+    def _stop_at(self, until: int) -> None:
+        if until.__class__ is not int:
+            _refuse_time(until, self._now)
+        if until <= self._now:
+            raise ValueError(f"until ({until}) must be greater than the current simulation time")
+        heappush(self.queue, (until, self.next_key() - _PRIORITY_STEP, _raise_stop, None))
+
+    def call_each(
+        self,
+        calls: Iterable[tuple[int, object]],
+        keys: Callable[[], int],
+        function: Call,
+        disorder_ns: int = 0,
+    ) -> None:
+        """Do what `call_at` for each of `calls` would do, but keep only the next one in the queue.
+
+        Args:
+            calls: Pairs of a time in nanoseconds and the argument for `function`. They are read lazily.
+            keys: Hands out the tie-breaking key of each call; see `World.reserve_keys`.
+            function: What is called at each time.
+            disorder_ns: By how much a time may be earlier than one that precedes it in `calls`.
+        """
+        ordered = _sort_lazily(calls, keys, disorder_ns)
+
+        def queue_next() -> None:
+            for time_ns, key, argument in islice(ordered, 1):
+                heappush(self.queue, (time_ns, key, make_call, argument))
+
+        def make_call(argument: object) -> None:
+            queue_next()
+            function(argument)
+
+        queue_next()
+
+    # Budgets and limits, which end a run that would not end by itself -----------------------------
+
     def run_at_most(self, events: int) -> None:
         """Run until the simulation ends or `events` events have been processed."""
         with suppress(StopSimulation):
@@ -159,26 +179,6 @@ class Kernel(Environment):
                 self.step()
             raise Livelock(self._now)
 
-    def _process(self, events: int) -> None:
-        """Process up to `events` events. Raise Livelock if time does not advance.
-
-        The innermost loop is the whole simulation: take the earliest call, set the clock, and make the call.
-        The outer loops only divide the events into batches, so that limits are not checked after each one.
-        """
-        queue, pop = self.queue, heappop
-        for left in range(events, 0, -self.instant_max):
-            before = self._now
-            for rest in range(min(left, self.instant_max), 0, -self.check_every):
-                for _ in repeat(None, min(rest, self.check_every)):
-                    try:
-                        self._now, _, function, argument = pop(queue)
-                    except IndexError:
-                        return
-                    function(argument)
-                self.check_limits()
-            if self._now == before and left > self.instant_max:
-                raise Livelock(before)
-
     def check_limits(self) -> None:
         """Call every function of `checks`. A loop that allocates much within one event calls this too."""
         self._checks_done += 1
@@ -189,22 +189,39 @@ class Kernel(Environment):
         """Return a value that keeps changing while events are processed, even within one instant."""
         return self._now, self._checks_done
 
-    def stop(self) -> None:
-        """End `run` before the next event. Queued events stay in the queue."""
-        heappush(self.queue, (self._now, -2 * _PRIORITY_STEP + self.next_key(), _raise_stop, None))
+    # SimPy's processes and events -----------------------------------------------------------------
 
-    def _stop_at(self, until: int) -> None:
-        if until.__class__ is not int:
-            _refuse_time(until, self._now)
-        if until <= self._now:
-            raise ValueError(f"until ({until}) must be greater than the current simulation time")
-        heappush(self.queue, (until, self.next_key() - _PRIORITY_STEP, _raise_stop, None))
+    def task(self, steps: Steps) -> Task:
+        """Start a SimPy process immediately, and return it."""
+        return Task(self, steps)
+
+    def schedule(self, event: Event, priority: int = NORMAL, delay: int = 0) -> None:  # type: ignore[override]
+        """Queue a SimPy event; called by SimPy itself."""
+        if event.__class__ is Task and event._ok and not event.callbacks:  # nothing waits for its end
+            event.callbacks = None  # type: ignore[assignment]
+            return
+        time_ns = self._now + delay
+        if time_ns.__class__ is not int:
+            _refuse_time(time_ns, self._now)
+        if priority == 1:  # NORMAL, inlined to save a global lookup per event
+            heappush(self.queue, (time_ns, self.next_key(), _process_event, event))
+        else:
+            key = (priority - NORMAL) * _PRIORITY_STEP + self.next_key()
+            heappush(self.queue, (time_ns, key, _process_event, event))
+
+
+class Livelock(RuntimeError):
+    """Events keep occurring at one instant. The argument is that instant, in nanoseconds."""
+
+    def __str__(self) -> str:
+        """Return the message, with the instant in seconds."""
+        return f"time does not advance at {self.args[0] / 1e9:.9g} s"
 
 
 class _Timeout(Timeout):
     """A SimPy timeout that pushes itself onto the queue, which saves a call on a hot path."""
 
-    def __init__(self, env: Kernel, delay: int, value: Any = None) -> None:
+    def __init__(self, env: Kernel, delay: int, value: object = None) -> None:
         if delay.__class__ is not int or delay < 0:
             super().__init__(env, delay, value)  # raises the usual error
             return
@@ -256,11 +273,11 @@ _EVENT_CLASSES: tuple[tuple[str, type], ...] = (
 )
 
 
-def _in_order(
-    calls: Iterable[tuple[int, Any]], keys: Callable[[], int], disorder_ns: int
-) -> Iterator[tuple[int, int, Any]]:
+def _sort_lazily(
+    calls: Iterable[tuple[int, object]], keys: Callable[[], int], disorder_ns: int
+) -> Iterator[tuple[int, int, object]]:
     """Yield the time, key and argument of each call in queue order, with minimal read-ahead."""
-    waiting: list[tuple[int, int, Any]] = []
+    waiting: list[tuple[int, int, object]] = []
     for time_ns, argument in calls:
         while waiting and waiting[0][0] < time_ns - disorder_ns:
             yield heappop(waiting)
@@ -275,7 +292,7 @@ def _refuse_time(time_ns: object, now_ns: float) -> NoReturn:
     raise ValueError(f"{time_ns} ns is in the past: it is {now_ns} ns")
 
 
-def _raise_stop(_: Any) -> None:
+def _raise_stop(_: object) -> None:
     raise StopSimulation(None)
 
 

@@ -1,30 +1,53 @@
-"""A simulated machine, the `Host` that its process uses, and its processor.
+"""A simulated machine, and the `Host` through which its process acts.
 
-A node's state determines what happens to an arriving message. The state is represented by a handler table:
-links look up `node.handlers[type(message)]`, and a crash, a pause or a busy CPU swaps the table. TCP
-belongs to the machine, so its handlers are in every table unless the machine is frozen or has no power.
+A `Node` lasts for the whole run, with its clock, its disk and its TCP stack. Its process does not: `start`
+creates one from what is on the disk, and `crash` discards it. Each process gets a new `NodeHost`.
+
+           start              pause
+    down --------> running ---------> paused
+     ^                |    <---------   |
+     |                |      resume     |
+     +----- crash ----+-----------------+
+
+Each of these steps writes a record, and so does a process that starts or stops leading.
+
+The state decides what happens to an arriving message: it is handled, held until the process resumes, or
+refused. Links do not test the state. They look up `node.handlers[type(message)]`, and each step swaps that
+table. TCP belongs to the machine, so its handlers are in every table unless that is frozen or has no power.
 """
 
 from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
 from protocols.api import NOTES, Handler, Process, RestartPolicy, Storage
 from protocols.common.tcp import Stack
 from sim.engine.clock import Clock, NodeTimer, TracedTimer
+from sim.engine.cpu import Cpu
 from sim.engine.disk import Disk, DiskFull
-from sim.engine.handlers import check_handlers, on_class, unknown_note
-from sim.engine.kernel import Call
+from sim.engine.handlers import (
+    UniformHandlers,
+    Wakeup,
+    check_handlers,
+    ignore,
+    on_class,
+    on_wakeup,
+    unknown_note,
+)
 from sim.engine.network.network import loopback
+from sim.engine.recorder import Trace, bind_listeners
 from sim.engine.supervisor import Supervisor
+from sim.engine.terms import Terms
 from sim.rng.sampling import Sampler
 from sim.trace.records import (
     Crashed,
     Exited,
     Followed,
     Led,
+    MessageOutcome,
     Paused,
     Resumed,
     ServiceFollowed,
@@ -38,106 +61,20 @@ from sim.trace.records import (
 if TYPE_CHECKING:
     from sim.engine.network.link import Send
     from sim.engine.network.network import Network
-    from sim.engine.recorder import Listener, Trace
     from sim.rng.streams import Stream
 
 
-class UniformHandlers(dict[type, Handler]):
-    """A table with one handler for all but the `exceptions`, for a node that is down, paused or busy."""
-
-    __slots__ = ("_handler",)
-
-    def __init__(self, handler: Handler, exceptions: Mapping[type, Handler] | None = None) -> None:
-        super().__init__(exceptions or {})
-        self._handler = handler
-
-    def __missing__(self, cls: type) -> Handler:
-        return self._handler
-
-
-def ignore(source: str, message: Any) -> None:
-    """Do nothing: the process handles no messages of this class."""
-
-
-class _Wakeup(NamedTuple):
-    """Work that TCP has for a process. It queues among the messages while the process is paused or busy."""
-
-    work: Callable[[], None]
-
-
-def _on_wakeup(source: str, wakeup: _Wakeup) -> None:
-    wakeup.work()
-
-
 Create = Callable[["NodeHost", Storage], Process]
-
-
-class Terms:
-    """Gives each leadership the term under which records and invariants know it.
-
-    A term shows which leader came later. If a protocol's own tokens are `ordered`, they are the terms. Random
-    values, as in Redlock, are numbered from 1 instead, while resources still see the protocol's own value.
-    """
-
-    def __init__(self, ordered: bool) -> None:
-        self._ordered = ordered
-        self._numbers: dict[int, int] = {}
-        self._invented = 0
-
-    def invent_token(self) -> int:
-        """Return a new token for a leader that has given none."""
-        self._invented += 1
-        return self._invented
-
-    def begin(self, token: int) -> int:
-        """Return the term of a leadership that begins, and assign the next number to a new random token."""
-        if not self._ordered:
-            return self._numbers.setdefault(token, len(self._numbers) + 1)
-        if not hasattr(token, "__index__"):
-            raise TypeError(f"a term is an integer, not {token!r}; encode a ballot as round * nodes + index")
-        return token
-
-    def of(self, token: int) -> int:
-        """Return the term of a token, or the one that it would get next, without assigning it."""
-        return token if self._ordered else self._numbers.get(token, len(self._numbers) + 1)
 
 
 class Node:
     """A machine. Its clock, disk and TCP stack persist, while its process crashes and restarts."""
 
     __slots__ = (
-        "_cpu",
-        "_create",
-        "_ending",
-        "_random",
-        "_restart_due",
-        "_supervisor",
-        "_table",
-        "_tcp_timer",
-        "boots",
-        "clock",
-        "contends",
-        "disk",
-        "down_table",
-        "frozen",
-        "handlers",
-        "has_own_token",
-        "host",
-        "host_up",
-        "inbox",
-        "incarnation",
-        "kernel",
-        "late",
-        "leading_term",
-        "name",
-        "network",
-        "paused",
-        "process",
-        "stopping",
-        "tcp",
-        "terms",
-        "token",
-        "trace",
+        "_cpu", "_create", "_ending", "_overdue", "_random", "_restart_due", "_supervisor", "_table",
+        "_tcp_timer", "boots", "clock", "contends", "disk", "down_table", "frozen", "handlers",
+        "has_own_token", "host", "host_up", "inbox", "incarnation", "kernel", "leading_term", "name",
+        "network", "paused", "process", "stopping", "tcp", "terms", "token", "trace",
     )  # fmt: skip
 
     def __init__(
@@ -150,34 +87,41 @@ class Node:
         random: Stream,
         restart: RestartPolicy = "never",
     ) -> None:
+        # The machine.
         self.name = name
         self.trace = trace
         self.kernel = trace.kernel
         self.clock = clock
         self.disk = disk
-        self.network: Network
+        self.network: Network  # the cluster sets it once all nodes exist
+        self.tcp = Stack(self, clock.now, self._create_tcp_timer)
+        self._cpu: Cpu | None = None  # without one, handlers take no time
+        self.host_up = True  # the machine has power
+        self.frozen = False  # the operating system is paused too
+        self.boots = 0  # how often the machine has come back after a failure
+
+        # Its process.
         self._create = create
         self._random = random
-        self._cpu: Cpu | None = None
         self.process: Process | None = None
         self.host: NodeHost | None = None
-        self.incarnation = -1
-        self.boots = 0  # how often the machine has come back after a failure
+        self.incarnation = -1  # counts the processes from 0
+        self.paused = False
+        self.stopping = False  # the process has received SIGTERM
+        self._ending = False  # the process ends as soon as its current handler returns
+        self._supervisor = Supervisor(restart)
+        self._restart_due = False  # the supervisor is waiting to restart the process
+
+        # Its leadership.
         self.contends = True  # false for a server that can only lead its own service
         self.terms = Terms(ordered=True)
         self.leading_term: int | None = None  # set while the process considers itself leader
         self.token: int | None = None  # the protocol's own value for that term
         self.has_own_token = True  # false if the protocol has no terms
-        self.paused = False
-        self.frozen = False  # the kernel is paused too
-        self.tcp = Stack(self, clock.now, self._create_tcp_timer)
-        self._supervisor = Supervisor(restart)
-        self._restart_due = False  # the supervisor is waiting to restart the process
-        self._ending = False  # the process ends as soon as its current handler returns
-        self.stopping = False  # the process has received SIGTERM
-        self.host_up = True
-        self.inbox: deque[tuple[str, Any]] = deque()  # arrivals during a pause
-        self.late: list[NodeTimer] = []  # timers due during a pause
+
+        # Its messages and timers.
+        self.inbox: deque[tuple[str, object]] = deque()  # arrivals during a pause
+        self._overdue: list[NodeTimer] = []  # timers due during a pause
         self.down_table = UniformHandlers(self._refuse, self.tcp.handlers)
         self._table: dict[type, Handler] = {}  # the handlers of process and application
         # The table that is currently in effect. Messages of other classes are ignored.
@@ -204,24 +148,20 @@ class Node:
             self.trace.add_event(StartRefused(self.now, self.name, refusal))
             return
         self.incarnation += 1
-        self._supervisor.started(self.now, by_supervisor)
+        self._supervisor.on_started(self.now, by_supervisor)
         self._restart_due = self._ending = self.stopping = False
-        self.boots += not self.host_up
-        self.host_up = True
+        if not self.host_up:
+            self.boots += 1
+            self.host_up = True
         routes = self.network.routes[self.name]
         routes[self.name] = loopback(self, self.kernel)
         self.host = host = NodeHost(self, routes, self._random)
         self.process = process = self._create(host, self.disk.image.copy())
         check_handlers(process)
-        self._table = {**process.handlers, **self.tcp.handlers, _Wakeup: _on_wakeup, type: on_class}
+        self._table = {**process.handlers, **self.tcp.handlers, Wakeup: on_wakeup, type: on_class}
         self.handlers = self._running_table()
-        self.trace.happened(Started(self.now, self.name, self.incarnation), self.incarnation)
+        self.trace.announce(Started(self.now, self.name, self.incarnation), self.incarnation)
         process.start()
-
-    def attach(self, handlers: Mapping[type, Handler]) -> None:
-        """Add the handlers of an application that runs beside the protocol."""
-        self._table |= handlers
-        self.handlers = self._running_table()
 
     def crash(self, cause: str = "crash", host_up: bool = True, survivors: int = 0) -> int:
         """Kill the process, and return how many records a lying disk lost. The supervisor leaves it down.
@@ -239,7 +179,21 @@ class Node:
         if self.frozen and host_up:
             self.thaw()
         self.stop_leading("crashed")
-        cached: Any = getattr(self.process, "unsynced", tuple)() if host_up else ()  # see `UsesPageCache`
+        # What the process wrote without an fsync outlives it, but not its machine; see `UsesPageCache`.
+        page_cache = self.process.unsynced() if host_up and hasattr(self.process, "unsynced") else ()
+        self._discard_process()
+        lost = self.disk.crash(survivors)
+        for record in page_cache:
+            self.disk.image.apply(record)
+        if host_up:
+            self.tcp.end_programs()
+        else:
+            self._power_off()
+        self.trace.announce(Crashed(self.now, self.name, cause, host_up))
+        return lost
+
+    def _discard_process(self) -> None:
+        """Forget the process, with its timers and all work that waits for it."""
         self.process = None
         self.host = None
         self.paused = self.frozen = False
@@ -250,23 +204,107 @@ class Node:
         self.clock.timers[:] = [self._tcp_timer]
         self._divert_timers()
         self.inbox.clear()
-        self.late.clear()
+        self._overdue.clear()
         if self._cpu is not None:
             self._cpu.clear()
-        lost = self.disk.crash(survivors)
-        for record in cached:
-            self.disk.image.apply(record)
-        if host_up:
-            self.tcp.end_programs()
-        else:
-            self._power_off()
-        self.trace.happened(Crashed(self.now, self.name, cause, host_up))
-        return lost
 
     def _power_off(self) -> None:
         self.host_up = False
         self.handlers = {}
         self.tcp.power_off()
+
+    # Leadership ---------------------------------------------------------------------------------
+
+    def start_leading(self, token: int | None) -> None:
+        """Record that the process considers itself leader; see `Host.lead`."""
+        self.has_own_token = token is not None
+        if token is None:
+            if self.token is not None:
+                return  # it has renewed its lease
+            token = self.terms.invent_token()
+        self.token = token
+        self.leading_term = term = self.terms.begin(token)
+        if self.contends:
+            self.trace.announce(Led(self.now, self.name, term, self.has_own_token), term)
+        else:
+            self.trace.announce(ServiceLed(self.now, self.name, term), term)
+
+    def stop_leading(self, reason: str) -> None:
+        """Record that the process has stopped leading, if it was leading."""
+        term, self.leading_term, self.token = self.leading_term, None, None
+        if term is not None:
+            followed = Followed if self.contends else ServiceFollowed
+            self.trace.announce(followed(self.now, self.name, term, reason), reason)
+
+    def leads(self) -> int | None:
+        """Return the process's token if it considers itself leader now; see `SupportsLeads`."""
+        ask = getattr(self.process, "leads", None)
+        answer: int | None = True if ask is None else ask()
+        if type(answer) is bool:
+            return self.token if answer else None
+        return answer
+
+    # Pauses ---------------------------------------------------------------------------------------
+
+    def pause(self, frozen: bool = False) -> None:
+        """Suspend the process until `resume`. Messages and timers queue up, and the clock keeps running.
+
+        The kernel still serves the process's connections, unless the machine is `frozen`.
+        """
+        if self.process is None:
+            return
+        self.frozen |= frozen
+        was_paused, self.paused = self.paused, True
+        self._hold_events()
+        if not was_paused:
+            self.trace.announce(Paused(self.now, self.name, frozen))
+
+    def _hold_events(self) -> None:
+        self.handlers = UniformHandlers(self._hold, None if self.frozen else self.tcp.handlers)
+        self._divert_timers()
+
+    def resume(self, timers_first: bool = True) -> None:
+        """Resume the process, and deliver the overdue timers before or after the queued messages."""
+        if not self.paused:
+            return
+        if self.frozen:
+            self.thaw()
+        self.paused = False
+        self.trace.announce(Resumed(self.now, self.name))
+        self.handlers = self._running_table()
+        self._divert_timers()
+        arrivals, self.inbox = self.inbox, deque()
+        overdue, self._overdue = self._overdue, []
+        timers = [partial(self._fire_late, self.process, timer) for timer in overdue]
+        messages = [partial(self._receive_late, self.process, *arrival) for arrival in arrivals]
+        backlog = deque([*timers, *messages] if timers_first else [*messages, *timers])
+        # Each call takes the next piece of work, and not a particular one. The order then also holds when
+        # the seed breaks ties between simultaneous calls, as it must: a socket buffer is FIFO.
+        for _ in range(len(backlog)):
+            self.kernel.call_at(self.now, lambda _: backlog.popleft()())
+        if self._cpu is not None:
+            self._cpu.resume()
+
+    def _fire_late(self, process: Process | None, timer: NodeTimer) -> None:
+        # An earlier message may have reset or cancelled the timer, which is then no longer due.
+        if self.process is process and timer.take_overdue():
+            (timer.divert or self._fire)(timer)
+
+    def _receive_late(self, process: Process | None, source: str, message: object) -> None:
+        if self.process is process:
+            self.receive(source, message)
+
+    def thaw(self) -> None:
+        """Let the kernel of a frozen machine catch up, while its process stays paused."""
+        self.frozen = False
+        self._hold_events()
+        arrivals, self.inbox = self.inbox, deque()
+        for source, message in arrivals:
+            self.receive(source, message)
+        if self._tcp_timer.take_overdue():
+            self._tcp_timer.callback()
+
+    # A process that ends by itself ----------------------------------------------------------------
 
     def crash_after_step(self, cause: str) -> None:
         """Crash the process as soon as its current handler returns."""
@@ -274,7 +312,7 @@ class Node:
         self.handlers = self.down_table
         self._ending = True
 
-        def die(_: Any) -> None:
+        def die(_: object) -> None:
             if self.process is process:
                 self.crash(cause)
 
@@ -291,9 +329,9 @@ class Node:
         process = self.process
         self.handlers, self._ending = self.down_table, True
 
-        def die(_: Any) -> None:
+        def die(_: object) -> None:
             if self.process is process:
-                delay_ns = self._supervisor.exited(self.now)
+                delay_ns = self._supervisor.on_exited(self.now)
                 self.trace.add_event(
                     Exited(self.now, self.name, reason, -1 if delay_ns is None else delay_ns)
                 )
@@ -311,73 +349,15 @@ class Node:
     def _restart_after(self, delay_ns: int) -> None:
         incarnation, self._restart_due = self.incarnation, True
 
-        def restart(_: Any) -> None:
+        def restart(_: object) -> None:
             if self._restart_due and self.incarnation == incarnation:
                 self.start(by_supervisor=True)
 
         self.kernel.call_at(self.now + delay_ns, restart)
 
-    def pause(self, frozen: bool = False) -> None:
-        """Suspend the process until `resume`. Messages and timers queue up, and the clock keeps running.
-
-        The kernel still serves the process's connections, unless the machine is `frozen`.
-        """
-        if self.process is None:
-            return
-        self.frozen |= frozen
-        was_paused, self.paused = self.paused, True
-        self._hold_events()
-        if not was_paused:
-            self.trace.happened(Paused(self.now, self.name, frozen))
-
-    def _hold_events(self) -> None:
-        self.handlers = UniformHandlers(self._hold, None if self.frozen else self.tcp.handlers)
-        self._divert_timers()
-
-    def thaw(self) -> None:
-        """Let the kernel of a frozen machine catch up, while its process stays paused."""
-        self.frozen = False
-        self._hold_events()
-        arrivals, self.inbox = self.inbox, deque()
-        for source, message in arrivals:
-            self.receive(source, message)
-        if self._tcp_timer.take_overdue():
-            self._tcp_timer.callback()
-
-    def resume(self, timers_first: bool = True) -> None:
-        """Resume the process, and deliver the overdue timers before or after the queued messages."""
-        if not self.paused:
-            return
-        if self.frozen:
-            self.thaw()
-        self.paused = False
-        self.trace.happened(Resumed(self.now, self.name))
-        self.handlers = self._running_table()
-        self._divert_timers()
-        arrivals, self.inbox = self.inbox, deque()
-        late, self.late = self.late, []
-        process = self.process
-        work = [lambda _, timer=timer: self._fire_late(process, timer) for timer in late]
-        reading = [lambda _, pair=pair: self._receive_late(process, *pair) for pair in arrivals]
-        # The order must also hold when ties are broken by the seed, because a socket buffer is FIFO.
-        steps: deque[Call] = deque([*work, *reading] if timers_first else [*reading, *work])
-        for _ in range(len(steps)):
-            self.kernel.call_at(self.now, lambda _: steps.popleft()(None))
-        if self._cpu is not None:
-            self._cpu.resume()
-
-    def _fire_late(self, process: Process | None, timer: NodeTimer) -> None:
-        # An earlier message may have reset or cancelled the timer, which is then no longer due.
-        if self.process is process and timer.take_overdue():
-            (timer.divert or self._trace_timer)(timer)
-
-    def _receive_late(self, process: Process | None, source: str, message: Any) -> None:
-        if self.process is process:
-            self.receive(source, message)
-
     # Arrivals and timers ------------------------------------------------------------------------
 
-    def receive(self, source: str, message: Any) -> None:
+    def receive(self, source: str, message: object) -> None:
         """Pass a message to the current handler table. Links inline this for speed."""
         try:
             handler = self.handlers[type(message)]
@@ -385,27 +365,32 @@ class Node:
             return
         handler(source, message)
 
+    def attach(self, handlers: Mapping[type, Handler]) -> None:
+        """Add the handlers of an application that runs beside the protocol."""
+        self._table |= handlers
+        self.handlers = self._running_table()
+
     def _running_table(self) -> dict[type, Handler]:
         assert self.process is not None
         if self._cpu is not None:
             return UniformHandlers(self._queue_up, self.tcp.handlers)
         return dict(self._table)  # a plain dict, because lookups in a subclass take twice as long
 
-    def _hold(self, source: str, message: Any) -> None:
+    def _hold(self, source: str, message: object) -> None:
         self.inbox.append((source, message))
 
-    def _queue_up(self, source: str, message: Any) -> None:
+    def _queue_up(self, source: str, message: object) -> None:
         assert self._cpu is not None
         self._cpu.add(lambda: self._handle(source, message))
 
-    def _handle(self, source: str, message: Any) -> None:
+    def _handle(self, source: str, message: object) -> None:
         self._table.get(message.__class__, ignore)(source, message)
 
-    def _refuse(self, source: str, message: Any) -> None:
-        if type(message) is not _Wakeup:
+    def _refuse(self, source: str, message: object) -> None:
+        if type(message) is not Wakeup:
             self.network.refuse(source, self.name)
 
-    def reception(self, cls: type) -> str:
+    def reception(self, cls: type) -> MessageOutcome:
         """Return the trace outcome of a message of class `cls` that arrives now."""
         if self.process is None:
             return "down"
@@ -431,7 +416,7 @@ class Node:
             return self._fire_later
         if self._cpu is not None:
             return self._queue_timer
-        return self._trace_timer if self.trace.level == "full" else None
+        return self._fire if self.trace.level == "full" else None
 
     def _divert_timers(self) -> None:
         diversion = self._diversion()
@@ -441,14 +426,14 @@ class Node:
 
     def _fire_later(self, timer: NodeTimer) -> None:
         timer.postpone()
-        self.late.append(timer)
+        self._overdue.append(timer)
 
     def _queue_timer(self, timer: NodeTimer) -> None:
         assert self._cpu is not None
         timer.postpone()
-        self._cpu.add(lambda: self._trace_timer(timer) if timer.take_overdue() else None)
+        self._cpu.add(lambda: self._fire(timer) if timer.take_overdue() else None)
 
-    def _trace_timer(self, timer: NodeTimer) -> None:
+    def _fire(self, timer: NodeTimer) -> None:
         if self.trace.level == "full":
             self.trace.detail(TimerFired(self.now, self.name, timer.name))
         timer.callback()
@@ -458,18 +443,18 @@ class Node:
         if self._cpu is not None:
             self._cpu.set_speed(service, factor)  # queued work keeps its order
         elif service is not None:
-            self._cpu = Cpu(self, service, factor)
+            self._cpu = Cpu(self.kernel, lambda: self.paused, service, factor)
             if self.process is not None and not self.paused:
                 self.handlers = self._running_table()
                 self._divert_timers()
 
-    # The machine of the TCP stack; see `protocols.common.tcp.Machine` ----------------------------------
+    # What the TCP stack needs: `protocols.common.tcp.Machine` -------------------------------------
 
     def _create_tcp_timer(self, name: str, callback: Callable[[], None]) -> NodeTimer:
         self._tcp_timer: NodeTimer = NodeTimer(name, self.kernel, self.clock, callback)
         return self._tcp_timer
 
-    def transmit(self, to: str, packet: Any) -> None:
+    def transmit(self, to: str, packet: object) -> None:
         """Put a packet on the network, whatever the state of the process and the disk."""
         try:
             route = self.network.routes[self.name][to]
@@ -477,7 +462,7 @@ class Node:
             route = self.network.route(self.name, to)
         route(packet)
 
-    def after_saves(self, call: Callable[[Any], None], argument: Any) -> None:
+    def after_saves(self, call: Callable[[Any], None], argument: object) -> None:
         """Make a call once the records that the process has saved are durable, unless it ends first."""
         assert self.host is not None
         if self.host.outbox is None:
@@ -488,40 +473,9 @@ class Node:
     def wake(self, work: Callable[[], None]) -> None:
         """Make a call in the process as soon as it can run."""
         if self.paused or self._ending or self._cpu is not None:
-            self.receive(self.name, _Wakeup(work))
+            self.receive(self.name, Wakeup(work))
         else:
             work()
-
-    # Leadership ---------------------------------------------------------------------------------
-
-    def leads(self) -> int | None:
-        """Return the process's token if it considers itself leader now; see `SupportsLeads`."""
-        ask = getattr(self.process, "leads", None)
-        answer: int | None = True if ask is None else ask()
-        if type(answer) is bool:
-            return self.token if answer else None
-        return answer
-
-    def start_leading(self, token: int | None) -> None:
-        """Record that the process considers itself leader; see `Host.lead`."""
-        self.has_own_token = token is not None
-        if token is None:
-            if self.token is not None:
-                return  # it has renewed its lease
-            token = self.terms.invent_token()
-        self.token = token
-        self.leading_term = term = self.terms.begin(token)
-        if self.contends:
-            self.trace.happened(Led(self.now, self.name, term, self.has_own_token), term)
-        else:
-            self.trace.happened(ServiceLed(self.now, self.name, term), term)
-
-    def stop_leading(self, reason: str) -> None:
-        """Record that the process has stopped leading, if it was leading."""
-        term, self.leading_term, self.token = self.leading_term, None, None
-        if term is not None:
-            followed = Followed if self.contends else ServiceFollowed
-            self.trace.happened(followed(self.now, self.name, term, reason), reason)
 
 
 # The host of a process --------------------------------------------------------------------------
@@ -532,7 +486,11 @@ Outbox = list[tuple[str | Callable[[Any], None], Any]]
 
 
 class NodeHost:
-    """The `protocols.api.Host` of one incarnation of a process."""
+    """The `protocols.api.Host` of one incarnation of a process.
+
+    It makes a save a barrier: while a record is on its way to the disk, messages wait in an outbox. A vote
+    therefore never leaves before it is durable.
+    """
 
     __slots__ = (
         "_disk", "_later", "_listeners", "_node", "_routes", "_saving", "_synced", "_timers",
@@ -559,7 +517,7 @@ class NodeHost:
         self.outbox: Outbox | None = None  # whichever of the two receives new messages
         node.disk.durable = self._on_durable
 
-    def send(self, to: str, message: Any) -> None:
+    def send(self, to: str, message: object) -> None:
         """Send once everything saved before is durable."""
         if self.outbox is not None and not getattr(message, "overtakes_saves", False):
             self.outbox.append((to, message))
@@ -570,7 +528,7 @@ class NodeHost:
             route = self._node.network.route(self.id, to)
         route(message)
 
-    def save(self, record: Any) -> None:
+    def save(self, record: object) -> None:
         """Write a record to the disk. Later messages wait until it is durable."""
         if self._saving:
             for listener in self._saving:
@@ -583,6 +541,7 @@ class NodeHost:
                 for listener in self._synced:
                     listener(self.id, 1)
             return
+        # A record that misses the running fsync waits for the next, and so do the messages after it.
         if self._waiting is None:
             self.outbox = self._waiting = []
         elif self._later is None:
@@ -624,7 +583,7 @@ class NodeHost:
         """Record that the process has stopped leading."""
         self._node.stop_leading(reason)
 
-    def note(self, kind: str, *values: Any) -> None:
+    def note(self, kind: str, *values: object) -> None:
         """Call the listeners to `kind`."""
         if kind not in NOTES:
             raise unknown_note(kind)
@@ -635,92 +594,9 @@ class NodeHost:
         """Return a function that calls the listeners to `kind`, including those added later."""
         if kind not in NOTES:
             raise unknown_note(kind)
-        return _NOTERS[len(NOTES[kind])](self.id, self._listeners[kind])
+        return bind_listeners(self.id, kind, self._listeners[kind])
 
-    def narrate(self, sentence: str, /, **values: Any) -> None:
+    def narrate(self, sentence: str, /, **values: object) -> None:
         """Call the listeners to the steps of protocols. There are none unless the trace is full."""
         for listener in self._listeners["narrated"]:
             listener(self.id, sentence, values)
-
-
-# One function for each number of values, because `*values` would double the cost of a call.
-
-
-def _note_one(node: str, listeners: list[Listener]) -> Callable[..., None]:
-    def note(value: Any) -> None:
-        for listener in listeners:
-            listener(node, value)
-
-    return note
-
-
-def _note_two(node: str, listeners: list[Listener]) -> Callable[..., None]:
-    def note(first: Any, second: Any) -> None:
-        for listener in listeners:
-            listener(node, first, second)
-
-    return note
-
-
-def _note_three(node: str, listeners: list[Listener]) -> Callable[..., None]:
-    def note(first: Any, second: Any, third: Any) -> None:
-        for listener in listeners:
-            listener(node, first, second, third)
-
-    return note
-
-
-_NOTERS = {1: _note_one, 2: _note_two, 3: _note_three}
-
-
-# A processor with a service time.
-
-
-class Cpu:
-    """Serves a node's messages and timers one at a time, in order of arrival."""
-
-    def __init__(self, node: Node, service: Sampler, factor: float) -> None:
-        self._node = node
-        self._service: Sampler | None = service
-        self._factor = factor
-        self._held = False  # a piece of work ended during a pause
-        self._generation = 0
-        self._waiting: deque[Callable[[], None]] = deque()
-
-    def set_speed(self, service: Sampler | None, factor: float) -> None:
-        """Set the service time of work that starts from now on. None means no delay."""
-        self._service = service
-        self._factor = factor
-
-    def clear(self) -> None:
-        """Discard all queued work, because the process has crashed."""
-        self._waiting.clear()
-        self._held = False
-        self._generation += 1
-
-    def add(self, work: Callable[[], None]) -> None:
-        """Append `work` to the queue."""
-        self._waiting.append(work)
-        if len(self._waiting) == 1:
-            self._begin()
-
-    def resume(self) -> None:
-        """Continue after a pause."""
-        if self._held:
-            self._held = False
-            self._done(self._generation)
-
-    def _begin(self) -> None:
-        duration_ns = 0 if self._service is None else int(self._service.draw() * self._factor)
-        self._node.kernel.call_at(self._node.now + duration_ns, self._done, self._generation)
-
-    def _done(self, generation: int) -> None:
-        if generation != self._generation:
-            return
-        if self._node.paused:
-            self._held = True
-            return
-        work = self._waiting.popleft()
-        if self._waiting:
-            self._begin()
-        work()

@@ -74,7 +74,7 @@ def code_of(text: str) -> int:
     return zlib.crc32(text.encode())
 
 
-Codec = Callable[[int, int, Any], tuple[int, ...]]
+Codec = Callable[[int, int, object], tuple[int, ...]]
 
 
 @lru_cache(maxsize=1024)
@@ -131,12 +131,12 @@ class Trace:
             node_listeners = self._by_node[node] = defaultdict(list, copies)
         return node_listeners
 
-    def emit(self, kind: str, node: str, *values: Any) -> None:
+    def emit(self, kind: str, node: str, *values: object) -> None:
         """Call the listeners to `kind` with `node` and `values`."""
         for listener in (self._by_node.get(node) or self.of_node(node))[kind]:
             listener(node, *values)
 
-    def happened(self, record: Record, *values: Any) -> None:
+    def announce(self, record: Record, *values: object) -> None:
         """Keep a node's trace event, and call the listeners to its kind with `values`."""
         self.add_event(record)
         self.emit(kind_of(record.__class__), record.node, *values)
@@ -167,25 +167,60 @@ def _integers(record: Record) -> list[int]:
 
 
 @lru_cache(maxsize=256)
-def _fields_of(cls: type) -> tuple[int, Callable[[Record], tuple[Any, ...]]]:
+def _fields_of(cls: type) -> tuple[int, Callable[[Record], tuple[object, ...]]]:
     """Return the code of a record class, and a getter for its fields (always two or more)."""
     digested = [field.name for field in fields(cls) if field.metadata.get("digested", True)]
     return code_of(cls.__name__), attrgetter(*digested)
 
 
-def _code_of_value(value: Any) -> int:
+def _code_of_value(value: object) -> int:
     return code_of(value) if value.__class__ is str else code_of(repr(value))
+
+
+def bind_listeners(node: str, kind: str, listeners: list[Listener]) -> Callable[..., None]:
+    """Return a function that passes a node's notes of one kind to `listeners`, including later additions."""
+    return _NOTERS[len(NOTES[kind])](node, listeners)
+
+
+# One function for each number of values, because `*values` would double the cost of a call.
+
+
+def _note_one(node: str, listeners: list[Listener]) -> Callable[..., None]:
+    def note(value: object) -> None:
+        for listener in listeners:
+            listener(node, value)
+
+    return note
+
+
+def _note_two(node: str, listeners: list[Listener]) -> Callable[..., None]:
+    def note(first: object, second: object) -> None:
+        for listener in listeners:
+            listener(node, first, second)
+
+    return note
+
+
+def _note_three(node: str, listeners: list[Listener]) -> Callable[..., None]:
+    def note(first: object, second: object, third: object) -> None:
+        for listener in listeners:
+            listener(node, first, second, third)
+
+    return note
+
+
+_NOTERS = {1: _note_one, 2: _note_two, 3: _note_three}
 
 
 # A full trace -----------------------------------------------------------------------------------
 
 
-def plain_fields(value: Any) -> dict[str, Any]:
+def plain_fields(value: Any) -> dict[str, object]:
     """Return the fields of a message or record as JSON-compatible values."""
     return {field.name: plain(getattr(value, field.name)) for field in fields(value)}
 
 
-def plain(value: Any) -> Any:
+def plain(value: object) -> Any:
     """Convert `value` to numbers, strings, lists and dicts."""
     if is_dataclass(value):
         return plain_fields(value)
@@ -199,24 +234,24 @@ def plain(value: Any) -> Any:
 def record_details(trace: Trace) -> None:
     """Record every save, fsync and protocol event from now on."""
 
-    def saving(node: str, record: Any) -> None:
+    def on_saving(node: str, record: object) -> None:
         trace.detail(Saved(trace.now, node, type(record).__name__, plain_fields(record)))
 
-    def saved(node: str, count: int) -> None:
+    def on_saved(node: str, count: int) -> None:
         trace.detail(Synced(trace.now, node, count))
 
-    def narrated(node: str, sentence: str, values: dict[str, Any]) -> None:
+    def on_narrated(node: str, sentence: str, values: dict[str, object]) -> None:
         trace.detail(Narrated(trace.now, node, sentence, plain(values), len(trace.events)))
 
-    trace.listen("narrated", narrated)
-    trace.listen("saving", saving)
-    trace.listen("saved", saved)
+    trace.listen("narrated", on_narrated)
+    trace.listen("saving", on_saving)
+    trace.listen("saved", on_saved)
     for kind, names in NOTES.items():
         trace.listen(kind, _noter(trace, kind, names))
 
 
 def _noter(trace: Trace, kind: str, names: tuple[str, ...]) -> Callable[..., None]:
-    def note(node: str, *values: Any) -> None:
+    def note(node: str, *values: object) -> None:
         named = {name: plain(value) for name, value in zip(names, values, strict=True)}
         trace.detail(Noted(trace.now, node, kind, named))
 

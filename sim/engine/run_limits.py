@@ -164,13 +164,13 @@ class RunLimits:
             if self.events > EVENTS_MAX:
                 _refuse("need", self.events, "events", duration_ns)
 
-        def extrapolate(_: Any) -> None:
+        def extrapolate(_: object) -> None:
             now_ns, events, records = trace.now, self.events - self._reserved, kept()
             if events > _SAMPLE_EVENTS and events * duration_ns > EVENTS_MAX * now_ns:
                 _refuse("need", events * duration_ns // now_ns, "events", duration_ns)
             if records > _SAMPLE_RECORDS and records * duration_ns > RECORDS_MAX * now_ns:
                 _refuse("keep", records * duration_ns // now_ns, "records", duration_ns)
-            schedule(_doubled_past_next_event(trace.kernel))
+            schedule(_double_past_next_event(trace.kernel))
 
         def schedule(time_ns: int) -> None:
             if time_ns < duration_ns:  # a fixed key leaves the keys of other events unchanged
@@ -180,7 +180,7 @@ class RunLimits:
         schedule(_FIRST_NS)
 
 
-def _doubled_past_next_event(kernel: Kernel) -> int:
+def _double_past_next_event(kernel: Kernel) -> int:
     """Return the present time, doubled until an event precedes it. Before that, no count can change."""
     time_ns = 2 * kernel._now
     while kernel.queue and time_ns <= kernel.queue[0][0]:

@@ -29,7 +29,7 @@ class Supervisor:
         self._backoff_ns = self._started_at_ns = 0
         self._starts = self._interval_from_ns = 0  # systemd counts starts in fixed intervals
 
-    def started(self, now_ns: int, by_supervisor: bool) -> None:
+    def on_started(self, now_ns: int, by_supervisor: bool) -> None:
         """Count a start. Any other start than a restart after an exit is a new Pod or a new unit."""
         self._started_at_ns = now_ns
         if not by_supervisor:
@@ -38,7 +38,7 @@ class Supervisor:
             self._starts, self._interval_from_ns = 0, now_ns
         self._starts += 1
 
-    def exited(self, now_ns: int) -> int | None:
+    def on_exited(self, now_ns: int) -> int | None:
         """Return the time until the restart in nanoseconds, or None if the process stays down."""
         match self._policy:
             case "kubelet":

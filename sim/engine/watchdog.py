@@ -19,7 +19,7 @@ from dis import opmap
 from itertools import takewhile
 from threading import current_thread, main_thread
 from types import FrameType
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from protocols import api
 from sim.errors import format_place, is_our_module
@@ -49,7 +49,7 @@ class EndlessLoop(BaseException):
 
 
 @contextmanager
-def watched(progress: Callable[[], object]) -> Iterator[None]:
+def watch_for_loops(progress: Callable[[], object]) -> Iterator[None]:
     """Raise `EndlessLoop` in a loop that runs for a few CPU seconds while `progress()` stays the same.
 
     Loops of the simulator and of the standard library are left alone. Of nested blocks, the innermost counts.
@@ -73,7 +73,7 @@ def watched(progress: Callable[[], object]) -> Iterator[None]:
 
 
 @contextmanager
-def remembering(loops: dict[tuple[str, str], int]) -> Iterator[None]:
+def remember_loops(loops: dict[tuple[str, str], int]) -> Iterator[None]:
     """Collect the endless loops in `loops`, and end them sooner when they are met again within this block."""
     outer, Watchdog.remembered = Watchdog.remembered, loops
     try:
@@ -83,11 +83,11 @@ def remembering(loops: dict[tuple[str, str], int]) -> Iterator[None]:
 
 
 class Watchdog:
-    """The state of one `watched` block."""
+    """The state of one `watch_for_loops` block."""
 
     active: ClassVar[Watchdog | None] = None
     remembered: ClassVar[dict[tuple[str, str], int] | None] = None
-    """The line of each endless loop by file and function; see `remembering`."""
+    """The line of each endless loop by file and function; see `remember_loops`."""
     patience_s: ClassVar[float] = 2.0
     """For how many CPU seconds a call may continue once the lack of progress has been noticed."""
     abort: ClassVar[Callable[[EndlessLoop], None] | None] = None
@@ -139,10 +139,10 @@ class Watchdog:
         self.known[_function(frame)] = frame.f_lineno
         if Watchdog.abort is not None:
             Watchdog.abort(error)
-        callers = list(takewhile(lambda each: each is not self._owner, self._stack(frame)))
+        callers = list(takewhile(lambda caller: caller is not self._owner, self._stack(frame)))
         handler = list(takewhile(_is_suspect, callers))[-1:]
 
-        def raise_again(returning: FrameType, event: str, _: Any) -> None:
+        def raise_again(returning: FrameType, event: str, _: object) -> None:
             if event == "return" and returning in handler:
                 raise error  # which also removes this function
 
@@ -164,7 +164,7 @@ class _Call:
         self.age_s = 0.0
         self._top_line = sys.maxsize
 
-    def __call__(self, frame: FrameType, event: str, _: Any) -> None:
+    def __call__(self, frame: FrameType, event: str, _: object) -> None:
         watchdog, line = self._watchdog, frame.f_lineno
         if event not in ("line", "opcode") or watchdog is not Watchdog.active or self not in watchdog.calls:
             return
@@ -185,7 +185,7 @@ def _on_signal(_: int, frame: FrameType | None) -> None:
         Watchdog.active = watchdog
 
 
-def _ignore_new_calls(*_: Any) -> None:
+def _ignore_new_calls(*_: object) -> None:
     """Do nothing. Python calls the trace function of a frame only while there is a global one."""
 
 

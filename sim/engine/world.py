@@ -85,15 +85,15 @@ class AnswerLog(Protocol):
 
     newest_answer: int  # the highest term that has answered a client, or -1
 
-    def answered(self, client: str, node: str, term: int) -> None:
+    def on_answered(self, client: str, node: str, term: int) -> None:
         """Report that `client` received a successful answer from `node`, the leader of `term`."""
 
-    def store_requested(
+    def on_store_requested(
         self, node: str, number: int, due_in_ns: int = 0, patience_ns: int | None = None
     ) -> None:
         """Report that `node`, if it leads, waits up to `patience_ns` for the confirmation of a request."""
 
-    def store_confirmed(self, node: str, number: int) -> None:
+    def on_store_confirmed(self, node: str, number: int) -> None:
         """Report that the requests up to `number` no longer wait."""
 
 

@@ -14,7 +14,7 @@ from pydantic import Field, model_validator
 from protocols import api
 from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault
-from sim.faults.wording import listed, named, selected, were
+from sim.faults.wording import describe_selector, join_words, name_nodes, were
 from sim.syntax.base import Model, validation_error
 from sim.syntax.selectors import Nodes, Targets
 from sim.trace.records import FaultStarted
@@ -31,7 +31,7 @@ class Campaign(Fault):
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
         """Return a phrase such as "forced campaign of a follower"."""
-        return f"forced campaign of {selected(entry['campaign'])}"
+        return f"forced campaign of {describe_selector(entry['campaign'])}"
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n2 was told to start an election"."""
@@ -60,8 +60,8 @@ class Transfer(Fault):
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
         """Return a phrase such as "handover from the leader to a follower"."""
-        successor = f" to {selected(entry['to'])}" if "to" in entry else ""
-        return f"handover from {selected(entry['transfer'])}{successor}"
+        successor = f" to {describe_selector(entry['to'])}" if "to" in entry else ""
+        return f"handover from {describe_selector(entry['transfer'])}{successor}"
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 was asked to hand over to n2"."""
@@ -128,15 +128,19 @@ class Members(Fault):
     def describe(cls, entry: Mapping[str, Any]) -> str:
         """Return a phrase such as "removal of a follower"."""
         change = entry["members"]
-        return listed(
-            [name.format(selected(change[key])) for key, (name, _) in _CHANGES.items() if key in change]
+        return join_words(
+            [
+                name.format(describe_selector(change[key]))
+                for key, (name, _) in _CHANGES.items()
+                if key in change
+            ]
         )
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 was asked to remove n3"."""
         parts = zip(_CHANGES.values(), self._parts(on), strict=True)
-        requests = [request.format(named(nodes)) for (_, request), nodes in parts if nodes]
-        return were(on.groups[0], f"asked to {listed(requests)}")
+        requests = [request.format(name_nodes(nodes)) for (_, request), nodes in parts if nodes]
+        return were(on.groups[0], f"asked to {join_words(requests)}")
 
     def begin(self, on: ActiveFault) -> None:
         """Send the command to the nodes of `of`."""
@@ -150,7 +154,7 @@ class Members(Fault):
         ]
 
 
-def _send(on: ActiveFault, command: Any) -> None:
+def _send(on: ActiveFault, command: object) -> None:
     """Send an admin command to each target that is up."""
     for node in on.nodes:
         if node.process is None:
@@ -168,6 +172,6 @@ def _check(on: ActiveFault, process: api.Process) -> None:
         )
 
 
-def supports(process: api.Process, command: Any) -> bool:
+def supports(process: api.Process, command: object) -> bool:
     """Return whether a process supports an admin command, given as a message class or a method name."""
     return hasattr(process, command) if isinstance(command, str) else command in process.handlers

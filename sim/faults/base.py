@@ -12,7 +12,7 @@ from pydantic import ConfigDict, Field, field_validator
 
 from sim.faults.rates import FaultRate
 from sim.faults.triggers import Request, Trigger
-from sim.faults.wording import selected, were, with_article
+from sim.faults.wording import describe_selector, were, with_article
 from sim.rng.distributions import Distribution
 from sim.syntax.base import Context, Duration, Model, PositiveDuration, constructor, keys_of
 from sim.syntax.distributions import FaultDuration
@@ -40,6 +40,8 @@ TIMING_OPTIONS = {  # each key that refines a timing, and the timings that accep
 
 NETWORK = "shape of the network"
 """The `acts_on` value of faults that divide the whole network. Two at once would be ambiguous."""
+Resource = tuple[str, str | tuple[str, str]]
+"""What a fault changes, such as "process", and the node or link on which it does."""
 
 
 def _in_schema(schema: dict[str, Any], kind: type[Fault]) -> None:
@@ -65,7 +67,7 @@ class TimeRange:
         return stream.randrange(self.earliest, self.latest + 1)
 
 
-def _time(written: Any, context: Context) -> int | TimeRange:
+def _time(written: object, context: Context) -> int | TimeRange:
     """Parse a time, or a range of times such as `20s..25s`."""
     if not isinstance(written, str) or ".." not in written:
         return read_time(written, context)
@@ -219,7 +221,7 @@ class Fault(Model):
             isinstance(each, SelectorSyntax) for each in keys_of(cls)[key].metadata
         ):
             return cls.noun
-        return f"{cls.noun} of {selected(entry[key])}"
+        return f"{cls.noun} of {describe_selector(entry[key])}"
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a complete clause in the past tense for one occurrence, such as "n1 was paused".
@@ -325,7 +327,7 @@ class Fault(Model):
         """
         return self.hits_machine
 
-    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
+    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
         """Return what the fault acts on, for detecting conflicts.
 
         Args:
@@ -432,7 +434,7 @@ class Fault(Model):
         return tuple(_selectors(tuple(own)))
 
 
-def _selectors(value: Any) -> Iterator[Selector]:
+def _selectors(value: object) -> Iterator[Selector]:
     if isinstance(value, Selector):
         yield value
     elif isinstance(value, Model):
@@ -479,7 +481,7 @@ class ActiveFault:
     held: Held
     end_all: Callable[[Callable[[Fault], bool]], None]
     request: Request | None = None
-    _undo: list[Callable[[], Any]] = field(default_factory=list)
+    _undo: list[Callable[[], object]] = field(default_factory=list)
 
     @property
     def env(self) -> Kernel:
@@ -508,7 +510,7 @@ class ActiveFault:
         """Whether the selectors matched too few nodes. A fault between groups of nodes needs two groups."""
         return sum(map(bool, self.groups)) < min(2, len(self.groups))
 
-    def at_end(self, undo: Callable[[], Any]) -> None:
+    def at_end(self, undo: Callable[[], object]) -> None:
         """Call `undo` when the fault ends. Callbacks run in reverse order of registration.
 
         Args:
@@ -521,7 +523,7 @@ class ActiveFault:
         while self._undo:
             self._undo.pop()()
 
-    def hold(self, resource: Hashable, undo: Callable[[], Any]) -> None:
+    def hold(self, resource: Hashable, undo: Callable[[], object]) -> None:
         """Hold a condition that overlapping faults share, and undo it when the last of them ends.
 
         Args:
@@ -540,7 +542,7 @@ class ActiveFault:
         self.at_end(release)
 
     def replace(
-        self, resource: Hashable, value: Any, apply: Callable[[Any], Any], default: Any = None
+        self, resource: Hashable, value: object, apply: Callable[[Any], object], default: object = None
     ) -> None:
         """Override a value that overlapping faults may also override. The newest override is in effect.
 

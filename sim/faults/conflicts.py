@@ -10,9 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import islice
-from typing import Any
 
-from sim.faults.base import NETWORK, Fault
+from sim.faults.base import NETWORK, Fault, Resource
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.process import Crash, PowerOff, Restart
 from sim.syntax.base import Context, ErrorAt, validation_error
@@ -56,7 +55,7 @@ def _overlaps(faults: tuple[Fault, ...], context: Context) -> Iterator[ErrorAt]:
         for earlier in active:
             if _goes_further(earlier, later):
                 continue
-            if both := _shared(earlier.fault, later.fault, context):
+            if both := _find_shared(earlier.fault, later.fault, context):
                 yield _overlap(earlier, later, min(both)[1], context)
         active.append(later)
 
@@ -78,13 +77,13 @@ def _groups(fault: Fault, context: Context) -> tuple[Nodes, ...] | None:
     return known if len(known) == len(groups) else None
 
 
-def _resources(fault: Fault, context: Context) -> frozenset[Any] | None:
+def _resources(fault: Fault, context: Context) -> frozenset[Resource] | None:
     """Return everything that a fault acts on, or None if that depends on the run."""
     groups = _groups(fault, context)
     return None if groups is None else fault.touches(groups)
 
 
-def _shared(first: Fault, second: Fault, context: Context) -> frozenset[Any] | None:
+def _find_shared(first: Fault, second: Fault, context: Context) -> frozenset[Resource] | None:
     """Return examples of what both faults act on, or None if that depends on the run.
 
     A fault on 1,000 nodes can act on a million links. Nodes that are in the same groups are interchangeable,
@@ -112,7 +111,7 @@ def _end(fault: Fault, start: int, enders: tuple[Fault, ...], context: Context) 
     ends = [_FOREVER if duration is None else start + duration]
     for other in enders:
         if other.ends(fault) and (other.fixed_at is None or other.fixed_at >= start):
-            ended = _shared(fault, other, context) if other.selectors else True
+            ended = _find_shared(fault, other, context) if other.selectors else True
             if other.fixed_at is None or ended is None:
                 return start  # it may be ended at any time
             if ended:
@@ -120,7 +119,7 @@ def _end(fault: Fault, start: int, enders: tuple[Fault, ...], context: Context) 
     return min(ends)
 
 
-def _overlap(earlier: _Span, later: _Span, resource: Any, context: Context) -> ErrorAt:
+def _overlap(earlier: _Span, later: _Span, resource: str | tuple[str, str], context: Context) -> ErrorAt:
     until = "" if earlier.end == _FOREVER else f" until {write_time(earlier.end, context)}"
     advice = "; heal it first" if earlier.fault.heals else "; end it first"
     if isinstance(resource, tuple):

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 
 from pydantic import Field, model_validator
 
-from sim.faults.base import ActiveFault, Fault
-from sim.faults.wording import owned_by, selected, with_duration
+from sim.faults.base import ActiveFault, Fault, Resource
+from sim.faults.wording import describe_selector, name_parts, with_duration
 from sim.rng.distributions import Distribution
 from sim.syntax.base import Model, RateError, SignedDuration, validation_error
 from sim.syntax.distributions import DurationDistribution, FsyncDistribution
@@ -89,12 +89,12 @@ class DiskFault(Fault):
         name, _ = _DISK_WORDS[kind]
         if disk[kind] is not True:
             name = with_duration(name, disk[kind])
-        return f"{name} on {selected(disk['of'])}"
+        return f"{name} on {describe_selector(disk['of'])}"
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "s2's disk stalled"."""
         _, did = _DISK_WORDS[self.disk.kind]
-        return f"{owned_by(on.targets, 'disk')} {did}"
+        return f"{name_parts(on.targets, 'disk')} {did}"
 
     def begin(self, on: ActiveFault) -> None:
         """Apply the fault to the disk of each target."""
@@ -144,7 +144,7 @@ class DiskFault(Fault):
         disk.full = False
         disk.assess()
 
-    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
+    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
         """Return the disks with the kind of fault, since different kinds do not conflict."""
         return frozenset((self.disk.kind, node) for node in groups[0])
 
@@ -182,7 +182,7 @@ class ClockFault(Fault):
     def describe(cls, entry: Mapping[str, Any]) -> str:
         """Return a phrase such as "clock step of -5s on the leader"."""
         clock = entry["clock"]
-        nodes = selected(clock["of"])
+        nodes = describe_selector(clock["of"])
         if "step" in clock:
             return f"clock step of {clock['step']} on {nodes}"
         if "rate" in clock:
@@ -191,7 +191,7 @@ class ClockFault(Fault):
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1's clock jumped back by 5s"."""
-        clocks, step, rate = owned_by(on.targets, "clock"), self.clock.step, self.clock.rate
+        clocks, step, rate = name_parts(on.targets, "clock"), self.clock.step, self.clock.rate
         amount = str(self.clock._as_written()[self.clock.kind]).lstrip("+-")
         if step is not None:
             direction = "back" if step < 0 else "ahead"

@@ -57,7 +57,7 @@ class Nemesis:
         remaining = fault.times or 1
         self._pending += remaining
 
-        def triggered(node: str, request: Request | None) -> None:
+        def on_trigger(node: str, request: Request | None) -> None:
             nonlocal remaining
             if remaining > 0:
                 remaining -= 1
@@ -65,7 +65,7 @@ class Nemesis:
                 at_ns = self._world.now + (fault.delay or 0) + _jitter(fault, stream)
                 self._env.call_at(at_ns, partial(begin, request=request), node)
 
-        fault.when.watch(self._world, stream, triggered)
+        fault.when.watch(self._world, stream, on_trigger)
 
     def _times(self, index: int, fault: Fault, stream: Stream) -> Iterator[int]:
         """Yield each time at which a fault begins."""

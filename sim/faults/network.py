@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
 
 from pydantic import Field, model_validator
 
-from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration
+from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration, Resource
 from sim.faults.triggers import ClassName
-from sim.faults.wording import LISTED_MAX, in_words, listed, named, selected, were
+from sim.faults.wording import LISTED_MAX, describe_selector, in_words, join_words, name_nodes, were
 from sim.syntax.base import Model, PositiveDuration, keys_of, validation_error
 from sim.syntax.links import LinkChanges
 from sim.syntax.selectors import Nodes, Selector, Targets, list_candidates
@@ -49,7 +49,7 @@ class Partition(Fault):
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
         """Return a phrase such as "partition of n1 and n2 from the other nodes"."""
-        first, *others = map(selected, entry["partition"])
+        first, *others = map(describe_selector, entry["partition"])
         return f"partition of {first} from {' and from '.join(others)}"
 
     def describe_event(self, on: ActiveFault) -> str:
@@ -57,7 +57,9 @@ class Partition(Fault):
         first, *others = (group for group in on.groups if group)
         if self.partition[1:] == (_OTHERS,):
             return were(first, "partitioned from the others")
-        sides = [named(side) if len(side) <= LISTED_MAX else f"{len(side)} other nodes" for side in others]
+        sides = [
+            name_nodes(side) if len(side) <= LISTED_MAX else f"{len(side)} other nodes" for side in others
+        ]
         return were(first, f"partitioned from {' and from '.join(sides)}")
 
 
@@ -94,11 +96,12 @@ class Cut(Fault):
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
         """Return a phrase such as "cut of the links from the leader to s1"."""
-        return f"cut of the links from {selected(entry['cut']['from'])} to {selected(entry['cut']['to'])}"
+        sources, targets = describe_selector(entry["cut"]["from"]), describe_selector(entry["cut"]["to"])
+        return f"cut of the links from {sources} to {targets}"
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "the link from n1 to s1 was cut"."""
-        sources, targets = map(named, on.groups)
+        sources, targets = map(name_nodes, on.groups)
         if len(between(*on.groups)) == 1:
             return f"the link from {sources} to {targets} was cut"
         return f"the links from {sources} to {targets} were cut"
@@ -148,14 +151,14 @@ class Isolate(Fault):
     def describe(cls, entry: Mapping[str, Any]) -> str:
         """Return a phrase such as "inbound isolation of the leader"."""
         kind = {"both": "isolation", "in": "inbound isolation", "out": "outbound isolation"}
-        return f"{kind[entry.get('direction', 'both')]} of {selected(entry['isolate'])}"
+        return f"{kind[entry.get('direction', 'both')]} of {describe_selector(entry['isolate'])}"
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 was isolated"."""
         if self.direction == "both":
             return were(on.targets, "isolated")
         end = "to" if self.direction == "in" else "from"
-        return f"all links {end} {named(on.targets)} were cut"
+        return f"all links {end} {name_nodes(on.targets)} were cut"
 
     def begin(self, on: ActiveFault) -> None:
         """Cut the links of each target in the given direction."""
@@ -192,11 +195,11 @@ class Bridge(Fault):
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
         """Return a phrase such as "partition with a follower as a bridge"."""
-        return f"partition with {selected(entry['bridge'])} as a bridge"
+        return f"partition with {describe_selector(entry['bridge'])} as a bridge"
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause that names the bridge."""
-        return f"the servers were split into two halves, joined only by {named(on.targets)}"
+        return f"the servers were split into two halves, joined only by {name_nodes(on.targets)}"
 
     def begin(self, on: ActiveFault) -> None:
         """Cut the links between two halves of the other servers."""
@@ -291,12 +294,12 @@ class Flap(Fault):
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
         """Return a phrase such as "flapping connection of the leader to the other nodes"."""
-        one, other = map(selected, entry["flap"]["between"])
+        one, other = map(describe_selector, entry["flap"]["between"])
         return f"flapping connection of {one} to {other}"
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "the connection of n1 to n2 and n3 began to flap"."""
-        one, other = map(named, on.groups)
+        one, other = map(name_nodes, on.groups)
         return f"the connection of {one} to {other} began to flap"
 
     def begin(self, on: ActiveFault) -> Steps:
@@ -309,7 +312,7 @@ class Flap(Fault):
             network.heal(on)
             yield on.env.timeout(self.flap.up)
 
-    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
+    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
         """Return the links in both directions."""
         return super().touches(groups) | super().touches(groups[::-1])
 
@@ -331,10 +334,10 @@ class _Degrading(LinkChanges):
 
 def _degradations(written: Mapping[str, Any]) -> str:
     """Return the link properties of a `degrade` in words, such as "20% packet loss and a latency of 50ms"."""
-    return listed([_degradation(key, written[key]) for key in written if key in keys_of(LinkChanges)])
+    return join_words([_degradation(key, written[key]) for key in written if key in keys_of(LinkChanges)])
 
 
-def _degradation(key: str, value: Any) -> str:
+def _degradation(key: str, value: object) -> str:
     match key:
         case "latency" if isinstance(value, Mapping) and "uniform" not in value:
             return "a random latency"
@@ -406,14 +409,16 @@ class Degrade(Fault):
     def describe(cls, entry: Mapping[str, Any]) -> str:
         """Return a phrase such as "20% packet loss on all links"."""
         written = entry["degrade"]
-        ends = {end: selected(written[end]) for end in ("from", "to") if written.get(end, "all") != "all"}
+        ends = {
+            end: describe_selector(written[end]) for end in ("from", "to") if written.get(end, "all") != "all"
+        }
         return f"{_degradations(written)} on {_links(ends)}{_only(written)}"
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "all links lost 20% of packets"."""
         written = self.degrade._as_written()
         sides = zip(("from", "to"), self.selectors, on.groups, strict=True)
-        ends = {end: named(nodes) for end, selector, nodes in sides if selector != _ALL}
+        ends = {end: name_nodes(nodes) for end, selector, nodes in sides if selector != _ALL}
         links = _links(ends)
         if len(ends) == 2 and len(between(*on.groups)) == 1:
             links = f"the link from {ends['from']} to {ends['to']}"
@@ -422,7 +427,7 @@ class Degrade(Fault):
             return f"{links} lost {written['loss']} of {lost}"
         return f"{links} had {_degradations(written)}{_only(written)}"
 
-    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
+    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
         """Return its links. Degradations of different message types do not conflict."""
         only = f" of {self.degrade.message}" if self.degrade.message else ""
         return frozenset((what + only, link) for what, link in super().touches(groups))
@@ -479,13 +484,13 @@ class ResetConnections(Fault):
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
         """Return a phrase such as "reset of the connections of the leader"."""
-        peers = f" to {selected(entry['to'])}" if "to" in entry else ""
-        return f"reset of the connections of {selected(entry['reset_connections'])}{peers}"
+        peers = f" to {describe_selector(entry['to'])}" if "to" in entry else ""
+        return f"reset of the connections of {describe_selector(entry['reset_connections'])}{peers}"
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "the connections of n1 were reset"."""
-        nodes = named(on.groups[0])
-        peers = "" if self.to is None else f" to {named(on.groups[1])}"
+        nodes = name_nodes(on.groups[0])
+        peers = "" if self.to is None else f" to {name_nodes(on.groups[1])}"
         if not self._resets(on):
             return f"{nodes} had no connection{peers} to reset"
         return f"the connections of {nodes}{peers} were reset"

@@ -9,7 +9,7 @@ from pydantic import GetCoreSchemaHandler, GetJsonSchemaHandler
 from pydantic_core import CoreSchema, core_schema
 
 from sim.faults.base import TIMING_OPTIONS, TIMINGS, Fault
-from sim.faults.registry import FAULTS, NAME, imported_fault, redefinition
+from sim.faults.registry import FAULTS, NAME, import_fault, redefinition
 from sim.syntax.base import SHARED, Context, ErrorAt, nearest, validation_error
 from sim.syntax.quantities import DURATION_MAX_NS, describe, write_duration
 from sim.syntax.selectors import EACH
@@ -22,7 +22,7 @@ OCCURRENCES_MAX = 1_000_000
 class _Entry:
     """Pydantic metadata that parses one entry of `faults:`."""
 
-    def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
+    def __get_pydantic_core_schema__(self, source: object, handler: GetCoreSchemaHandler) -> CoreSchema:
         """Return a plain validator, so that the schema of a fault class is only built on first use."""
         return core_schema.with_info_plain_validator_function(lambda value, info: _read(value, info.context))
 
@@ -43,14 +43,14 @@ class _Entry:
 FaultField = Annotated[Fault, _Entry()]
 
 
-def _read(value: Any, context: Context) -> Fault:
+def _read(value: object, context: Context) -> Fault:
     if not isinstance(value, Mapping):
         raise ValueError(f"found {describe(value)}, expected a mapping such as {{at: 10s, crash: leader}}")
     actions = [key for key in value if key in FAULTS or key == NAME]
     errors = _timing_errors(value)
     if len(actions) != 1:
         raise validation_error([((), _not_exactly_one("action", actions, FAULTS, value)), *errors])
-    kind = _named(value[NAME], context) if actions == [NAME] else FAULTS[actions[0]]
+    kind = _import_class(value[NAME], context) if actions == [NAME] else FAULTS[actions[0]]
     if "for" in value and kind.why_no_duration():
         errors.append((("for",), f"found a duration for {kind.name}, {kind.why_no_duration()}"))
     if errors:
@@ -67,7 +67,7 @@ def _read(value: Any, context: Context) -> Fault:
     return fault
 
 
-def _named(target: Any, context: Context) -> type[Fault]:
+def _import_class(target: object, context: Context) -> type[Fault]:
     """Import and check the class of a user-defined fault."""
     if not isinstance(target, str) or ":" not in target:
         text = f"found {describe(target)}, expected the class of a fault, such as my_faults:RollingRestart"
@@ -77,7 +77,7 @@ def _named(target: Any, context: Context) -> type[Fault]:
     except ValueError as error:
         raise validation_error([((NAME,), str(error))]) from None
     try:
-        kind = imported_fault(target)
+        kind = import_fault(target)
     except (LookupError, ImportError) as error:
         raise validation_error([((NAME,), f"unknown fault '{target}': {error.args[0]}")]) from None
     if problem := redefinition(kind):

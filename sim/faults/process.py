@@ -1,102 +1,34 @@
-"""Faults of a process (crash, stop, restart, pause, slow) and of its machine (power_off, freeze)."""
+"""Faults of a process (crash, stop, restart, pause, slow) and of its machine (power_off, freeze).
+
+Each class is one kind of entry in a scenario's `faults:`, and its fields are the keys of that entry. At the
+entry's time, the nemesis resolves a selector such as `leader` to nodes, and calls `begin`. That acts on the
+nodes, and registers what undoes it. The nemesis makes those calls when the fault's duration has passed.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Annotated, Any, cast
+from typing import TYPE_CHECKING, Annotated
 
 from pydantic import Field
 
 from protocols import api
-from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault, RequiredDuration
-from sim.faults.wording import named, owned_by, selected, were
+from sim.faults.daemons import DaemonKey, ProcessFault, control_daemon
+from sim.faults.wording import name_nodes, name_parts, were
 from sim.rng.distributions import Constant
 from sim.syntax.base import Factor, PositiveDuration
 from sim.syntax.distributions import FaultDuration
-from sim.syntax.selectors import Nodes, Targets
+from sim.syntax.selectors import Targets
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
     from sim.trace.records import FaultStarted
 
-SLOW_BASE_NS = 10_000
-"""A slowed node takes `factor` times its service time per message, or times this if it has none."""
-
-
 RestartAfter = Annotated[
     FaultDuration | None, Field(description="time until the process restarts (default: it stays down)")
 ]
-
-
-DaemonKey = Annotated[
-    str | None,
-    Field(description="the only program to hit, if a node runs several, such as patroni (default: all)"),
-]
-
-
-class ProcessFault(Fault):
-    """A fault that hits all programs of a node, or with `process` only one of them."""
-
-    if TYPE_CHECKING:  # the subclasses declare it, because their targets must be the first field
-        process: str | None
-
-    @classmethod
-    def describe(cls, entry: Mapping[str, Any]) -> str:
-        """Return a phrase such as "process pause of patroni on the leader"."""
-        if "process" not in entry:
-            return super().describe(entry)
-        return f"{cls.noun} of {entry['process']} on {selected(entry[cls.main_key()])}"
-
-    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
-        """Return the programs that it hits. Without a duration there are none: another may restart them."""
-        if self.process is None:
-            return super().touches(groups)
-        return frozenset((self.process, node) for node in groups[0] if self.duration_ns is not None)
-
-    def record(self, on: ActiveFault) -> FaultStarted:
-        """Return the trace event, which names the program."""
-        record = super().record(on)
-        if self.process is None:
-            return record
-        daemon = self._daemon(on)
-        return replace(
-            record,
-            noun=f"{daemon.name} {self.name}",
-            # The node stays up, so only a fault that lasts shows that something prevents a leader.
-            category="daemon",
-            at_once=self._ends_at_once(on),
-            planned=record.planned and not daemon.restarted_by,
-        )
-
-    def _done_to(self, on: ActiveFault, participle: str) -> str:
-        """Return a clause such as "n1 was paused" or "Patroni was paused on n1"."""
-        if self.process is None:
-            return were(on.targets, participle)
-        return f"{self._daemon(on).name} was {participle} on {named(on.targets)}"
-
-    def _daemon(self, on: ActiveFault) -> api.Daemon:
-        return next(daemon for daemon in on.world.protocol.daemons if daemon.key == self.process)
-
-    def _ends_at_once(self, on: ActiveFault) -> bool:
-        return self.duration_ns is None and bool(self._daemon(on).restarted_by)
-
-    def hit_daemon(self, on: ActiveFault, action: api.DaemonAction, undo: api.DaemonAction) -> None:
-        """Apply `action` to one program of each target, and `undo` when the last such fault ends."""
-        assert self.process is not None
-        for node in on.nodes:
-            if node.name not in on.world.contenders:
-                raise UserError(f"{self.name}: {node.name} does not run {self._daemon(on).name}")
-            _control(node, self.process, action)
-            if not self._ends_at_once(on):
-                on.hold((undo, node.name, self.process), partial(_control, node, self.process, undo))
-
-
-def _control(node: Node, daemon: str, action: api.DaemonAction) -> None:
-    if node.process is not None:
-        cast(api.RunsDaemons, node.process).control(daemon, action)
 
 
 class Crash(ProcessFault):
@@ -116,8 +48,8 @@ class Crash(ProcessFault):
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n5 crashed"."""
         if self.process is None:
-            return f"{named(on.targets)} crashed"
-        return f"{self._daemon(on).name} crashed on {named(on.targets)}"
+            return f"{name_nodes(on.targets)} crashed"
+        return f"{self._daemon(on).name} crashed on {name_nodes(on.targets)}"
 
     def begin(self, on: ActiveFault) -> None:
         """Kill the targets. Each restarts when the last fault that keeps it down ends."""
@@ -143,7 +75,7 @@ class PowerOff(Fault):
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 and n2 lost power"."""
-        return f"{named(on.targets)} lost power"
+        return f"{name_nodes(on.targets)} lost power"
 
     def begin(self, on: ActiveFault) -> None:
         """Power the targets off. Each restarts when the last fault that keeps it down ends."""
@@ -153,10 +85,12 @@ class PowerOff(Fault):
 def _kill(on: ActiveFault, cause: str, host_up: bool) -> None:
     world = on.world
     for node in on.nodes:
-        # Torn write: some of the unsynced records survive the crash.
+        # Torn write: some of the unsynced records survive the crash. Their number is drawn in any case, so
+        # that the later draws of this fault do not depend on whether the write was torn.
         torn = on.stream.chance(world.scenario.disk.torn_writes) or node.name in world.torn_write_nodes
         survivors = on.stream.randrange(0, len(node.disk.unsynced) + 1)
-        if node.crash(cause, host_up, survivors if torn else 0):
+        lost_synced_records = node.crash(cause, host_up, survivors if torn else 0)
+        if lost_synced_records:
             world.break_assumption(f"stable storage (the disk of {node.name} lied)")
         on.hold(("down", node.name), node.start)
 
@@ -193,7 +127,7 @@ class Stop(ProcessFault):
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 was stopped"."""
-        stopped = self._done_to(on, "stopped")
+        stopped = self._describe_hit(on, "stopped")
         was_leading = any(node.leading_term is not None for node in on.nodes)
         return f"{stopped} and did not hand over" if was_leading and not self._is_orderly(on) else stopped
 
@@ -213,13 +147,13 @@ class Stop(ProcessFault):
                 on.env.call_at(on.world.now + self.grace_period, kill)
                 if not node.stopping:
                     node.stopping = True
-                    node.receive(node.name, api.Stop(partial(self._ended, node, node.incarnation)))
+                    node.receive(node.name, api.Stop(partial(self._exit, node, node.incarnation)))
             else:
                 node.crash("stop")
             on.hold(("down", node.name), partial(self._start, node, node.incarnation))
 
     @staticmethod
-    def _ended(node: Node, incarnation: int) -> None:
+    def _exit(node: Node, incarnation: int) -> None:
         if node.process is not None and node.incarnation == incarnation:
             node.crash_after_step("stop")
 
@@ -257,7 +191,7 @@ class Restart(Fault):
             node.start()
             for daemon in on.world.protocol.daemons if node.contends else ():
                 on.held.get(("start", node.name, daemon.key), {}).clear()
-                _control(node, daemon.key, "start")
+                control_daemon(node, daemon.key, "start")
 
     def ends(self, other: Fault) -> bool:
         """Return whether `other` keeps processes down."""
@@ -281,7 +215,7 @@ class Pause(ProcessFault):
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 was paused"."""
-        return self._done_to(on, "paused")
+        return self._describe_hit(on, "paused")
 
     def begin(self, on: ActiveFault) -> None:
         """Pause the targets. A process that crashes and restarts during the pause is no longer paused."""
@@ -307,7 +241,7 @@ class Freeze(Fault):
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1's machine froze"."""
-        return f"{owned_by(on.targets, 'machine')} froze"
+        return f"{name_parts(on.targets, 'machine')} froze"
 
     def begin(self, on: ActiveFault) -> None:
         """Freeze the targets whose process is running."""
@@ -329,6 +263,10 @@ def _suspend(on: ActiveFault, frozen: bool) -> None:
         if frozen:
             on.hold(("machine frozen", node.name, node.incarnation), partial(thaw, node, node.incarnation))
         on.hold(("paused", node.name, node.incarnation), partial(resume, node, node.incarnation))
+
+
+SLOW_BASE_NS = 10_000
+"""A slowed node takes `factor` times its service time per message, or times this if it has none."""
 
 
 class Slow(Fault):

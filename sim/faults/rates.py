@@ -29,7 +29,7 @@ PUBLISHED = {
 }
 
 
-def _read(value: Any, _: Any) -> Rate:
+def _read(value: object, _: object) -> Rate:
     known = PUBLISHED.get(value) if isinstance(value, str) else None
     try:
         return quantities.rate(known.rate if known else value)

@@ -43,9 +43,7 @@ def fault_type(entry: Mapping[str, Any]) -> type[Fault]:
 
     The entry must come from a validated scenario: a user-defined class is imported without a trust check.
     """
-    return (
-        imported_fault(entry[NAME]) if NAME in entry else next(FAULTS[key] for key in entry if key in FAULTS)
-    )
+    return import_fault(entry[NAME]) if NAME in entry else next(FAULTS[key] for key in entry if key in FAULTS)
 
 
 def fault_name(entry: Mapping[str, Any]) -> str:
@@ -53,7 +51,7 @@ def fault_name(entry: Mapping[str, Any]) -> str:
     return " ".join(entry.get("description", "").split()) or fault_type(entry).describe(entry)
 
 
-def imported_fault(target: str) -> type[Fault]:
+def import_fault(target: str) -> type[Fault]:
     """Import the class that `module:Class` names. Raise LookupError if there is no such fault."""
     kind: type[Fault] = imported(target, "a Fault", lambda it: isinstance(it, type) and issubclass(it, Fault))
     return kind

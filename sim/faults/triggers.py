@@ -66,7 +66,7 @@ class Request:
     text: str  # as a full trace shows it
     sent_ns: int
     answered_ns: int | None = None
-    instead_of_reply: Callable[[], Any] | None = None  # if set, it is called, and the reply is dropped
+    instead_of_reply: Callable[[], object] | None = None  # if set, it is called, and the reply is dropped
 
     def let_reply_pass(self) -> None:
         """Have the program get the reply after all."""
@@ -94,7 +94,7 @@ class TermCondition:
         return OPERATORS[self.operator](term, self.value)
 
 
-def _term(value: Any, _: Context) -> TermCondition:
+def _term(value: object, _: Context) -> TermCondition:
     """Parse a number, or an operator and a number."""
     match = _TERM.fullmatch(str(value)) if type(value) in (int, str) else None
     if match is None:
@@ -174,7 +174,7 @@ class Trigger(Model):
             if seen % self.nth == 0:
                 callback(node, request)
 
-        def happened(node: str, *values: Any) -> None:
+        def on_event(node: str, *values: Any) -> None:
             if not self._matches(node, values, world, stream):
                 return
             if self.lasting is None:
@@ -183,9 +183,9 @@ class Trigger(Model):
                 _if_still_leader(world, node, values[0], self.lasting, count)
 
         if self.event == "saved":
-            _each_record(world, happened)
+            _each_record(world, on_event)
         else:
-            world.trace.listen(EVENTS[self.event], happened)
+            world.trace.listen(EVENTS[self.event], on_event)
 
     def _matches(self, node: str, values: tuple[Any, ...], world: World, stream: Stream) -> bool:
         if self.event == "restarted" and values[0] == 0:
@@ -211,22 +211,22 @@ def _if_still_leader(
     leader = world.nodes[node]
     incarnation = leader.incarnation
 
-    def check(_: Any) -> None:
+    def check(_: object) -> None:
         if leader.leading_term == term and leader.incarnation == incarnation:
             callback(node)
 
     world.kernel.call_at(world.now + duration_ns, check)
 
 
-def _each_record(world: World, happened: Callable[[str, Any], None]) -> None:
+def _each_record(world: World, on_event: Callable[[str, Any], None]) -> None:
     """Call `happened(node, record)` for every record that becomes durable; the disk only counts them."""
-    waiting: defaultdict[str, deque[Any]] = defaultdict(deque)
+    waiting: defaultdict[str, deque[object]] = defaultdict(deque)
 
-    def saved(node: str, count: int) -> None:
+    def on_saved(node: str, count: int) -> None:
         for _ in range(count):
-            happened(node, waiting[node].popleft())
+            on_event(node, waiting[node].popleft())
 
     world.trace.listen("saving", lambda node, record: waiting[node].append(record))
-    world.trace.listen("saved", saved)
+    world.trace.listen("saved", on_saved)
     # A record that was not durable when the process ended never will be.
     world.trace.listen("crashed", lambda node: waiting[node].clear())

@@ -16,8 +16,8 @@ from protocols import registry as protocols
 from protocols.api import ProtocolSpec
 from sim.faults.admin import supports
 from sim.faults.base import Fault
+from sim.faults.daemons import ProcessFault
 from sim.faults.network import ResetConnections
-from sim.faults.process import ProcessFault
 from sim.faults.triggers import REQUEST_SENT
 from sim.scenario.components import Component
 from sim.syntax.base import Context, collect_errors, nearest, validation_error

@@ -12,7 +12,7 @@ from protocols.api import Group, Handler, Host, NodeId, Process, ProtocolSpec, R
 from sim import invariants
 from sim.engine.handlers import check_handlers, on_class
 from sim.engine.kernel import Livelock
-from sim.engine.node import Terms
+from sim.engine.terms import Terms
 
 CALLS_MAX = 10_000
 """The number of calls within one step after which a protocol is taken to be in a busy loop."""

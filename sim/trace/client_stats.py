@@ -49,12 +49,12 @@ class OperationTally:
     until_ns: float = field(default=inf, compare=False)
     _pending: Counter[int] = field(default_factory=Counter, compare=False)  # by the time of invocation
 
-    def invoked(self, at_ns: int) -> None:
+    def on_invoked(self, at_ns: int) -> None:
         """Register an operation."""
         if at_ns <= self.until_ns:
             self._pending[at_ns] = self._pending.get(at_ns, 0) + 1
 
-    def completed(self, invoked_ns: int, at_ns: int, outcome: str) -> None:
+    def on_completed(self, invoked_ns: int, at_ns: int, outcome: str) -> None:
         """Count the end of an operation, with the outcome "ok", "fail" or "info"."""
         if invoked_ns > self.until_ns:
             return
@@ -81,7 +81,7 @@ class OperationTally:
         """End the run. Operations pending for longer than the client timeout count as `info`."""
         for invoked_ns in list(self._pending.elements()):
             if at_ns - invoked_ns > self.client_timeout_ns:
-                self.completed(invoked_ns, at_ns, "info")
+                self.on_completed(invoked_ns, at_ns, "info")
 
     def as_dict(self) -> dict[str, Any]:
         """Return a finished tally for JSON: counts, and [latency, count] pairs."""
@@ -99,7 +99,7 @@ class OperationTally:
         counts: dict[str, Any] = {name: int(data[name]) for name in _COUNTS}
         return cls(**counts, latencies=latencies)
 
-    def served(self, at_ns: int) -> None:
+    def on_served(self, at_ns: int) -> None:
         """Record that a leader is ready. Only the first time counts."""
         self.from_ns = min(self.from_ns, at_ns)
 

@@ -63,8 +63,11 @@ class State:
         self.cut: set[tuple[str, str]] = set()
         self.leader_terms: dict[str, int] = {}  # node -> term, for nodes that consider themselves leader
         self.service_leaders: dict[str, int] = {}  # node -> term, for leaders that are only servers
-        self.nodes = {node: NodeAssessed(0, node, False, False, False) for node in self.peers}
-        self.election = ElectionAssessed(0, None, "")
+        self.nodes = {
+            node: NodeAssessed(0, node, is_impaired=False, has_quorum=False, is_partitioned=False)
+            for node in self.peers
+        }
+        self.election = ElectionAssessed(0, blocked=None, explanation="")
         self._ready: set[tuple[str, int]] = set()  # the leaders that have been ready, and in which term
         self._fence = -1  # the lowest term whose writes a fenced store accepts
 
@@ -150,6 +153,7 @@ class State:
                 self._fence = max(self._fence, self.leader_terms[node])
 
     def _can_write(self, node: str) -> bool:
+        """Return whether a leader's writes would be accepted: by a store, by a quorum, or by itself."""
         term = self.leader_terms[node]
         if node not in self.running or (node, term) not in self._ready:
             return False
@@ -171,7 +175,10 @@ class State:
         if clients := self.running_clients:
             return sum(self.reaches_any(client, leaders) for client in clients) / len(clients)
         nodes = *self.peers, *self.start.resources
-        return float(any(self.reaches_any(a, [b for b in nodes if b != a]) for a in leaders))
+        for leader in leaders:
+            if self.reaches_any(leader, [node for node in nodes if node != leader]):
+                return 1.0
+        return 0.0
 
     @property
     def running_clients(self) -> list[str]:
@@ -190,8 +197,9 @@ class State:
 
     def has_partial_partition(self) -> bool:
         """Return whether a link is cut in one direction only, or between two nodes that a third connects."""
-        peers = [node for node in self.peers if node in self.running] if self.cut else []
+        if not self.cut:
+            return False
+        peers = [node for node in self.peers if node in self.running]
         reached = {a: frozenset(b for b in peers if (a, b) not in self.cut) for a in peers}
-        return any(reached[b] != group for group in set(reached.values()) for b in group) or any(
-            a not in reached[b] for a in peers for b in reached[a]
-        )
+        # Under a complete partition, the nodes that one node reaches all reach exactly the same nodes.
+        return any(reached[member] != group for group in set(reached.values()) for member in group)

@@ -152,7 +152,7 @@ class RetryingClient:
         now: int = self._kernel._now
         world = self._world
         pending = Command(self._serial, command, now, world.leader_events.newest_answer)
-        world.tally.invoked(now)
+        world.tally.on_invoked(now)
         self.failures.sent(self._serial, now)
         self._open[self._serial] = pending
         self._attempt(pending)
@@ -175,7 +175,7 @@ class RetryingClient:
             world = self._world
             if source != self._target:
                 self._switch_to(source)
-            world.leader_events.answered(self._host.id, source, reply.term)
+            world.leader_events.on_answered(self._host.id, source, reply.term)
             if not (world.group.resources or world.protocol.replication):  # the reply comes from a log
                 for listener in world.trace.listeners["answered_client"]:
                     listener(source, reply.term, command.after)
@@ -250,7 +250,7 @@ class RetryingClient:
         world = self._world
         now: int = self._kernel._now
         self.failures.ended(command.serial, now, outcome == "ok")
-        world.tally.completed(command.invoked_at, now, outcome)
+        world.tally.on_completed(command.invoked_at, now, outcome)
         world.tally.attempts += command.attempts
         if world.trace.details is not None:
             self._record(command, now, outcome, value, node, term)

@@ -97,7 +97,7 @@ class DatabaseClient(OpenLoopClient):
         looking = [command for command in self._open.values() if command.waiting or command.attempts > 1]
         if looking and self._reaches(self._host.id, primary):
             gives_up_ns = max(command.invoked_at for command in looking) + self._parameters.deadline
-            world.leader_events.store_requested(primary, 0, patience_ns=gives_up_ns - world.now)
+            world.leader_events.on_store_requested(primary, 0, patience_ns=gives_up_ns - world.now)
 
     def submit(self, command: tuple[Any, ...]) -> int:
         """Begin a write. Every primary counts as waiting for it, wherever the client sends it.
@@ -110,7 +110,7 @@ class DatabaseClient(OpenLoopClient):
             if self._reaches(self._host.id, node) or not any(
                 self._reaches(c, node) for c in world.group.clients
             ):
-                world.leader_events.store_requested(node, world.now, patience_ns=self._parameters.deadline)
+                world.leader_events.on_store_requested(node, world.now, patience_ns=self._parameters.deadline)
         return super().submit(command)
 
     def _reaches(self, client: NodeId, node: NodeId) -> bool:
@@ -122,7 +122,7 @@ class DatabaseClient(OpenLoopClient):
         if outcome == "ok":
             self._lost.confirmed(self._host.id, command.serial, node, term)
             self._world.trace.emit("write_confirmed", node, term)
-            self._world.leader_events.store_confirmed(node, command.invoked_at)
+            self._world.leader_events.on_store_confirmed(node, command.invoked_at)
 
 
 class HealthCheckedClient(DatabaseClient):

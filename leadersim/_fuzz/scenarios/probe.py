@@ -19,7 +19,7 @@ from protocols.api import ChangeMembers, TransferLeadership
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.engine.collector import quiet_collector
-from sim.engine.watchdog import EndlessLoop, watched
+from sim.engine.watchdog import EndlessLoop, watch_for_loops
 from sim.errors import CannotBeFenced
 from sim.faults.triggers import EVENTS, REQUEST_SENT
 from sim.run import build
@@ -57,7 +57,7 @@ def probe(
     case = {"duration": us(duration_ns), "protocol": protocol, "network": {"latency": us(latency_ns)}}
     cluster = build(Topology(from_dict(case)), 0, "off")
     try:
-        with watched(cluster.kernel.progress):
+        with watch_for_loops(cluster.kernel.progress):
             cluster.start()
             admin_commands = _admin_commands(cluster)
             uses_tcp = all(cluster.nodes[name].tcp.programs for name in cluster.roles)

@@ -87,8 +87,8 @@ def tally() -> OperationTally:
         (50, 60, "info"),
         (70, 71, "ok"),
     ]:
-        found.invoked(at)
-        found.completed(at, completed, outcome)
+        found.on_invoked(at)
+        found.on_completed(at, completed, outcome)
     found.finish(100)
     found.attempts = 8
     return found

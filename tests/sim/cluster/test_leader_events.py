@@ -10,7 +10,7 @@ import pytest
 
 from protocols.api import MS, Entry
 from sim.cluster.leader_events import LeaderEvents
-from sim.engine.node import Terms
+from sim.engine.terms import Terms
 from sim.trace.records import Answered, Campaigned, LeaderKnown, Served, Stalled
 from tests.support.invariant_replay import ListLog
 from tests.support.world import S, World
@@ -181,7 +181,7 @@ def test_the_first_success_of_any_client_from_a_term_is_an_answer() -> None:
     watch = play.world.cluster.leader_events
     for ms, client, term in ((1, "c1", 1), (2, "c2", 1), (3, "c2", 3), (4, "c1", 2)):
         answer = (client, f"n{term}", term)
-        play.world.at(ms * MS, lambda answer=answer: watch.answered(*answer))  # type: ignore[misc]
+        play.world.at(ms * MS, lambda answer=answer: watch.on_answered(*answer))  # type: ignore[misc]
 
     assert [Answered(MS, "c1", "n1", 1), Answered(3 * MS, "c2", "n3", 3)] == play.trace_events()
 

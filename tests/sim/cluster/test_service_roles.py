@@ -14,7 +14,7 @@ from leadersim._run.loading import from_dict
 from protocols.api import MS, EmptyStorage, Group, Handler, Host, ProtocolSpec, Role
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
-from sim.engine.node import Terms
+from sim.engine.terms import Terms
 from sim.trace.records import Campaigned, Followed, LeaderKnown, Led, Served, ServiceFollowed, ServiceLed
 from tests.support.faults import scenario
 

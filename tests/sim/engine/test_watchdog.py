@@ -12,7 +12,7 @@ from contextlib import suppress
 
 import pytest
 
-from sim.engine.watchdog import EndlessLoop, Watchdog, remembering, watched
+from sim.engine.watchdog import EndlessLoop, Watchdog, remember_loops, watch_for_loops
 from tests.support.loops import impatient  # noqa: F401
 
 pytestmark = pytest.mark.usefixtures("impatient")
@@ -73,9 +73,9 @@ def test_the_head_of_the_loop_is_named(handler: Callable[[], None], monkeypatch:
     loops: dict[tuple[str, str], int] = {}
     for _ in range(2):
         with (
-            remembering(loops),
+            remember_loops(loops),
             pytest.raises(EndlessLoop, match=f"watchdog.py:{line} in {handler.__name__}"),
-            watched(int),
+            watch_for_loops(int),
         ):
             handler()
         monkeypatch.setattr(Watchdog, "patience_s", 1e6)
@@ -86,8 +86,8 @@ def test_the_head_of_the_loop_is_named(handler: Callable[[], None], monkeypatch:
 
 def test_the_outer_block_is_watched_after_an_inner_one() -> None:
     """The inner one makes progress."""
-    with watched(int):
-        with watched(time.process_time):
+    with watch_for_loops(int):
+        with watch_for_loops(time.process_time):
             _compute()
         with pytest.raises(EndlessLoop):
             _compute(5)
@@ -95,7 +95,7 @@ def test_the_outer_block_is_watched_after_an_inner_one() -> None:
 
 def test_waiting_and_many_short_calls_are_no_loop() -> None:
     """On a busy machine time passes without CPU time, and all nodes start at one instant."""
-    with watched(int):
+    with watch_for_loops(int):
         for _ in range(30):
             time.sleep(0.01)
         list(map(_compute, [0.02] * 15))
@@ -105,7 +105,7 @@ def test_a_debugger_is_left_alone() -> None:
     """Some of them poll at a breakpoint."""
     tracer = sys.gettrace()
     try:
-        with watched(int):
+        with watch_for_loops(int):
             sys.settrace(lambda *_: None)
             _compute()
     finally:
@@ -115,15 +115,15 @@ def test_a_debugger_is_left_alone() -> None:
 def test_code_runs_unwatched_where_no_signal_arrives(monkeypatch: pytest.MonkeyPatch) -> None:
     """No signal arrives in other threads than the main one, or on Windows."""
     with ThreadPoolExecutor() as threads:
-        threads.submit(watched(int)(_compute)).result()
+        threads.submit(watch_for_loops(int)(_compute)).result()
     monkeypatch.delattr(signal, "setitimer")
-    with watched(int):
+    with watch_for_loops(int):
         _compute()
 
 
 def test_a_loop_that_was_endless_once_may_be_long_later(monkeypatch: pytest.MonkeyPatch) -> None:
-    with pytest.raises(EndlessLoop), watched(int):
+    with pytest.raises(EndlessLoop), watch_for_loops(int):
         _compute(5)
     monkeypatch.setattr(Watchdog, "patience_s", 1e6)
-    with watched(int):
+    with watch_for_loops(int):
         _compute()

@@ -45,9 +45,9 @@ def _tally(operations: list[Op], end: int) -> OperationTally:
     events += [(op.ended_at, 1, index) for index, op in enumerate(operations) if op.ended_at is not None]
     for at, is_end, index in sorted(events):
         if is_end:
-            tally.completed(operations[index].invoked_at, at, operations[index].outcome)
+            tally.on_completed(operations[index].invoked_at, at, operations[index].outcome)
         else:
-            tally.invoked(at)
+            tally.on_invoked(at)
     tally.finish(end)
     return tally
 
@@ -105,8 +105,8 @@ def test_memory_does_not_grow_with_the_length_of_a_run() -> None:
     for number in range(100_000):
         at = number * 1_000_000
         latency = 1_000_000 + number * 7919 % 50_000_000
-        tally.invoked(at)
-        tally.completed(at, at + latency, "ok" if number % 50_000 else "fail")
+        tally.on_invoked(at)
+        tally.on_completed(at, at + latency, "ok" if number % 50_000 else "fail")
 
     assert len(tally.latencies) <= 901 * 2
     assert not tally._pending

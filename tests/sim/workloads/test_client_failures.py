@@ -21,7 +21,7 @@ class Bench:
 
     def __init__(self, first_leader_ms: int = 0) -> None:
         self.cluster = idle_cluster(TO_ELECT)
-        self.cluster.tally.served(first_leader_ms * MS)
+        self.cluster.tally.on_served(first_leader_ms * MS)
         self.failures = ClientFailures(self.cluster, "n1")
 
     def request(self, sent_ms: int, ended_ms: int | None = None, is_ok: bool = True) -> None:

@@ -41,7 +41,8 @@ class Contender:
         self._number = 0
         cluster.network.routes["r1"][name] = self._hear
 
-    def _hear(self, reply: OwnerReply | StoreReply) -> None:
+    def _hear(self, reply: object) -> None:
+        assert isinstance(reply, OwnerReply | StoreReply)
         if isinstance(reply, OwnerReply):
             self.known = reply.admitted.token
         elif isinstance(reply, StoreReply):
