@@ -198,7 +198,7 @@ def stalls_ms(*steps: tuple[Any, ...]) -> list[tuple[int, int]]:
     group = replace(world.cluster.group, resources=("r1",))
     watch = LeaderEvents(world.cluster.trace, world.cluster.nodes, BOUND, group, Terms(ordered=True))
     for ms, method, *values in ((0, "led", 1), *steps):
-        world.at(ms * MS, partial(getattr(watch, method), "n1", *values))
+        world.at(ms * MS, partial(getattr(watch, f"on_{method}"), "n1", *values))
     world.run(S)
     watch.finish()
     return [(stall.since_ns // MS, stall.until_ns // MS) for stall in world.trace_events(Stalled)]

@@ -193,7 +193,7 @@ def test_one_after_the_other_in_the_critical_section() -> None:
 
 def test_time_to_hand_over_is_from_the_loss_to_the_next_entry(monkeypatch: pytest.MonkeyPatch) -> None:
     """A lock that stays free beyond the limit also counts as a missed notification."""
-    monkeypatch.setattr(LastContacts, "_followed", lambda *told: None)  # no node really leads
+    monkeypatch.setattr(LastContacts, "_on_followed", lambda *told: None)  # no node really leads
     bench = Bench("distributed-lock", False, notification_timeout="2s")
     trace = bench.cluster.trace
     bench.write(10, "n1", 1, "enter", 1)

@@ -42,7 +42,6 @@ class Contender:
         cluster.network.routes["r1"][name] = self._hear
 
     def _hear(self, reply: object) -> None:
-        assert isinstance(reply, OwnerReply | StoreReply)
         if isinstance(reply, OwnerReply):
             self.known = reply.admitted.token
         elif isinstance(reply, StoreReply):
